@@ -63,20 +63,32 @@ EXCLUDED = {
     "invoicing/pdf_metadata.py": "layout",
 }
 TESTS = (
+    "tests/papers/test_xiong23_scores.py",
+    "tests/properties/test_metered_properties.py",
+    "tests/properties/test_preferences.py",
+    "tests/properties/test_scores_properties.py",
+    "tests/unit/ledger/certificates",
+    "tests/unit/ledger/days",
+    "tests/unit/ledger/rules",
     "tests/unit/ledger/settlement",
+    "tests/unit/markets/order_book/ledger",
+    "tests/unit/markets/sharing",
     "tests/unit/community/banking",
     "tests/unit/community/books",
+    "tests/unit/community/contracts",
+    "tests/unit/community/database",
     "tests/unit/community/invoicing",
     "tests/unit/community/payments",
     "tests/unit/community/periods",
     "tests/unit/community/tariffs",
     "tests/unit/community/test_billing_calendar.py",
+    "tests/unit/community/test_office.py",
     "tests/unit/community/test_preview.py",
     "tests/unit/community/test_prices.py",
 )
 """The tests that run against mutants, besides the doctests of the mutated files."""
-WORDING = frozenset({"InputError", "Message", "Problem", "gettext", "in_browser"})
-"""Types and calls that only word a message. Tests check results and codes, not wording."""
+WORDING = frozenset({"InputError", "Message", "Problem", "gettext", "in_browser", "invariant"})
+"""Types and calls that only word a message or assert an invariant. Tests do not check wording."""
 COVERAGE_FILE = Path("out/mutants/coverage.json")
 TARGET_PERCENT = 90
 LOOP_LIMIT_S = 30
@@ -163,7 +175,8 @@ class SourceFile:
     def __init__(self, path: str) -> None:
         self.path, self.text = path, Path(path).read_text(encoding="utf-8")
         parts = Path(path).relative_to("src").with_suffix("").parts
-        self.filename = inspect.getfile(importlib.import_module(".".join(parts)))
+        self.module = importlib.import_module(".".join(parts))
+        self.filename = inspect.getfile(self.module)
         functions = {
             value.__code__: value
             for value in gc.get_objects()
@@ -179,6 +192,9 @@ class SourceFile:
         """Replace the code of the functions in place, so that every reference to them follows."""
         for function, code in zip(self.functions, self.compile(source), strict=True):
             function.__code__ = code
+        for value in vars(self.module).values():
+            if hasattr(value, "cache_clear"):  # Results of the original code would hide a mutant.
+                value.cache_clear()
 
     def add_probes(self) -> ast.Module:
         """Return the file with a call before each statement that records its execution."""

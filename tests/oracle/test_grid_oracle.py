@@ -17,6 +17,7 @@ from typing import Any
 
 import numpy as np
 import pytest
+from tests.support.searches import cases
 from tests.unit.energy.grid.small_grids import power_flow
 
 from gridpact.core.errors import InputError
@@ -37,12 +38,7 @@ VOLTAGE_PU = 1e-9
 """Voltage tolerance; the project promises 1e-6, and the largest observed error is 6.3e-11."""
 NAMES = (
     "create_kerber_landnetz_freileitung_1",
-    "create_kerber_landnetz_freileitung_2",
     "create_kerber_landnetz_kabel_1",
-    "create_kerber_landnetz_kabel_2",
-    "create_kerber_dorfnetz",
-    "create_kerber_vorstadtnetz_kabel_1",
-    "create_kerber_vorstadtnetz_kabel_2",
     "create_cigre_network_lv",
     "create_cigre_network_mv",
     "create_synthetic_voltage_control_lv_network",
@@ -51,11 +47,18 @@ NAMES = (
     "panda_four_load_branch",
     "four_loads_with_branches_out",
     "ieee_european_lv_asymmetric",
-    "mv_oberrhein",
     "lv_schutterwald",
     "case33bw",
 )
 """pandapower networks without PV buses, that is, without voltage-controlling generators."""
+SIMILAR_NAMES = (
+    "create_kerber_landnetz_freileitung_2",
+    "create_kerber_landnetz_kabel_2",
+    "create_kerber_dorfnetz",
+    "create_kerber_vorstadtnetz_kabel_1",
+    "create_kerber_vorstadtnetz_kabel_2",
+    "mv_oberrhein",
+)
 
 
 def solve(net: Any) -> None:
@@ -93,7 +96,7 @@ def assert_same(flow: Any, net: Any, row: int = 0) -> None:
     assert flow.losses_w[row] == pytest.approx(losses_w, abs=0.5, rel=1e-5)
 
 
-@pytest.mark.parametrize("name", NAMES)
+@cases("name", NAMES, SIMILAR_NAMES)
 def test_networks_of_pandapower(name: str, tmp_path: Path) -> None:
     created = getattr(networks, name)()
     net = created[0] if isinstance(created, tuple) else created
@@ -143,8 +146,7 @@ def solved_by_both(net: Any, folder: Path, written: Any = None) -> Any:
 
 
 @pytest.mark.parametrize("release", [2, 3])
-@pytest.mark.parametrize("side", ["hv", "lv"])
-@pytest.mark.parametrize("position", [-1, 2])
+@cases(("side", "position"), [("hv", -1), ("lv", 2)], [("hv", 2), ("lv", -1)])
 @pytest.mark.parametrize(
     ("kind", "percent", "degree"),
     [("Ratio", 2.5, 0.0), ("Ratio", 2.5, 60.0), ("Ideal", 2.5, np.nan), ("Ideal", np.nan, 1.5)],

@@ -14,6 +14,7 @@ import msgspec
 import pytest
 from tests.support.bilateral_harness import PAPER, DealBench, deal, terms_of
 from tests.support.ledger_harness import LENGTH_S, SLOT
+from tests.support.searches import search, sized
 
 from gridpact.core.model import LineKind, Phase
 from gridpact.markets.bilateral.rules import (
@@ -142,11 +143,12 @@ def test_another_order_ends_with_the_same_root(seed: int) -> None:
     assert len(roots) == 1
 
 
-def test_no_money_appears_or_vanishes_in_200_rounds() -> None:
+@search
+def test_no_money_appears_or_vanishes_over_many_rounds() -> None:
     """After each block the bench checks the sum of all accounts, and escrow against debts."""
     chance = Random(200)
     bench = DealBench(*MEMBERS, deposit_nano=10**15)
-    for day in range(200):
+    for day in range(sized(30, 200)):
         start_s = SLOT + day * LENGTH_S
         if day:
             bench.open(

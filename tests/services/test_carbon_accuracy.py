@@ -22,7 +22,7 @@ def test_a_validator_with_wrong_carbon_results_loses_its_seat(tmp_path: Path) ->
         grid["connections"][-1] = ["main"] * 4
         path.write_text(json.dumps(grid))
 
-    scenario = replace(traced(tmp_path), first_day=date(2024, 3, 6), days=2)
+    scenario = replace(traced(tmp_path), first_day=date(2024, 3, 6), days=2, slot_length_s=21_600)
     ledger = tmp_path / "ledger"
     result = run_scenario(scenario, ledger, misplace_members, engine="ea-dpos", validators=5)
     names = [path.parent.name for path in sorted(network.glob("*/grid.json"))]

@@ -13,12 +13,14 @@ from tests.support.contract_story import (
     run_story,
 )
 from tests.support.keyboard_user import KeyboardUser
+from tests.support.searches import search
 from tests.support.served_site import serving
 from tests.unit.apps.cli.small_run import call
 
 server = contract_story.server
 
 
+@search
 def test_one_roof_supplies_three_buyers_in_a_browser(server: Server, browser: Browser) -> None:
     def open_browser(name: str) -> User:
         size = {"width": 1280 if name == "office" else 390, "height": 844}
@@ -32,7 +34,6 @@ def test_one_roof_supplies_three_buyers_in_a_browser(server: Server, browser: Br
     checker.goto((server.home / "check.html").as_uri())
     for invoice, (path, code) in zip(INVOICES, files, strict=True):
         reason, text = check_file(checker, path.read_bytes(), code)
-        checker.screenshot(path=server.home / f"check-{invoice.number}.png", full_page=True)
         assert (reason, invoice.number + invoice.total in text) == ("", True), text
     for path, code in files[:6]:
         assert check_file(checker, double_energy(path, code).read_bytes(), code)[0], path

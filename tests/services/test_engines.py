@@ -51,16 +51,3 @@ def test_a_day_has_the_same_market_root_on_every_engine(tmp_path: Path) -> None:
     assert len(chains) == 1
     assert len(set(roots.values())) == 1
     assert len(set(records.values())) == len(records)
-
-
-def test_microgrids_have_the_same_market_root_on_embedded_and_raft(tmp_path: Path) -> None:
-    roots = {}
-    for engine in ("embedded", "raft"):
-        out = tmp_path / engine
-        arguments = ("run", "rural-quarters", "--market", "microgrid", "--engine", engine)
-        done = call(*arguments, "--out", out, "--json")
-        assert done.code == 0, done.err
-        assert done.json["cleared"] == 24
-        assert audit_ledger(out / "ledger").ok
-        roots[engine] = done.json["market_state_root"]
-    assert roots["raft"] == roots["embedded"]

@@ -13,6 +13,7 @@ from tests.support.community_folder import ADA, BEN, SUN, SUNNY
 from tests.support.erasure_cases import find_files
 from tests.support.node_runs import HOUR_S, read_phase, read_value
 from tests.support.running_community import Processes
+from tests.support.searches import cases
 from tests.support.trading_community import admit, init, run
 
 from gridpact.community.office import LEDGER, MARKET, Office
@@ -93,7 +94,7 @@ def processes(tmp_path):
         yield started
 
 
-@pytest.mark.parametrize("engine", ["pbft", "cometbft"])
+@cases("engine", ["pbft"], ["cometbft"])  # test_cometbft_seats.py also erases on CometBFT
 def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engine):
     if engine == "cometbft":
         request.getfixturevalue("cometbft")

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
-import pytest
 from tests.released.network import ORDERS, SLOTS, decide
+from tests.support.searches import cases
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.core.model import Verdict
@@ -28,7 +28,7 @@ async def commit_batches(network: Devnet, *batches: list[Signed]) -> int:
         await engine.close()
 
 
-@pytest.mark.parametrize("engine", ["improved-pbft", "sdbft"])
+@cases("engine", ["sdbft"], ["improved-pbft"])
 def test_a_newcomer_follows_without_a_restart(tmp_path: Path, engine: str) -> None:
     members = Workload(1, 3, validators=("val-1", "val-2", "val-3", "val-4"))
     network = Devnet.create(tmp_path / "net", members.genesis, engine)

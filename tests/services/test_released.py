@@ -48,18 +48,14 @@ def test_there_are_networks() -> None:
     assert engines >= {"raft", "pbft"}
 
 
-@pytest.mark.parametrize("loses_ledger", [False, True])
 @pytest.mark.parametrize("released", NETWORKS, ids=lambda path: f"{path.parent.name}/{path.name}")
-def test_a_released_network_restarts_and_commits(
-    released: Path, tmp_path: Path, loses_ledger: bool
-) -> None:
-    """This holds too when a validator has lost its ledger and must replay its log."""
+def test_a_released_network_restarts_and_commits(released: Path, tmp_path: Path) -> None:
+    """One validator has lost its ledger and must replay its log; the others keep theirs."""
     network = copy_network(released, tmp_path)
     following = msgspec.json.decode((released / "next.json").read_bytes(), type=list[Signed])
     before = height_of(network.ledger())
     recorded_hash = audit_ledger(network.ledger()).record_hash
-    if loses_ledger:
-        shutil.rmtree(network.ledger("validator-2"))
+    shutil.rmtree(network.ledger("validator-2"))
     assert asyncio.run(decide(network, following)) > before
     reports = [
         audit_ledger(network.ledger(name), expected_root=recorded_hash) for name in network.homes

@@ -5,7 +5,7 @@ import sys
 import time
 from pathlib import Path
 
-import pytest
+from tests.support.searches import cases
 from tests.support.timetables import LateMarket
 from tests.support.waiting import HANG_S
 
@@ -15,7 +15,7 @@ from gridpact.node.devnet import Devnet
 VALIDATORS = ("val-1", "val-2", "val-3", "val-4")
 
 
-@pytest.mark.parametrize("engine", ["raft", "weighted-raft", "pbft", "score-dpos", "cometbft"])
+@cases("engine", ["raft", "pbft", "cometbft"], ["weighted-raft", "score-dpos"])
 def test_late_order_is_rejected_and_a_fast_leader_closes_no_gate(tmp_path, request, engine):
     is_skewed = engine != "cometbft"  # CometBFT dates blocks with its own clock
     if not is_skewed:

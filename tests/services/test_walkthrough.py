@@ -10,7 +10,7 @@ May          248 kWh = 43.40            496 kWh = 86.80
 June         240 kWh = 42.00            480 kWh = 84.00
 Correction    -4 kWh = -0.70             -8 kWh = -1.40
 
-Screenshots of all steps are left in pytest's temporary folder.
+At full size, screenshots of all steps are left in pytest's temporary folder.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ import pytest
 from playwright.sync_api import Browser
 from tests.support.community_folder import ADA, BEN, SUN, SUNNY
 from tests.support.keyboard_user import KeyboardUser
+from tests.support.searches import search
 from tests.support.waiting import HANG_S
 from tests.unit.community.periods.test_mail import MailServer
 
@@ -71,6 +72,7 @@ def mail() -> Iterator[MailServer]:
         server.shutdown()
 
 
+@search
 def test_a_volunteer_runs_a_community_and_a_member_trades(
     tmp_path: Path, browser: Browser, setup_link: str, mail: MailServer
 ) -> None:
@@ -80,7 +82,7 @@ def test_a_volunteer_runs_a_community_and_a_member_trades(
 
     create_community(office, setup_link)
     add_members_by_table(office, tmp_path)
-    invitation = admit_applicant(office, ada)
+    admit_applicant(office, KeyboardUser(phone, tmp_path / "ben"))
     finish_setup_with_readings(office, tmp_path)
     bill_may(office)
     bill_june_with_a_correction(office, tmp_path)
@@ -90,7 +92,7 @@ def test_a_volunteer_runs_a_community_and_a_member_trades(
     download_books(office)
     check_code = read_check_code(office)
 
-    sign_in(ada, invitation)
+    sign_in(ada, invite_ada(office))
     set_limit_and_see_it_trade(ada)
     check_invoice(ada, check_code)
 
@@ -116,36 +118,33 @@ def create_community(office: KeyboardUser, setup_link: str) -> None:
 
 
 def add_members_by_table(office: KeyboardUser, folder: Path) -> None:
+    """The first trading day opens with these members, so Ada need not wait for the second."""
     table = write_table(
         folder / "members.csv",
-        "name;street;postcode;town;metering point;direction;plant (kW)",
-        f"Ben Huber;Lindenweg 2;4020;Linz;{BEN};consumption;",
-        f"Sun Farm;Feldweg 1;4020;Linz;{SUN};generation;10",
+        "name;street;postcode;town;metering point;direction;plant (kW);e-mail",
+        f"Ada Moser;Lindenweg 4;4020;Linz;{ADA};consumption;;ada@example.org",
+        f"Sun Farm;Feldweg 1;4020;Linz;{SUN};generation;10;",
     )
     office.press("Upload table", "Add or change many members")
     office.attach("Member table", table)
     office.press("Show preview", "This is a preview")
-    office.press("Import the table", "Ben Huber")
+    office.press("Import the table", "Ada Moser")
     office.press("Back to the setup", "The community has 2 members")
 
 
-def admit_applicant(office: KeyboardUser, ada: KeyboardUser) -> str:
-    """Return the link of Ada's invitation."""
+def admit_applicant(office: KeyboardUser, ben: KeyboardUser) -> None:
     office.press("Switch on the form", "This address works only on this computer")
-    ada.open(office.page.inner_text("pre"), "Become a member")
-    ada.type({"Name": "Ada Moser", "Street": "Lindenweg 4", "Postcode": "4020", "Town": "Linz"})
-    ada.type({"E-mail address": "ada@example.org", "Metering point for consumption": ADA})
-    ada.press("Send application", "Your application was received")
+    ben.open(office.page.inner_text("pre"), "Become a member")
+    ben.type({"Name": "Ben Huber", "Street": "Lindenweg 2", "Postcode": "4020", "Town": "Linz"})
+    ben.type({"E-mail address": "ben@example.org", "Metering point for consumption": BEN})
+    ben.press("Send application", "Your application was received")
 
-    office.open(office.page.url, "Ada Moser")
+    office.open(office.page.url, "Ben Huber")
     office.press("Review", "Check the data, and set the first day")
     office.type({"First day": "05/01/2026"})
     office.press("Check and approve", "This is a preview")
-    office.press("Approve", "Ada Moser is member")
-    office.press("Create invitation link", "it is shown only once")
-    invitation = office.page.inner_text("pre")
+    office.press("Approve", "Ben Huber is member")
     office.press("Back to the setup", "The community has 3 members")
-    return invitation
 
 
 def finish_setup_with_readings(office: KeyboardUser, folder: Path) -> None:
@@ -189,8 +188,8 @@ def import_statement(office: KeyboardUser, folder: Path) -> None:
     statement = write_table(
         folder / "statement.csv",
         "Buchungsdatum;Text;Betrag;Währung",
-        "10.06.2026;Ben Huber 2026-0001;+43,40;EUR",
-        "11.06.2026;Donation 2026-0003;+43,40;EUR",
+        "10.06.2026;Ben Huber 2026-0003;+43,40;EUR",
+        "11.06.2026;Donation 2026-0001;+43,40;EUR",
     )
     office.navigate("Payments", "Open amounts")
     office.press("Import", "Statements from your online banking")
@@ -204,7 +203,7 @@ def undo_booking(office: KeyboardUser) -> None:
     assert "Ada Moser" in office.read_row("Donation")
     donation = office.page.locator("tr", has_text="Donation")
     office.press("Undo", "Choose invoices", donation)
-    assert "Owes €43.40" in office.read_row("2026-0003")
+    assert "Owes €43.40" in office.read_row("2026-0001")
     office.type({"Category": "Donations"})
     office.press("Book as other income", "Bank entries are booked")
 
@@ -228,12 +227,12 @@ def download_books(office: KeyboardUser) -> None:
         (name,) = (name for name in books.namelist() if name.endswith("invoices.csv"))
         invoices = list(DictReader(books.read(name).decode("utf-8-sig").splitlines()))
     assert [(row["Member"], row["Total"], row["Open"]) for row in invoices] == [
-        ("Ben Huber", "43.40", "0.00"),
-        ("Sun Farm", "-86.80", "-86.80"),
         ("Ada Moser", "43.40", "43.40"),
-        ("Ben Huber", "41.30", "41.30"),
-        ("Sun Farm", "-82.60", "-82.60"),
+        ("Sun Farm", "-86.80", "-86.80"),
+        ("Ben Huber", "43.40", "0.00"),
         ("Ada Moser", "41.30", "41.30"),
+        ("Sun Farm", "-82.60", "-82.60"),
+        ("Ben Huber", "41.30", "41.30"),
     ]
 
 
@@ -241,6 +240,14 @@ def read_check_code(office: KeyboardUser) -> str:
     office.navigate("Billing", "Billing periods")
     office.press("June 2026", "Check code")
     return re.search(r"Check code (.+)", office.page.inner_text("main"))[1]
+
+
+def invite_ada(office: KeyboardUser) -> str:
+    """Return the link of Ada's invitation."""
+    office.navigate("Members", "Ada Moser")
+    office.press("Ada Moser", "Member number")
+    office.press("Create invitation link", "it is shown only once")
+    return office.page.inner_text("pre")
 
 
 def sign_in(ada: KeyboardUser, invitation: str) -> None:
@@ -258,7 +265,7 @@ def set_limit_and_see_it_trade(ada: KeyboardUser) -> None:
     ada.type({"Buy up to": "21.5"})
     ada.press("Save limits", "Your price limits are saved")
     ada.press("Offers and trades", "Open orders")
-    # The page refreshes itself. A night without sun lasts about a minute.
+    # The page refreshes itself. A night without sun lasts about 100 seconds.
     trade = ada.page.locator("#trades li", has_text=re.compile(r"Bought.*up to 21\.5", re.DOTALL))
     # The price is the middle between the limit and Sun's offer at 8 ct, which is 14.75 ct.
     assert trade.first.locator("b.num").inner_text().split() == ["14.8", "ct/kWh"]

@@ -10,6 +10,7 @@ import asyncio
 from pathlib import Path
 
 import pytest
+from tests.support.searches import search, sized
 from tests.unit.apps.cli.small_run import SCENARIO, write_scenario
 
 from gridpact.core.model import Scenario, SlotResult
@@ -22,8 +23,10 @@ from gridpact.simulation.runner.run import run_scenario
 from gridpact.simulation.runner.trader import DayTrader
 from gridpact.simulation.scenario import load_profiles, load_scenario
 
-DAYS, SLOTS_A_DAY = 4, 24
-BACK_AT = 8
+pytestmark = search
+
+DAYS, SLOTS_A_DAY = sized(3, 4), sized(6, 24)
+BACK_AT = SLOTS_A_DAY // 3
 """Slot of the next day at which a killed validator is started again."""
 MARKET = '\n[market]\nmechanism = "bilateral"\nvoting = "scores"\n'
 
@@ -31,6 +34,7 @@ MARKET = '\n[market]\nmechanism = "bilateral"\nvoting = "scores"\n'
 def scenario_in(folder: Path) -> Scenario:
     """Load a scenario of four households that trade bilaterally and act as validators."""
     text = SCENARIO.replace("2024-03-09", f"2024-03-05\ndays = {DAYS}") + MARKET
+    text = text.replace("slot_length_s = 3600", f"slot_length_s = {86_400 // SLOTS_A_DAY}")
     return load_scenario(write_scenario(folder, text))
 
 

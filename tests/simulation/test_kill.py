@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.support.searches import search, sized
 from tests.support.waiting import HANG_S
 
 from gridpact.core.codec import sha256
@@ -24,7 +25,7 @@ from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
 from gridpact.node.engine.verifier import VerifierProcess
 
-ROUNDS = 20
+ROUNDS = sized(1, 2) * ROUNDS_PER_LEDGER
 DETECTION_ROUNDS = 4
 """Number of rounds within which a writer that acknowledges too early must be detected."""
 LATE_WRITER = Path(__file__).with_name("late_writer.py")
@@ -38,6 +39,7 @@ def check(report: KillReport, rounds: int) -> None:
     assert report.audits_ok >= rounds // 2
 
 
+@search
 def test_nothing_acknowledged_is_lost(tmp_path: Path) -> None:
     updates: list[tuple[int, int]] = []
     report = kill_rounds(ROUNDS, 1, tmp_path, lambda *done: updates.append(done))

@@ -22,8 +22,8 @@ Rosa  682 kWh = 65.10 + 13.02 = 78.12      550 kWh      = 47.50        + 9.50 = 
 
 Ada pays Rosa directly, and Ben pays through the organiser, whose fee is 1.50 a member and month.
 
-The story runs through an HTTP client, and in a real browser without a mouse. The browser leaves
-screenshots of all steps in pytest's temporary folder.
+The story runs through an HTTP client, and in a real browser without a mouse. At full size,
+the browser leaves screenshots of all steps in pytest's temporary folder.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""A browser user who has no mouse, and who checks the accessibility of every page."""
+"""A browser user who has no mouse, and who checks the accessibility of the pages.
+
+Both are slow. CI therefore runs axe-core and tabs through a page only if it has a kind of element
+that is new at this screen width. At full size every page gets both, and leaves a screenshot.
+"""
 
 from __future__ import annotations
 
@@ -7,8 +11,14 @@ from pathlib import Path
 
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Locator, Page
+from tests.support.searches import IS_FULL
 
 TAB_STOPS_MAX = 150
+LIST_ELEMENT_KINDS = """[...document.querySelectorAll('body *')].map(element => [
+    innerWidth, element.parentNode.tagName, element.tagName, element.getAttribute('class'),
+    element.getAttribute('name'), element.getAttributeNames()].join())"""
+
+_checked_kinds: set[str] = set()
 
 
 def list_barriers(page: Page) -> list[str]:
@@ -26,6 +36,7 @@ class KeyboardUser:
 
     def __init__(self, page: Page, screenshots: Path) -> None:
         self.page, self._screenshots = page, screenshots
+        self._is_new_page = True
         screenshots.mkdir(exist_ok=True)
 
     def open(self, address: str, expected: str) -> None:
@@ -37,10 +48,15 @@ class KeyboardUser:
         """Wait for a text, and check that its page is accessible and fits the screen's width."""
         self.page.get_by_text(expected).filter(visible=True).first.wait_for()
         self.page.wait_for_load_state()
-        number = len(list(self._screenshots.iterdir())) + 1
-        name = re.sub(r"\W+", "-", expected)[:40]
-        self.page.screenshot(path=self._screenshots / f"{number:02}-{name}.png", full_page=True)
-        assert list_barriers(self.page) == [], self.page.url
+        if IS_FULL:
+            number = len(list(self._screenshots.iterdir())) + 1
+            name = re.sub(r"\W+", "-", expected)[:40]
+            self.page.screenshot(path=self._screenshots / f"{number:02}-{name}.png", full_page=True)
+        kinds = set(self.page.evaluate(LIST_ELEMENT_KINDS))
+        self._is_new_page = IS_FULL or not kinds <= _checked_kinds
+        if self._is_new_page:
+            assert list_barriers(self.page) == [], self.page.url
+            _checked_kinds.update(kinds)
         assert self.page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
     def press(self, name: str, expected: str, within: Locator | None = None) -> None:
@@ -124,6 +140,9 @@ class KeyboardUser:
     def _tab_to(self, controls: Locator) -> None:
         assert controls.count(), f"{self.page.url} has no {controls}"
         control = controls.first.element_handle()
+        if not self._is_new_page:  # Start from the previous tab stop.
+            control.focus()
+            self.page.keyboard.press("Shift+Tab")
         for _ in range(TAB_STOPS_MAX):
             if control.evaluate("control => control === document.activeElement"):
                 return

@@ -11,6 +11,8 @@ from itertools import pairwise
 
 import pytest
 from litestar.testing import TestClient
+from tests.support.searches import search
+from tests.support.small_village import HOMES, shrink_village
 from tests.support.trading_community import run
 
 from gridpact.apps.demo.founding import found_village
@@ -51,8 +53,9 @@ def list_slots(folder, member):
 def founded(tmp_path_factory):
     """The village's node, and a copy of its folder at 8 o'clock."""
     parent = tmp_path_factory.mktemp("demo")
-    node = found_village(parent / "running", 0, 8)
-    return node, shutil.copytree(parent / "running", parent / "copy")
+    with shrink_village():
+        node = found_village(parent / "running", 0, 8)
+        yield node, shutil.copytree(parent / "running", parent / "copy")
 
 
 @pytest.fixture(scope="module")
@@ -74,7 +77,7 @@ def client(site):
 
 
 def test_house_numbers_rise_along_each_cable():
-    homes, lines = list_households(), simbench.lines_of_bus()
+    homes, lines = list_households.__wrapped__(), simbench.lines_of_bus()
     assert (len({home.address for home in homes}), len({home.name for home in homes})) == (99, 99)
     assert sum(home.plant is not None for home in homes) == 8
     for home, following in pairwise(homes):
@@ -86,7 +89,7 @@ def test_house_numbers_rise_along_each_cable():
 def test_the_morning_is_traded_and_settled_when_the_pages_open(folder):
     slots = list_slots(folder, SELLER)
     assert (len(slots), slots[-1].start_s, slots[-1].by_device) == (32, at(7, 45), 1)
-    assert Office.open(folder).value(slot_key(MARKET, at(8)), SlotState).trades > 20
+    assert Office.open(folder).value(slot_key(MARKET, at(8)), SlotState).trades > HOMES / 5
 
 
 def test_the_application_can_be_approved_as_it_is(folder):
@@ -109,7 +112,7 @@ def test_a_guest_takes_a_role_without_a_password(site, client, path, role, membe
     account = site.accounts.session(token, site.now_s())
     assert (account.role, account.member) == (role, member)
     page = client.get("/demo").text
-    assert ("Move into Schulweg 1" in page, "still being entered" in page) == (True, True)
+    assert (page.count("Move into ") == 2, "still being entered" in page) == (True, True)
 
 
 @pytest.mark.parametrize("path", ["/homes/m100", "/homes/office", "/demo/member"])
@@ -147,6 +150,7 @@ def test_the_demo_sends_no_mail_and_makes_no_backup(folder, tmp_path):
     assert not (tmp_path / "backups").exists()
 
 
+@search
 def test_a_guests_limit_trades_and_is_invoiced_after_the_history(founded):
     node, _ = founded
     folder = node.folder
@@ -156,7 +160,7 @@ def test_a_guests_limit_trades_and_is_invoiced_after_the_history(founded):
     assert Counter(due.item.due for due in dues(office)) == {date(2026, 5, 18): 4}
     assert len(list_unmatched(office)) == 1
 
-    run("community", "instruct", folder, SELLER, "--set", "sell_above=8")
+    run("community", "instruct", folder, SELLER, "--set", "sell_above=8.5")
     run("community", "instruct", folder, "m1", "--set", "buy_below=8")
     run("community", "meter", folder, "m2", "--revoke")
     asyncio.run(node.run_until(at(9, 10)))

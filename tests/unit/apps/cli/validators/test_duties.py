@@ -12,6 +12,7 @@ from urllib.request import urlopen
 
 import pytest
 from tests.support.node_runs import at, count_verdicts, read_phase, wait_until
+from tests.support.searches import cases
 from tests.support.trading_community import admit, day, day_file, found, init, run
 from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
@@ -162,7 +163,7 @@ def test_serve_runs_the_duties_and_reports_its_health(tmp_path):
     assert not door_path(folder).exists()
 
 
-@pytest.mark.parametrize("engine", ["pbft", "raft", "cometbft"])
+@cases("engine", ["pbft"], ["raft", "cometbft"])
 def test_a_standby_takes_over_from_a_killed_operator(tmp_path, engine):
     options = ("--local-validators", 4, "--engine", engine, "--term", "wait=1h")
     folder = init(tmp_path, "auction", "--rehearsal", 3600, *options)

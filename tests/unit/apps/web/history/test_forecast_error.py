@@ -1,8 +1,10 @@
-"""Backtest of the forecast on the demo's history; `pytest -s` prints the manual's figures."""
+"""Backtest of the forecast on the demo's history; at full size it prints the manual's figures."""
 
 from datetime import date, datetime, timedelta
 
 import numpy as np
+from tests.support.searches import search
+from tests.support.small_village import shrink_village
 
 from gridpact.apps.demo.founding import found_village
 from gridpact.apps.demo.history import write_history
@@ -23,9 +25,11 @@ def measure_hours(history, day):
     }
 
 
+@search
 def test_the_forecast_beats_the_same_hour_yesterday(tmp_path, open_folder):
-    path = found_village(tmp_path / "village", 0, 5).folder
-    write_history(path)
+    with shrink_village():
+        path = found_village(tmp_path / "village", 0, 5).folder
+        write_history(path)
     folder = open_folder(path, is_demo=True)
     errors, naive_errors, shares = [], [], []
     for day in days_between(date(2026, 3, 15), date(2026, 6, 29)):

@@ -10,6 +10,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from tests.papers.test_sun23_tracing import CURVES, wang
+from tests.support.searches import cases
 from tests.unit.energy.carbon.flows import random_flow
 
 from gridpact.energy.carbon.masking import problem_of
@@ -23,10 +24,6 @@ from gridpact.simulation.outsourcing.providers import Outcome, Provider, Terms, 
 LIAR = str(Path(__file__).with_name("liar.py"))
 PATIENCE_S = 600.0
 """No provider that answers takes this long, however busy the machine is."""
-
-
-WRONG = ["single", "nan", "number", "scaled", "zeros", "shape", "number-of-another", "noise"]
-ABSENT = ["crash", "silent", "refuses", "huge", "half"]
 
 
 def liar(name: str, *arguments: str) -> Provider:
@@ -76,7 +73,9 @@ def test_two_honest_providers_are_paid() -> None:
     assert outcome.strikes == ()
 
 
-@pytest.mark.parametrize("kind", WRONG)
+@cases(
+    "kind", ["nan", "shape", "number-of-another", "noise"], ["single", "number", "scaled", "zeros"]
+)
 def test_wrong_provider_is_detected_and_pays_for_the_third(kind: str) -> None:
     """Wrong answers under fresh masks disagree even with each other, giving two wrong results."""
     outcome, gained = run(Provider("I"), liar("II", kind), Provider("III"))
@@ -87,7 +86,7 @@ def test_wrong_provider_is_detected_and_pays_for_the_third(kind: str) -> None:
     assert outcome.standings.may_hire("I", 0)
 
 
-@pytest.mark.parametrize("kind", ABSENT)
+@cases("kind", ["silent", "huge", "half"], ["crash", "refuses"])
 def test_unresponsive_provider_is_replaced(kind: str) -> None:
     outcome, gained = run(Provider("I"), liar("II", kind), Provider("III"))
     assert_right(outcome)
