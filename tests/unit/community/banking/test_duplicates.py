@@ -54,6 +54,7 @@ def compare(earlier, rows):
         (row(5, "R-101"), row(5, "rent"), "POSSIBLE"),
         (row(5, "rent"), row(5, IBANS[0]), "POSSIBLE"),
         (row(5, "rent for June"), row(5, "rent"), "SAME"),
+        (row(5, "rent"), row(5, "rent for June"), "SAME"),
         (row(5, "rent June"), row(5, "june, rent"), "SAME"),
         (row(5, "rent"), row(5, "gift"), "ANONYMOUS"),
         (row(5, "rent"), row(5, "a"), "ANONYMOUS"),
@@ -143,6 +144,8 @@ def test_of_two_candidates_for_a_part_the_nearer_one_is_taken():
 def test_an_earlier_row_accounts_for_one_row_only():
     assert compare([(7, row(5))], [row(5), row(5)]) == ["SAME 7", None]
     assert compare([(7, row(300))], [row(300, "B-PAIR", 1), row(300, "a")]) == ["COVERED 7", None]
+    parts = [row(100, "R-101"), row(200, "R-102"), row(300, "R-103")]
+    assert compare([(7, row(300, "B-PAIR"))], parts) == ["COVERED 7", "COVERED 7", None]
     assert compare([(7, row(5))], []) == []
 
 
@@ -154,6 +157,7 @@ def test_an_earlier_row_accounts_for_one_row_only():
         ("R -- 101", ()),
         ("R-101R-102", ("R-101", "R-102")),
         ("9R-101A", ("R-101",)),
+        ("_R-101", ("R-101",)),
         ("AR-101 ZR-101 R-1019", ()),
         ("G R-103", ("GR-103",)),
         ("2026-0615", ("2026-0615",)),

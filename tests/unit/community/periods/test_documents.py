@@ -8,16 +8,19 @@ from itertools import product
 
 import msgspec
 import pytest
-from tests.support.community_folder import ADA, TODAY, join
+from tests.support.community_folder import ADA, FIRST, TODAY, day_file, join, take
 from tests.support.document_rules import broken_rules
 
 from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.factur_x import write_xml
+from gridpact.community.invoicing.types import Day, Vat
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
-from gridpact.community.periods.documents import documents_of
+from gridpact.community.periods.documents import _sum_energy, documents_of, make_writer, read_days
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, LineKind
+from gridpact.core.text.translation import Translator
+from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.days.types import midnight_s
 
 IBAN = "AT483200000012345864"
@@ -115,3 +118,55 @@ def test_a_note_explains_a_row_that_rounding_has_moved(office, energy_wh, has_no
     ]
     (invoice,) = documents_of(office, read_people(office.folder)[0], "2026-11", rows, TODAY)
     assert any("nur die Summe" in note for note in invoice.notes) == has_note
+
+
+def describe(document):
+    return [
+        (line.quantity_milli, line.price_micro, line.net_cents, line.first_day, line.last_day)
+        for line in document.lines
+    ]
+
+
+def test_a_month_has_one_row_for_each_price_and_each_corrected_day(office):
+    another_day = BillLine(midnight_s("2026-11-02"), LineKind.PURCHASE, 0, "", 766, 240_000, 0)
+    ada = read_people(office.folder)[0]
+    (invoice,) = documents_of(office, ada, "2026-11", [*lines()[:4], another_day], TODAY)
+    november, corrected = (date(2026, 11, 1), date(2026, 11, 30)), (date(2026, 10, 9),) * 2
+    assert describe(invoice) == [
+        (20_001, 140_000, 280, *november),
+        (42_000, 120_000, 504, *november),
+        (-6_000, 120_000, -72, *corrected),
+    ]
+    assert [line.what.startswith("Korrektur") for line in invoice.lines] == [False, False, True]
+    assert (invoice.first_day, invoice.last_day, invoice.total_cents) == (*november, 712)
+    assert (invoice.issued, (invoice.due - TODAY).days) == (TODAY, office.settings.due_days)
+
+
+def test_a_change_of_the_vat_rate_splits_the_rows_of_shared_energy():
+    days = list(days_between(date(2026, 11, 1), date(2026, 11, 30)))
+    before, after = Vat("S", 190), Vat("S", 160)
+    daily = [
+        BillLine(midnight_s(str(day)), LineKind.PURCHASE, 0, "", 1000, 240_000, 0) for day in days
+    ]
+    rows = _sum_energy(
+        daily, "invoice", Translator("en"), days, lambda day: before if day.day < 11 else after, {}
+    )
+    assert [(row.first_day.day, row.last_day.day, row.vat) for row in rows] == [
+        (11, 30, after),
+        (1, 10, before),
+    ]
+    assert [row.quantity_milli for row in rows] == [20_000, 10_000]
+
+
+def test_each_day_is_divided_between_the_community_and_the_grid(office):
+    """Ada takes 24 kWh and Sun feeds in 16, of which they share 8."""
+    take(office, day_file(office.folder.parent, FIRST))
+    ada, sun = read_people(office.folder)
+    days = [FIRST, FIRST.replace(day=2)]
+    assert read_days(office, ada, LineKind.PURCHASE, days) == ([Day(FIRST, 8_000, 16_000)], [])
+    assert read_days(office, sun, LineKind.SALE, days) == ([Day(FIRST, 8_000, 8_000)], [])
+    assert read_days(office, sun, LineKind.PURCHASE, days) == ([Day(FIRST, 0, 0)], [])
+
+
+def test_documents_use_the_notation_of_the_communitys_country(office):
+    assert make_writer(office, "2026-11", TODAY).translator == Translator("de", "AT", "EUR")

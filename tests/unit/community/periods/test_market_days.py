@@ -31,11 +31,14 @@ from gridpact.community.books.records import read_records
 from gridpact.community.books.result import compute_result
 from gridpact.community.invoicing.labels import REHEARSAL
 from gridpact.community.ledger_days import member_day
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.periods.close import preview
+from gridpact.community.periods.documents import note_estimates, read_days
 from gridpact.community.periods.mail import _message, letters_of
+from gridpact.community.periods.market_days import explain_open_days
 from gridpact.core.model import Bill, LineKind
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.kernel import Account, account_key
@@ -83,6 +86,21 @@ def test_close_says_when_imported_days_become_final(traded, tmp_path):
     report(folder, 30)
     text = " ".join(call("community", "close", folder, "2026-11").err.split())
     assert re.search(r"imported. The node has to run until \d December 2026, \d\d:00", text)
+
+
+def test_close_names_a_day_that_the_market_has_not_opened(traded):
+    office = Office.open(traded)
+    (problem,) = explain_open_days(office, [date(2026, 12, 20)])
+    assert "price authority" in str(problem)
+
+
+def test_a_day_with_estimates_gets_a_note(tmp_path):
+    folder = start(tmp_path)
+    trade(folder, 32, 1)
+    run("community", "close", folder, "2026-11")
+    office = Office.open(folder)
+    _, notes = read_days(office, read_people(folder)[0], LineKind.PURCHASE, [date(2026, 11, 29)])
+    assert notes == [note_estimates(1, 1)]
 
 
 def test_status_counts_a_final_day_that_is_not_billed_yet(traded):
@@ -163,6 +181,7 @@ def test_penalties_have_their_own_document_without_vat(tmp_path):
     invoice, penalties = list_documents(folder, "m1")
     assert {line.vat.category for line in invoice.lines} == {"S"}
     assert [(line.item, line.vat.category) for line in penalties.lines] == [("penalty", "O")]
+    assert penalties.lines[0].vat.reason
     assert "Statement of penalties" in read_text(folder, penalties)
     assert "Penalties" in run("community", "invoices", folder)
     path, code = find_pdf(folder, penalties), penalties.check_code

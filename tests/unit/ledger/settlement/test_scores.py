@@ -42,6 +42,11 @@ def fulfilled_deal(seller: str, buyer: str, energy: int) -> Delivery:
     return deal(seller, buyer, energy, energy, energy)
 
 
+def test_a_newcomer_starts_without_points():
+    assert first_parts(has_quota=True) == ScoreParts(0, 0, 0, 0, 0, 0, 0)
+    assert first_parts(has_quota=False) == ScoreParts(0, 0, 0, 0, None, 0, 0)
+
+
 # Credit: equations 14 to 17
 
 

@@ -1,5 +1,7 @@
 """The header, columns, accounts, directions and balances of tables in unusual shapes."""
 
+from datetime import date
+
 import pytest
 from tests.unit.community.banking.readers.test_table import ADA, OTHER, OWN, cents, read
 
@@ -26,6 +28,7 @@ def list_faulty_lines(text, **options):
         ('"SEP=;"|\ufeffa; "b;c";="007"|;;|d  e;f', {2: ("a", "b;c", "007"), 4: ("d e", "f")}),
         ('a;"b|c";d|e;f', {1: ("a", "b c", "d"), 3: ("e", "f")}),
         (f'a;"b|{DAY};c";d', {1: ("a", "b"), 2: (DAY, 'c"', "d")}),
+        (f'a;"b|"{DAY}";c;d', {1: ("a", "b"), 2: (DAY, "c", "d")}),
         (f'a;"b|{DAY};c"', {1: ("a", f"b {DAY};c")}),
         (f'a; "b;c"d|{DAY};e', {1: ("a", "b;cd"), 2: (DAY, "e")}),
         (f"a;b|c;d|{DAY},12", {1: ("a;b",), 2: ("c;d",), 3: (DAY, "12")}),
@@ -308,3 +311,26 @@ def test_a_row_that_may_be_a_damaged_transaction_is_rejected(text, line):
 def test_a_short_row_may_lack_only_texts():
     assert cents(f"Datum;Betrag;Text|{DAY};-1;a|{DAY};-2") == [-100, -200]
     assert cents(f"Heading|{DAY};-1") == [-100]
+
+
+def test_a_running_balance_is_read_with_the_decimal_mark_of_the_file():
+    text = f"Datum;Betrag;Saldo|{DAY};-1,00;1.251|{DAY};-1,00;1.250"
+    assert read(text).balance_checked
+
+
+@pytest.mark.parametrize(
+    ("rows", "options", "day"),
+    [
+        ("03/04/2026;a;-1|13/04/2026;Total;", {}, date(2026, 4, 3)),
+        ("03/04/2026;a;-1|04/13/2026;Total;", {}, date(2026, 3, 4)),
+        ("03/04/2026;a;-1", {"use_defaults": True}, date(2026, 4, 3)),
+        ("03/04/2026;a;-1|03/05/2026;b;-1", {"use_defaults": True}, date(2026, 3, 4)),
+    ],
+)
+def test_other_rows_settle_the_order_of_day_and_month(rows, options, day):
+    assert read(f"Date;Text;Amount|{rows}", **options).rows[0].day == day
+
+
+def test_a_skipped_row_is_reported_with_its_text():
+    (skipped,) = read(f"Datum;Text;Betrag|{DAY};a;-1|Printed today;by;bank").skipped
+    assert (skipped.place, skipped.text) == ("s.csv:3", "Printed today | by | bank")
