@@ -168,6 +168,7 @@ class Workers:
 
 @pytest.fixture
 def workers(monkeypatch: pytest.MonkeyPatch) -> Workers:
+    monkeypatch.setattr("gridpact.node.engine.embedded.INLINE_CHECKS", 0)
     return Workers(monkeypatch)
 
 

@@ -24,6 +24,8 @@ from gridpact.node.engine.local import LiveLedger, LocalEngine
 from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.storage.store import LedgerStore
 
+INLINE_CHECKS = 300
+"""Signatures that are checked before a worker is started, which takes longer than that many."""
 CHECKED_AT_ONCE = 32
 """Signatures per batch for the worker, which verifies while senders sign the next ones."""
 BLOCK_MIN = 1_000
@@ -54,7 +56,7 @@ class EmbeddedEngine(LocalEngine):
         """Time spent executing and storing blocks."""
         self._clock = header_time
         self._jumped_s = 0
-        self._verifier = VerifierProcess()
+        self._verifier = VerifierProcess(INLINE_CHECKS)
         self._inbox: list[tuple[Transaction, bytes]] = []
         self._ready: list[Candidate] = []
         self._has_ready = asyncio.Event()

@@ -34,7 +34,10 @@ class _Batch(NamedTuple):
 class VerifierProcess(asyncio.SubprocessProtocol):
     """A worker that checks signatures, and the pipe to it."""
 
-    def __init__(self) -> None:
+    def __init__(self, inline_checks: int = 0) -> None:
+        """Prepare the worker, which starts with the first batch beyond `inline_checks` checks."""
+        self._inline_checks = inline_checks
+        """Number of checks that this process may still do itself."""
         self._batches: deque[_Batch] = deque()
         """Outstanding batches, in the order in which the worker answers them."""
         self._answers = bytearray()
@@ -54,9 +57,13 @@ class VerifierProcess(asyncio.SubprocessProtocol):
         Results arrive in request order. If the worker dies, it is replaced and the batches are
         resent once; a second failure raises BrokenPipeError.
         """
+        answer: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
+        self._inline_checks -= len(checks)
+        if self._inline_checks >= 0:  # No batch has gone to the worker yet, so the order holds.
+            answer.set_result(bytes(signature_worker.verify_signature(*check) for check in checks))
+            return answer
         parts = [part for check in checks for part in check]
         frame = signature_worker.HEADER.pack(len(checks)) + b"".join(parts)
-        answer: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
         self._batches.append(_Batch(frame, len(checks), answer))
         if self._worker is not None:
             self._stdin().write(frame)

@@ -82,3 +82,18 @@ def test_a_worker_that_always_dies_is_an_error(monkeypatch: pytest.MonkeyPatch) 
 
     with pytest.raises(BrokenPipeError, match="signatures cannot be checked"):
         asyncio.run(run())
+
+
+def test_the_first_checks_need_no_worker_and_get_the_same_verdicts() -> None:
+    public, secret = crypto_sign_keypair()
+    signature = crypto_sign(bytes(32), secret)[:64]
+    checks = [(public, bytes(32), signature), (public, b"\1" * 32, signature)]
+
+    async def work() -> list[tuple[list[bool], bool]]:
+        verifier = VerifierProcess(inline_checks=3)
+        try:
+            return [(await verifier.verify(checks), verifier._worker is None) for _ in range(2)]
+        finally:
+            await verifier.close()
+
+    assert asyncio.run(work()) == [([True, False], True), ([True, False], False)]
