@@ -14,7 +14,7 @@ from gridpact.ledger.governance.types import Vote, list_proposals
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node.client.submission import send
+from gridpact.node.client.submission import send, wait_until_current
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.replica.folders import LEDGER
@@ -90,6 +90,7 @@ def submit_proposal(folder: Path, key: SigningKey, draft: ProposalDraft) -> Prop
 
 def cast_vote(folder: Path, key: SigningKey, number: int, *, approves: bool) -> ProposalSummary:
     """Approve or reject a proposal, and enact it if it is now due; raises as `submit_proposal`."""
+    wait_until_current(folder / LEDGER)  # Another validator may have committed it a moment ago.
     with read_ledger(folder / LEDGER) as view:
         author, summaries = _open_author(folder, view, key), summarize_proposals(view)
     summary = next((item for item in summaries if item.number == number), None)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Mapping, Sequence
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from math import inf
 from pathlib import Path
 from threading import Lock
@@ -155,6 +155,25 @@ def read_peer_status(home: Path) -> PeerStatus | None:
         return asyncio.run(asyncio.wait_for(ask(), STATUS_S))
     except TimeoutError:
         return None
+
+
+@starts_a_loop
+def wait_until_current(ledger: Path) -> None:
+    """Wait until a running validator has stored every block that its network has committed.
+
+    Without a node or a quorum, this returns after a few seconds at most.
+    """
+
+    async def read() -> None:
+        engine = await RemoteEngine.connect([door_path(ledger.parent)])
+        try:
+            await engine.values([])  # A validator's reads are linearizable.
+        finally:
+            await engine.close()
+
+    if runs_by_itself(ledger) and is_listening(door_path(ledger.parent)):
+        with suppress(TimeoutError):
+            asyncio.run(asyncio.wait_for(read(), STATUS_S))
 
 
 def _has_node(ledger: Path) -> bool:
