@@ -137,7 +137,11 @@ def compare_with_proof(
     ]
     where = "not in this proof, as it was corrected later"
     if not old:
-        where = "not in this proof; this is correct only if the document replaces a cancelled one"
+        # A replacement takes over the corrections that would have been on the next document.
+        where = (
+            "not in this proof; this is correct only if this or an earlier document "
+            "replaces a cancelled one"
+        )
     changed = [part for part, amount in other.items() if abs(amount) >= cents]
     texts += [f"  {where}: {part} {other[part] * (1 if old else -1):.2f}" for part in changed]
     if unproved_wh:

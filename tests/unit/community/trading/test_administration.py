@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from datetime import date
 
@@ -146,6 +147,15 @@ def test_barriers_during_a_change_of_terms_keep_the_later_terms(planned):
     for task in plan_terms(office, {"retail": "31"}, day(2)):
         office.write([task], key)
     assert read_prices_cents(planned) == [(31, 8), (31, 7), (31, 6)]
+
+
+def test_a_change_names_the_later_terms_that_it_reaches(planned):
+    def list_warned_days(change):
+        output = call("community", "terms", planned, change, "--from", day(2)).err
+        return re.findall(r"^! .*--from (\S+)\.$", output, re.MULTILINE)
+
+    assert list_warned_days("feed_in=7.5") == []
+    assert list_warned_days("retail=31") == [str(day(5)), str(day(9))]
 
 
 def test_a_device_key_is_issued_and_revoked(folder, tmp_path):

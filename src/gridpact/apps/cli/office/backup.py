@@ -78,6 +78,10 @@ def confirm_restore(
             "Periods that were closed after the backup get new documents when you close them "
             "again. Tell the members that these replace the earlier ones."
         )
+    typer.echo(
+        "First cancel again each document that was cancelled after the backup, and close its "
+        "period. Otherwise members get its corrections a second time on their next invoice."
+    )
 
 
 def rebuild(

@@ -262,6 +262,8 @@ def close(
     new = [page.stem for page in pages if page.name not in before]
     listed = f"; new: {', '.join(new) or 'none'}" if before else ""
     typer.echo(f"{counted(len(pages), 'document')}{where}{listed}")
+    if not pages and period in office.issued_periods():
+        typer.echo(f"{period} is closed; later changes to its days go on the next documents")
     numbers = {page.stem for page in pages}
     output.print_documents(office, numbers, period=period, files=pages, new=new, quality=quality)
 

@@ -27,7 +27,7 @@ def instruct(
 ) -> None:
     """Show or change the standing instructions by which a member's agent trades.
 
-    A change applies to the slots in which the agent has not yet ordered.
+    In a market with an order book, a change of limits or a pause also withdraws the open orders.
 
     Example: `gridpact community instruct sonnfeld "Ada Moser" --set sell_above=12`
     """

@@ -73,7 +73,9 @@ def terms(
     elif changes:
         values, key = parse_assignments(changes), open_key(office, passphrase_file)
         office.finish(key)
+        before = office.terms.terms
         office.write(plan_terms(office, values, first_day.date() if first_day else None), key)
+        _warn_of_later_changes(before, office.terms.terms)
     _print_terms(office.terms.terms)
     settings = office.settings
     today = datetime.fromtimestamp(office.now_s(), settings.zone).date()
@@ -85,6 +87,22 @@ def terms(
     coming = (dated for dated in office.terms.terms if dated.start_s >= current_s)
     for warning in dict.fromkeys(text for dated in coming for text in warn_of_low_prices(dated)):
         typer.echo(f"! {warning}")
+
+
+def _warn_of_later_changes(before: Sequence[MarketTerms], after: Sequence[MarketTerms]) -> None:
+    """Name the later terms that took over a new value, because they had repeated the old one."""
+    from gridpact.community.trading.terms import format_terms
+
+    old = {dated.first_day: format_terms(dated) for dated in before}
+    changed = [dated for dated in after if format_terms(dated) != old.get(dated.first_day)]
+    for dated in changed[1:]:
+        values = format_terms(dated).items() - old[dated.first_day].items()
+        listed = " ".join(f"{name}={text}" for name, text in sorted(values))
+        typer.echo(
+            f"! The terms from {dated.first_day} now have {listed} too. If the change should end "
+            f"there, set the former value with --from {dated.first_day}.",
+            err=True,
+        )
 
 
 def _print_terms(history: Sequence[MarketTerms]) -> None:
