@@ -47,17 +47,17 @@ NAMES = (
     "panda_four_load_branch",
     "four_loads_with_branches_out",
     "ieee_european_lv_asymmetric",
-    "lv_schutterwald",
     "case33bw",
 )
 """pandapower networks without PV buses, that is, without voltage-controlling generators."""
-SIMILAR_NAMES = (
+MORE_NAMES = (
     "create_kerber_landnetz_freileitung_2",
     "create_kerber_landnetz_kabel_2",
     "create_kerber_dorfnetz",
     "create_kerber_vorstadtnetz_kabel_1",
     "create_kerber_vorstadtnetz_kabel_2",
     "mv_oberrhein",
+    "lv_schutterwald",
 )
 
 
@@ -96,7 +96,7 @@ def assert_same(flow: Any, net: Any, row: int = 0) -> None:
     assert flow.losses_w[row] == pytest.approx(losses_w, abs=0.5, rel=1e-5)
 
 
-@cases("name", NAMES, SIMILAR_NAMES)
+@cases("name", NAMES, MORE_NAMES)
 def test_networks_of_pandapower(name: str, tmp_path: Path) -> None:
     created = getattr(networks, name)()
     net = created[0] if isinstance(created, tuple) else created

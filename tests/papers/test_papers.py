@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.lab.studies.auction.study import run_study as auction
 from gridpact.lab.studies.chains import study as chains
+from gridpact.lab.studies.community.study import run_study as community
 from gridpact.lab.studies.consensus import study as consensus
 from gridpact.lab.studies.delegates.study import run_study as delegates
 from gridpact.lab.studies.microgrids.study import run_study as microgrids
@@ -103,7 +103,7 @@ def test_all_claims_are_answered_as_documented(
     monkeypatch.setattr(consensus, "WANTED", (1.0,))
     monkeypatch.setattr(chains, "COMMUNITIES", (1, 16))
     fewer = {
-        "auction": auction,
+        "community": lambda: community(seeds=1),
         "consensus": lambda: consensus.run_study(seeds=2),
         "delegates": lambda: delegates(seeds=20),
         "microgrids": lambda: microgrids(seeds=3),

@@ -7,7 +7,7 @@ import json
 from pathlib import Path
 
 from tests.released.network import ORDERS, SLOTS, decide
-from tests.unit.apps.cli.small_run import call, write_scenario
+from tests.unit.apps.cli.small_run import SCENARIO, call, write_scenario
 
 from gridpact.lab.workload import Workload
 from gridpact.node import audit_ledger
@@ -44,7 +44,8 @@ def test_a_decision_is_verified_offline_and_a_forged_one_refused(tmp_path: Path)
 def test_a_finished_run_leaves_bills_that_its_validators_signed(tmp_path: Path) -> None:
     """The reader knows the validators' keys and nothing of the ledger."""
     out = tmp_path / "out"
-    done = call("run", write_scenario(tmp_path), "--engine", "pbft", "--out", out, "--json")
+    text = SCENARIO.replace("slot_length_s = 3600", "slot_length_s = 21_600")
+    done = call("run", write_scenario(tmp_path, text), "--engine", "pbft", "--out", out, "--json")
     assert done.code == 0, done.err
     ledger = json.loads((out / "run.json").read_text())["ledger"]
     root, height = ledger["record_hash"], ledger["height"]

@@ -52,7 +52,7 @@ def test_a_day_with_market_quotes_and_protocol_of_others(
     text = scenario.read_text().replace(
         'quoting = "shaded"\nshade_max_percent = 60', 'quoting = "evening"'
     )
-    scenario.write_text(text)
+    scenario.write_text(text.replace("slot_length_s = 3600", "slot_length_s = 21_600"))
     options = ("--market", "sellers-price", "--engine", "patient-pbft", "--json")
     summary = json.loads(call(installed, "run", scenario, *options, "--out", tmp_path / "out"))
     assert summary["traded_wh"] > 0

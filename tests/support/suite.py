@@ -26,8 +26,8 @@ RESULTS = Path("out/tests")
 """Folder in which the last run of each part has left its durations."""
 PARTS = ("quick", "services", "rest")
 
-QUICK_BUDGET_S = 300.0
-"""Processor seconds. Two cores need half of that, plus about a minute to start and collect."""
+QUICK_BUDGET_S = 150.0
+"""Recorded processor seconds. This leaves room for collection, and for a much slower machine."""
 
 ESSENTIAL = {
     "the ledger": (

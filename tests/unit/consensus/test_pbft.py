@@ -223,15 +223,15 @@ def test_equivocation_below_the_threshold_causes_no_fork(seed: int, names: str) 
     assert run_under_faults(seed, ALL, names) > 20
 
 
-def run_seeds(count: int, names: str) -> None:
-    for seed in range(count):
+def run_seeds(count: int, names: str, first: int = 0) -> None:
+    for seed in range(first, first + count):
         run_under_faults(seed, ALL, names)
 
 
 def test_two_byzantine_replicas_of_four_fork_the_chain() -> None:
     """One fault beyond the threshold shows that the checks can fail."""
     with pytest.raises(Violation, match="state machine agreement"):
-        run_seeds(20, "abcdab")
+        run_seeds(20, "abcdab", first=16)  # The seeds before it cause no fork.
 
 
 def test_mutant_with_majority_quorums_forks(monkeypatch: pytest.MonkeyPatch) -> None:

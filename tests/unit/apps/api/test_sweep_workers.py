@@ -37,7 +37,7 @@ def expected(scenario):
 def cluster_of(workers, failures=3):
     """A scheduler with workers, one of which `kill` ends while it works."""
     import dask
-    from distributed import Client, LocalCluster  # half a second, for slow tests only
+    from distributed import Client, LocalCluster  # Importing it takes half a second.
 
     with (
         dask.config.set({"distributed.scheduler.allowed-failures": failures}),

@@ -310,7 +310,7 @@ def invoiced_folder(tmp_path_factory):
 
 @contextmanager
 def serve(kind, request, parent, *, is_thorough=False):
-    """Serve a copy of a kind of folder. Only in slow tests is a market invoiced and crawled."""
+    """Serve a copy of a kind of folder. Only a thorough one is invoiced and crawled."""
 
     def refuse(*_, **__):
         raise ConnectionRefusedError
@@ -329,7 +329,7 @@ def serve(kind, request, parent, *, is_thorough=False):
         # The forms may store any text as the mail server.
         patch.setattr(mail, "SMTP", refuse)
         patch.setattr(mail, "SMTP_SSL", refuse)
-        if kind == "S" or (is_thorough and kind != "W"):
+        if is_thorough and kind != "W":
             crawl_site(server)
         yield server
 
@@ -412,13 +412,8 @@ def test_the_table_lists_every_route(server):
 
 
 def test_the_table_lists_every_route_of_an_organisers_market(tmp_path):
-    # Its requests are left to the slow tests.
     with serve_site("C", contract_market.new_market(tmp_path).folder) as server:
         test_the_table_lists_every_route(server)
-
-
-def test_denied_requests_change_nothing(server):
-    check_denied_requests(server)
 
 
 def test_a_real_community_has_no_guests(server):
@@ -443,7 +438,9 @@ def test_other_hosts_are_rejected(server, host):
 
 
 @pytest.mark.parametrize("kind", "STVWC")
-def test_all_kinds_of_requests_cause_no_server_error(kind, request, tmp_path):
+def test_denied_requests_change_nothing_and_permitted_ones_cause_no_server_error(
+    kind, request, tmp_path
+):
     with serve(kind, request, tmp_path, is_thorough=True) as server:
         check_denied_requests(server)
         check_permitted_requests(server)

@@ -40,6 +40,8 @@ TABLE = (
     f"Ben Kern;{BEN};Verbrauch;29.06.2025;30.06.2025\n"
 )
 AUCTION = ("--market", "auction")
+KINDS_OF_MARKET = ("auction", "bilateral", "blocks", "microgrid", "requests")
+"""The other markets use the order book, as the auction does."""
 
 
 @pytest.fixture(scope="module")
@@ -196,7 +198,7 @@ def test_a_move_that_is_killed_anywhere_works_or_is_completed(folder, tmp_path, 
         assert audit_ledger(copy / LEDGER).violations == []
 
 
-@pytest.mark.parametrize("market", [name for name in MARKETS if name != "sharing"])
+@cases("market", KINDS_OF_MARKET, sorted(MARKETS.keys() - {"sharing", *KINDS_OF_MARKET}))
 def test_a_market_is_left_once_its_slots_are_final(tmp_path, market):
     options = ("--term", "wait=1h", "--term", "retail=30", "--carbon", "200")
     folder = trading_community.found(tmp_path, market, *options).folder
