@@ -314,3 +314,11 @@ def test_no_bill_is_made_where_nothing_tells_who_feeds_in(tmp_path: Path) -> Non
     told = "\n".join(["Name;Zählpunkt;Art", f"ada;{ADA};Bezug", f"sun;{SUN};Einspeisung"])
     meters.write_text(silent)
     assert cents(look(tmp_path, meters, table=told + "\n")) == {"ada": [144], "sun": [144]}
+
+
+def test_the_days_of_a_member_add_up_its_metering_points(tmp_path: Path) -> None:
+    """Ada also has Ben's meter, so she gets 6 + 3 kWh on each day."""
+    table = TABLE.replace("ben;", "ada;")
+    (invoice,) = look(tmp_path, write_meters(tmp_path), table=table).outcomes[0].documents
+    assert [(day.community_wh, day.grid_wh) for day in invoice.days] == [(9000, 0)] * 2
+    assert invoice.total_cents == 216

@@ -34,3 +34,8 @@ def test_code_equals_that_of_segno(seed):
 def test_impossible_amount_is_rejected(cents):
     with pytest.raises(ValueError, match=f"amount of {cents} cents"):
         draw_payment_code(COMMUNITY, cents, "2026-0001")
+
+
+@pytest.mark.parametrize("cents", [1, AMOUNT_MAX_CENTS])
+def test_the_smallest_and_largest_amounts_have_a_code(cents):
+    assert "<svg" in draw_payment_code(COMMUNITY, cents, "2026-0001")

@@ -224,6 +224,10 @@ def test_preview_has_no_xml_and_needs_no_account() -> None:
         (replace(INVOICE, buyer=replace(MEMBER, name="\U0010fffd")), "install a font"),
         (replace(INVOICE, mandate=MANDATE, buyer=replace(MEMBER, iban="")), "collects from"),
         (replace(SELF_BILLED, seller=replace(MEMBER, tax_number="")), "seller.tax_number"),
+        (
+            taxed(replace(SELF_BILLED, seller=replace(MEMBER, tax_number="")), SMALL),
+            "seller.tax_number",
+        ),
         (taxed(INVOICE, vat_of("AT", "reverse_charge")), "buyer.vat_id"),
         (taxed(INVOICE, Vat("E")), "needs rate 0 and a reason"),
         (

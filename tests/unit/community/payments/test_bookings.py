@@ -28,6 +28,7 @@ from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import account_items, dues, entries_of, payable_items
 from gridpact.community.payments.batches import files_for_bank, prepare
+from gridpact.community.payments.bookings import confirm_refunds
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.periods.cancellation import cancel
@@ -414,3 +415,10 @@ def test_cash_follows_the_open_amount_but_never_a_sepa_file(treasurer):
 def test_a_caller_cannot_change_the_cached_items(treasurer):
     account_items(treasurer.office).clear()
     treasurer.check(UNPAID)
+
+
+def test_an_invoice_that_is_paid_exactly_gets_no_refund(treasurer):
+    treasurer.write("a.csv", f"01;{ADAS};2026-0001;0,96")
+    assert treasurer.count("a.csv") == {"booked": 1}
+    with pytest.raises(InputError):
+        confirm_refunds(treasurer.office, ["2026-0001"])

@@ -7,8 +7,16 @@ from itertools import pairwise
 import msgspec
 import pytest
 
-from gridpact.core.model import CarbonLine, CarbonStatement, Contract, MemberCarbon, Side
-from gridpact.ledger.settlement.carbon import NO_CARBON, add_carbon, purchases_wh
+from gridpact.core.model import (
+    CarbonLine,
+    CarbonRules,
+    CarbonStatement,
+    Contract,
+    MemberCarbon,
+    Side,
+)
+from gridpact.core.model.certificates import DailyUse
+from gridpact.ledger.settlement.carbon import NO_CARBON, add_carbon, purchases_wh, with_certificates
 
 
 def contract(side: Side, energy_wh: int, curtailed_wh: int = 0) -> Contract:
@@ -91,3 +99,12 @@ def test_lines_may_come_in_any_portions() -> None:
         stated = add_carbon(stated, LINES[first:end], [])
     assert stated == whole
     assert msgspec.structs.astuple(add_carbon(whole, [], [])) == msgspec.structs.astuple(whole)
+
+
+def test_certificates_replace_only_the_market_based_part_of_a_statement():
+    """The surplus certificates of the first slot do not cover the second."""
+    statement = msgspec.structs.replace(NO_CARBON, load_wh=800, load_ug=9)
+    use = DailyUse([0, 900], [300, 500], [400, 100], 0, 0, [])
+    assert with_certificates(statement, use, CarbonRules(40, 300)) == msgspec.structs.replace(
+        statement, bought_wh=400, bought_ug=16_000, supplied_wh=400, supplied_ug=120_000
+    )
