@@ -420,5 +420,6 @@ def test_a_caller_cannot_change_the_cached_items(treasurer):
 def test_an_invoice_that_is_paid_exactly_gets_no_refund(treasurer):
     treasurer.write("a.csv", f"01;{ADAS};2026-0001;0,96")
     assert treasurer.count("a.csv") == {"booked": 1}
-    with pytest.raises(InputError):
+    with pytest.raises(InputError) as error:
         confirm_refunds(treasurer.office, ["2026-0001"])
+    assert [problem.where for problem in error.value.problems] == ["2026-0001"]
