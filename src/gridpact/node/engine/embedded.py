@@ -25,7 +25,7 @@ from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.storage.store import LedgerStore
 
 INLINE_CHECKS = 300
-"""Signatures that are checked before a worker is started, which takes longer than that many."""
+"""Number of signatures checked in this process. Starting a worker takes longer than these."""
 CHECKED_AT_ONCE = 32
 """Signatures per batch for the worker, which verifies while senders sign the next ones."""
 BLOCK_MIN = 1_000

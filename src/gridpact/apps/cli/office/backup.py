@@ -79,8 +79,8 @@ def confirm_restore(
             "again. Tell the members that these replace the earlier ones."
         )
     typer.echo(
-        "First cancel again each document that was cancelled after the backup, and close its "
-        "period. Otherwise members get its corrections a second time on their next invoice."
+        "If you cancelled a document after the backup, cancel it again and close its period before "
+        "you close a later one. Otherwise the member gets its corrections a second time."
     )
 
 
