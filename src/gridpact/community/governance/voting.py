@@ -108,6 +108,14 @@ def cast_vote(folder: Path, key: SigningKey, number: int, *, approves: bool) -> 
     return _conclude(folder, author, number)
 
 
+def enact_due_proposals(folder: Path, key: SigningKey) -> None:
+    """Enact the proposals that are approved and due; raises as `submit_proposal`."""
+    with read_ledger(folder / LEDGER) as view:
+        author = _open_author(folder, view, key)
+    while _enact_next(folder, author):
+        pass
+
+
 def _open_author(folder: Path, view: StoreView, key: SigningKey) -> Author:
     if (version := rules_version(rules_of(view.genesis), view)) < GOVERNANCE_SINCE:
         text = (
@@ -137,12 +145,17 @@ def _send(folder: Path, author: Author, kind: Kind, body: Wire) -> None:
         raise InputError([Problem("proposal", text)])
 
 
-def _conclude(folder: Path, author: Author, number: int) -> ProposalSummary:
-    """Enact a due proposal without waiting for the node; return proposal `number`'s summary."""
+def _enact_next(folder: Path, author: Author) -> bool:
+    """Enact the oldest due proposal without waiting for the node; return whether that succeeded."""
     with read_ledger(folder / LEDGER) as view:
         context = Context(view, view.genesis.markets[0], author.party, read_market_time_s(view))
-        due = [step for step in enact_proposals(context) if isinstance(step, Request)]
-    for request in due:
-        _submit(folder, author, request.kind, request.body)  # a duty may have enacted it already
+        due = next((step for step in enact_proposals(context) if isinstance(step, Request)), None)
+    # A rejection is no error, because a duty may have enacted the proposal already.
+    return due is not None and _submit(folder, author, due.kind, due.body) == Verdict.ACCEPTED
+
+
+def _conclude(folder: Path, author: Author, number: int) -> ProposalSummary:
+    """Enact a due proposal, and return the summary of proposal `number`."""
+    _enact_next(folder, author)
     with read_ledger(folder / LEDGER) as view:
         return next(item for item in summarize_proposals(view) if item.number == number)

@@ -7,14 +7,11 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from gridpact.community.office import Task
 from gridpact.community.trading.terms import change_terms, format_terms
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.rules.terms import MarketTerms, TermsHistory, terms_key
-from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
-from gridpact.ledger.rules.transactions import Kind
 from gridpact.operations.view import EntriesView, LedgerView
 
 if TYPE_CHECKING:
@@ -66,20 +63,6 @@ def revise_terms(
         changes = {key: text for key, text in changes.items() if own.get(key) == old.get(key)}
         revised.append(change_terms(terms, changes, market, max_price_cents))
     return revised
-
-
-def plan_terms(office: Office, changes: Mapping[str, str], first_day: date | None) -> list[Task]:
-    """Return the transactions that change the market terms on a ledger with a single validator."""
-    view, limit = EntriesView(office.genesis, office.entries), office.settings.general_profile
-    revised = revise_terms(view, office.market, changes, first_day, limit.max_price)
-    # A barrier applies them in the order of `submitted_ms`, and each drops all later terms.
-    tasks = [
-        Task(Kind.MARKET_TERMS, SetTerms(terms, order), None, f"terms from {terms.first_day}")
-        for order, terms in enumerate(revised)
-    ]
-    # A crash may leave only the first transactions, so each is sent after all that it would drop.
-    # The later terms then follow again, in case a running node has passed a barrier in between.
-    return [*reversed(tasks), *tasks[1:]]
 
 
 def _get_history(view: LedgerView, market: Market) -> TermsHistory:

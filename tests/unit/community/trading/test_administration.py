@@ -14,15 +14,17 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.meter.settings import read_device
 from gridpact.community import office as office_module
+from gridpact.community.governance import voting
 from gridpact.community.office import Office
 from gridpact.community.office_key import replace_key
-from gridpact.community.trading.terms_update import plan_terms
 from gridpact.core.errors import StoreError
 from gridpact.core.model import Party, SlotState
 from gridpact.core.model.certificates import Device
 from gridpact.energy.grid.reference import BUILT_IN, load_network
 from gridpact.ledger.rules.meters import active_meters
+from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import Author, Written
 from gridpact.node.signer.keyfile import SigningKey, unlock
 from gridpact.operations.view import EntriesView
 
@@ -126,27 +128,41 @@ def planned(folder):
     return folder
 
 
-@pytest.mark.parametrize("sent", [1, 2, 3])
-def test_an_interrupted_change_of_terms_keeps_the_later_terms(planned, monkeypatch, sent):
-    def send_some(ledger, written):
-        send(ledger, written[:sent])
-        raise StoreError("killed")
+def interrupt_change(monkeypatch, folder, sent):
+    """Run a change of the retail price that is killed after some of its transactions."""
+    allowed = iter(range(sent))
 
-    change = ("community", "terms", planned, "retail=31", "--from", day(2))
+    def send_some(ledger, written, *options):
+        verdicts = []
+        for transaction in written:
+            if next(allowed, None) is None:
+                raise StoreError("killed")
+            # A running node can pass a barrier after any transaction.
+            verdicts += send(ledger, [transaction], *options)
+            send(ledger, [Written(office, Kind.BARRIER, Barrier(0), None)])
+        return verdicts
+
+    office = Author("office", unlock(folder / "office-key.json").sign)
     with monkeypatch.context() as patch:
         patch.setattr(office_module, "send", send_some)
-        assert "killed" in call(*change).err
-    Office.open(planned).finish(unlock(planned / "office-key.json"))
-    assert [feed_in for _, feed_in in read_prices_cents(planned)] == [8, 7, 6]
-    run(*change)
-    assert read_prices_cents(planned) == [(31, 8), (31, 7), (31, 6)]
+        patch.setattr(voting, "send", send_some)
+        return call("community", "terms", folder, "retail=31", "--from", day(2))
 
 
-def test_barriers_during_a_change_of_terms_keep_the_later_terms(planned):
-    office, key = Office.open(planned), unlock(planned / "office-key.json")
-    for task in plan_terms(office, {"retail": "31"}, day(2)):
-        office.write([task], key)
-    assert read_prices_cents(planned) == [(31, 8), (31, 7), (31, 6)]
+@pytest.mark.parametrize("sent", [0, 1, 2, 3])
+def test_an_interrupted_change_of_terms_is_applied_whole_or_not_at_all(planned, monkeypatch, sent):
+    before, after = read_prices_cents(planned), [(31, 8), (31, 7), (31, 6)]
+    interrupt_change(monkeypatch, planned, sent)
+    assert read_prices_cents(planned) in (before, after)
+    run("community", "terms", planned, "retail=31", "--from", day(2))
+    assert read_prices_cents(planned) == after
+
+
+def test_an_interrupted_change_does_not_overwrite_the_next_one(planned, monkeypatch):
+    assert "killed" in interrupt_change(monkeypatch, planned, sent=1).err
+    run("community", "terms", planned, "retail=25", "--from", day(9))
+    run("community", "advance", planned, day(1))  # The node's duties enact what is pending.
+    assert read_prices_cents(planned) == [(31, 8), (31, 7), (25, 6)]
 
 
 def test_a_change_names_the_later_terms_that_it_reaches(planned):

@@ -46,16 +46,11 @@ def terms(
     Example: `gridpact community terms sonnfeld retail=29 --from 2027-01-01`
     """
     from gridpact.apps.cli.validators.proposals import print_proposals
-    from gridpact.community.governance.drafts import ProposalDraft
-    from gridpact.community.governance.voting import submit_proposal
+    from gridpact.community.governance.terms_change import TermsChange, needs_approval
     from gridpact.community.office import SETTINGS
     from gridpact.community.tariffs.prices import cents_text
     from gridpact.community.trading.terms import warn_of_low_prices
-    from gridpact.community.trading.terms_update import plan_terms
-    from gridpact.ledger.rules.seats import get_seats
-    from gridpact.node.duty_key import DUTY_KEY, has_duties
-    from gridpact.node.signer.keyfile import unlock_with
-    from gridpact.operations.view import EntriesView
+    from gridpact.node.duty_key import has_duties
 
     if first_day is not None and not changes:
         raise InputError([Problem("--from", "needs a change, such as retail=29")])
@@ -64,18 +59,13 @@ def terms(
         return
     office = open_office(folder, command if changes else None)
     office.require_trading()
-    view = EntriesView(office.genesis, office.entries)
-    if changes and len(get_seats(office.genesis, view).active) > 1:
-        limit, values = office.settings.general_profile.max_price, parse_assignments(changes)
-        draft = ProposalDraft(terms=values, start=first_day, max_price_cents=limit)
-        print_proposals([submit_proposal(folder, unlock_with(folder / DUTY_KEY), draft)])
+    change = TermsChange(parse_assignments(changes or []), first_day and first_day.date())
+    if changes and needs_approval(office):
+        print_proposals([change.propose(office)])
         typer.echo("until it is enacted, the terms remain:")
     elif changes:
-        values, key = parse_assignments(changes), open_key(office, passphrase_file)
-        office.finish(key)
-        before = office.terms.terms
-        office.write(plan_terms(office, values, first_day.date() if first_day else None), key)
-        _warn_of_later_changes(before, office.terms.terms)
+        for message in change.write(office, open_key(office, passphrase_file)):
+            typer.echo(f"! {message}", err=True)
     _print_terms(office.terms.terms)
     settings = office.settings
     today = datetime.fromtimestamp(office.now_s(), settings.zone).date()
@@ -87,22 +77,6 @@ def terms(
     coming = (dated for dated in office.terms.terms if dated.start_s >= current_s)
     for warning in dict.fromkeys(text for dated in coming for text in warn_of_low_prices(dated)):
         typer.echo(f"! {warning}")
-
-
-def _warn_of_later_changes(before: Sequence[MarketTerms], after: Sequence[MarketTerms]) -> None:
-    """Name the later terms that took over a new value, because they had repeated the old one."""
-    from gridpact.community.trading.terms import format_terms
-
-    old = {dated.first_day: format_terms(dated) for dated in before}
-    changed = [dated for dated in after if format_terms(dated) != old.get(dated.first_day)]
-    for dated in changed[1:]:
-        values = format_terms(dated).items() - old[dated.first_day].items()
-        listed = " ".join(f"{name}={text}" for name, text in sorted(values))
-        typer.echo(
-            f"! The terms from {dated.first_day} now have {listed} too. If the change should end "
-            f"there, set the former value with --from {dated.first_day}.",
-            err=True,
-        )
 
 
 def _print_terms(history: Sequence[MarketTerms]) -> None:

@@ -252,6 +252,10 @@ def test_market_terms_change_from_a_future_day(trading):
     with clicking(trading) as office:
         page = save(office, "/market", retail="28", since="2026-12-20")
     assert "planned for 1 January 2027 still apply" in words_of(page)
+    assert "also replaces" not in words_of(page)
+    with clicking(trading) as office:
+        page = save(office, "/market", feed_in="7", since="2026-12-20")
+    assert "also replaces values of the terms from 1 January 2027" in words_of(page)
 
 
 def test_new_hours_do_not_silently_apply_before_the_chosen_day(own, office):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import date, datetime, time
+from datetime import date
 from typing import Any, NamedTuple
 
 from litestar import Response, get, post
@@ -23,19 +23,15 @@ from gridpact.apps.web.office.settings.market_fields import (
 )
 from gridpact.apps.web.office.settings.steps import StepRow, format_value
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.governance.drafts import ProposalDraft
-from gridpact.community.governance.voting import submit_proposal
-from gridpact.community.office import Office, Task
+from gridpact.community.governance.terms_change import TermsChange, needs_approval
+from gridpact.community.office import Office
 from gridpact.community.settings_file import CONFLICT
 from gridpact.community.trading.terms import format_terms, warn_of_low_prices
-from gridpact.community.trading.terms_update import find_first_unopened_day, plan_terms
+from gridpact.community.trading.terms_update import find_first_unopened_day
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message, Translator
-from gridpact.ledger.rules.seats import get_seats
-from gridpact.node.duty_key import DUTY_KEY
-from gridpact.node.signer.keyfile import SigningKey, unlock_with
-from gridpact.operations.view import EntriesView
+from gridpact.core.text.translation import Message, Translator, select_browser_variant
+from gridpact.node.signer.keyfile import SigningKey
 
 
 class _Change(NamedTuple):
@@ -45,38 +41,32 @@ class _Change(NamedTuple):
     first_day: date | None
     version: str
 
-    def list_changes(self, office: Office) -> dict[str, str]:
+    def read(self, office: Office) -> TermsChange:
         if self.version != _get_version(office):
             raise InputError([Problem("", CONFLICT)])
         shown = format_terms(office.terms.terms[-1])
-        return {key: text for key, text in self.values.items() if text != shown[key]}
-
-    def plan(self, office: Office) -> list[Task]:
-        changes = self.list_changes(office)
-        return plan_terms(office, changes, self.first_day) if changes else []
+        changes = {key: text for key, text in self.values.items() if text != shown[key]}
+        return TermsChange(changes, self.first_day)
 
     def propose(self, office: Office, _key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
-        if not (changes := self.list_changes(office)):
+        if not (change := self.read(office)).values:
             return JobResult(Message("Nothing was changed."))
-        start = datetime.combine(self.first_day, time()) if self.first_day else None
-        draft = ProposalDraft(terms=changes, start=start)
-        summary = submit_proposal(office.folder, unlock_with(office.folder / DUTY_KEY), draft)
         text = Message(
             "The validators must now approve proposal {number} on the Network page.",
-            number=summary.number,
+            number=change.propose(office).number,
         )
         return JobResult(text)
 
     def write(self, office: Office, key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
-        office.finish(key)
-        office.write(tasks := self.plan(office), key)
+        if not (change := self.read(office)).values:
+            return JobResult(Message("Nothing was changed."))
+        warnings: list[Message | str] = [*map(select_browser_variant, change.write(office, key))]
         latest = office.terms.terms[-1]
-        warnings: list[Message | str] = list(warn_of_low_prices(latest))
+        warnings += warn_of_low_prices(latest)
         if self.first_day and self.first_day < (planned := date.fromisoformat(latest.first_day)):
             text = Message("Changes that were planned for {day} still apply.", day=planned)
             warnings.append(text)
-        summary = Message("The terms are saved.") if tasks else Message("Nothing was changed.")
-        return JobResult(summary, warnings)
+        return JobResult(Message("The terms are saved."), warnings)
 
 
 @get("/settings/market", sync_to_thread=True)
@@ -96,12 +86,12 @@ def save_terms(request: WebRequest) -> Response[Any]:
     change = _Change(values, Day().read(form, SINCE), form.values.get(VERSION, ""))
     if (change.first_day or earliest) < earliest:
         form.reject(SINCE, Message("Choose {day} or a later day.", day=earliest))
-    needs_proposal = _needs_proposal(office)
+    needs_proposal = needs_approval(office)
     if needs_proposal and change.first_day is None:
         form.reject(SINCE, Message("Choose a day that leaves the validators time to approve."))
     if form.is_valid:
         try:
-            change.plan(office)
+            change.read(office).revise(office)
             begin_job(request, f"{PATH}/market", change.propose if needs_proposal else change.write)
             return to_job()
         except InputError as error:
@@ -114,10 +104,6 @@ def _open_office(request: WebRequest) -> Office:
     if not office.is_trading:
         raise NotFoundException
     return office
-
-
-def _needs_proposal(office: Office) -> bool:
-    return len(get_seats(office.genesis, EntriesView(office.genesis, office.entries)).active) > 1
 
 
 def _get_version(office: Office) -> str:
@@ -151,7 +137,7 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
         "market",
         form,
         groups=_build_groups(office),
-        needs_proposal=_needs_proposal(office),
+        needs_proposal=needs_approval(office),
         earliest=find_first_unopened_day(office),
         first_day=date.fromisoformat(office.terms.terms[0].first_day),
         steps=_list_changes(office, get_context(request).translator),

@@ -1,0 +1,107 @@
+"""The office's change of the market terms, with one validator or with several."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import date, datetime, time
+from typing import TYPE_CHECKING
+
+from gridpact.community.governance.drafts import ProposalDraft
+from gridpact.community.governance.voting import enact_due_proposals, submit_proposal
+from gridpact.community.office import Task
+from gridpact.community.office_key import unseal_duty_key
+from gridpact.community.trading.terms import format_terms
+from gridpact.community.trading.terms_update import revise_terms
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+from gridpact.ledger.governance.types import list_proposals
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.terms_changes import SetTerms
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.signer.keyfile import unlock_with
+from gridpact.operations.view import EntriesView
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from gridpact.community.governance.summaries import ProposalSummary
+    from gridpact.community.office import Office
+    from gridpact.ledger.rules.terms import MarketTerms
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+def needs_approval(office: Office) -> bool:
+    """Return whether other validators must approve a change of the terms."""
+    return len(get_seats(office.genesis, EntriesView(office.genesis, office.entries)).active) > 1
+
+
+@dataclass(frozen=True, slots=True)
+class TermsChange:
+    """New values, by the names in `trading.terms.KEYS`, and the day from which they hold."""
+
+    values: Mapping[str, str]
+    first_day: date | None
+    """None means the first day that has not opened."""
+
+    def revise(self, office: Office) -> list[MarketTerms]:
+        """Return the terms from the first day on; raise InputError if a value or day is wrong."""
+        view, limit = EntriesView(office.genesis, office.entries), office.settings.general_profile
+        return revise_terms(view, office.market, self.values, self.first_day, limit.max_price)
+
+    def propose(self, office: Office) -> ProposalSummary:
+        """Open a proposal for the change, which is enacted at once if no other vote is needed."""
+        start = datetime.combine(self.first_day, time()) if self.first_day else None
+        limit = office.settings.general_profile.max_price
+        draft = ProposalDraft(terms=self.values, start=start, max_price_cents=limit)
+        return submit_proposal(office.folder, unlock_with(office.folder / DUTY_KEY), draft)
+
+    def write(self, office: Office, key: SigningKey) -> list[Message]:
+        """Change the terms on a ledger with one validator, and return warnings about later terms.
+
+        The change is one transaction, so a crash applies it either completely or not at all.
+        """
+        _finish_interrupted_change(office, key)
+        history, (first, *later) = office.terms, self.revise(office)
+        if not later:
+            what = f"terms from {first.first_day}"
+            office.write([Task(Kind.MARKET_TERMS, SetTerms(first, 0), None, what)], key)
+        elif format_terms(first) != format_terms(history.at(first.start_s)):
+            # `SetTerms` drops all later terms, and only a proposal replaces several at once.
+            if self.propose(office).state != "enacted":
+                text = Message("The day has just opened for trading. Choose a later one.")
+                raise InputError([Problem("--from", text)])
+            office.read()
+        return list(_warn_of_later_changes(history.terms, later))
+
+
+def _finish_interrupted_change(office: Office, key: SigningKey) -> None:
+    """Apply a pending change, which would otherwise overwrite the next one when the node starts."""
+    office.finish(key)
+    unseal_duty_key(office.folder, key)
+    proposals = list_proposals(EntriesView(office.genesis, office.entries))
+    if any(proposal.is_open(office.now_s()) for proposal in proposals):
+        enact_due_proposals(office.folder, unlock_with(office.folder / DUTY_KEY))
+        office.read()
+
+
+def _warn_of_later_changes(
+    before: Sequence[MarketTerms], later: Sequence[MarketTerms]
+) -> Iterator[Message]:
+    """Name the later terms that take over a new value, because they repeated the old one."""
+    old = {terms.first_day: format_terms(terms) for terms in before}
+    for terms in later:
+        if changed := sorted(format_terms(terms).items() - old[terms.first_day].items()):
+            values = " ".join(f"{name}={text}" for name, text in changed)
+            yield Message(
+                "The terms from {day} now have {values} too. If the change should end there, set "
+                "the former value with --from {day}.",
+                day=terms.first_day,
+                values=values,
+            ).in_browser(
+                Message(
+                    "The change also replaces values of the terms from {day}. If it should end "
+                    "there, enter the former values for that day.",
+                    day=date.fromisoformat(terms.first_day),
+                )
+            )
