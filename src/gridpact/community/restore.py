@@ -6,7 +6,8 @@ therefore carries a mark, which the original folder never has.
 
 from __future__ import annotations
 
-from datetime import datetime
+from collections import defaultdict
+from datetime import date, datetime
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -14,7 +15,12 @@ import msgspec
 from gridpact.community.database.bank import PENDING, select_entries
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database, write_database
-from gridpact.community.database.invoices import reserve_serial, select_last_numbers
+from gridpact.community.database.invoices import (
+    ClosedBill,
+    reserve_serial,
+    select_documents,
+    select_last_numbers,
+)
 from gridpact.community.invoicing.references import NUMBER, parse_issuer, parse_serial
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import command_line
@@ -23,6 +29,7 @@ from gridpact.core.files import sync_folder
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
     from gridpact.community.office import Office
@@ -30,12 +37,19 @@ if TYPE_CHECKING:
 MARK = "this-is-a-backup.json"
 RESTORED = "restored.json"
 """Marker file of a confirmed restore, which stays until the next SEPA file is written."""
+LOST_DOCUMENTS = "lost-documents.json"
+"""Marker file of a restore that skipped numbers, which stays until cancellations are confirmed."""
 
 
 class _Mark(msgspec.Struct, frozen=True):
     made: datetime
     last_entry: int = 0
     """Id of the backup's last bank entry."""
+
+
+class _LostDocuments(msgspec.Struct, frozen=True):
+    last_day: date
+    """Last day that the backup had invoiced. A document up to it may have been replaced since."""
 
 
 def mark_as_backup(copy: Path, now: datetime) -> None:
@@ -139,6 +153,7 @@ def confirm_restore(office: Office, last_number: str | None = None) -> None:
     """
     if last_number is not None:
         serials = _read_last_numbers(office, last_number)
+        _mark_lost_documents(office, serials)
         with write_database(office.folder) as db:
             for issuer, serial in serials.items():
                 reserve_serial(db, issuer, serial)
@@ -146,6 +161,59 @@ def confirm_restore(office: Office, last_number: str | None = None) -> None:
     marks = [mark for name in (RESTORED, MARK) for mark in read_list(office.folder / name, _Mark)]
     write_list(office.folder / RESTORED, marks)
     (office.folder / MARK).unlink(missing_ok=True)
+    sync_folder(office.folder)
+
+
+def _mark_lost_documents(office: Office, serials: Mapping[str, int]) -> None:
+    with read_database(office.folder) as db:
+        latest, documents = select_last_numbers(db), select_documents(db)
+    skips = any(serial > parse_serial(latest.get(name, "")) for name, serial in serials.items())
+    if skips and documents:
+        last_day = max(document.last_day for _, _, document in documents)
+        write_list(office.folder / LOST_DOCUMENTS, [_LostDocuments(last_day)])
+
+
+def require_known_cancellations(office: Office, bills: Sequence[ClosedBill]) -> None:
+    """Stop if new bills correct a document that may have been replaced after a restored backup.
+
+    The lost replacement would have had the same correction, so the member would get it twice.
+
+    Raises:
+        InputError: with the documents to check.
+    """
+    marks = read_list(office.folder / LOST_DOCUMENTS, _LostDocuments)
+    if not marks:
+        return
+    corrected = defaultdict(set)
+    for bill in bills:
+        for document in bill.documents:
+            days = {line.first_day for line in document.lines if not line.one_off_fee}
+            corrected[bill.member] |= {day for day in days if day and day <= marks[0].last_day}
+    with read_database(office.folder) as db:
+        documents = select_documents(db)
+    cancelled = {document.cancels for _, _, document in documents}
+    numbers = [
+        document.number
+        for _, member, document in documents
+        if not document.cancels
+        and document.number not in cancelled
+        and any(document.first_day <= day <= document.last_day for day in corrected[member])
+    ]
+    if numbers:
+        text = Message(
+            "No document was issued. This folder was restored from a backup, and the new documents "
+            "would correct these earlier ones: {numbers}. If one of them was cancelled after the "
+            "backup, cancel it again and close its period, or its member gets the correction "
+            "twice. For the others, run `{command}`.",
+            numbers=", ".join(numbers),
+            command=command_line("confirm-restore", office.folder, "--no-lost-cancellations"),
+        )
+        raise InputError([Problem(str(office.folder), text)])
+
+
+def confirm_cancellations(office: Office) -> None:
+    """Record that every cancellation made after the restored backup has been repeated."""
+    (office.folder / LOST_DOCUMENTS).unlink(missing_ok=True)
     sync_folder(office.folder)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import sqlite3
 from contextlib import closing
@@ -19,12 +20,14 @@ from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.payments.batches import prepare
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close
+from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.restore import confirm_restore
 from gridpact.core.errors import InputError, StoreError
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
 
 NOW = datetime(2026, 12, 24, 3, tzinfo=UTC)
+JANUARY = date(2027, 1, 4)
 
 
 def restore(office, copy):
@@ -68,6 +71,59 @@ def test_numbers_continue_after_the_last_one_that_was_really_issued(office, tmp_
     assert cancel(office, "2026-0001", key, TODAY)[0].stem == "2026-0018"
     assert close(office, "2026-11", key, TODAY)[-1].stem == "2026-0019"
     assert audit_ledger(Office.open(office.folder).folder / LEDGER).ok
+
+
+@pytest.fixture
+def corrected_after_restore(office, tmp_path):
+    """A restored office that has imported a correction of November again, and all of December."""
+    month(office)
+    close(office, "2026-11", unlock(office.folder / KEY), TODAY)
+    office = restore(office, back_up(office.folder, tmp_path / "usb", NOW)[0])
+    take(office, day_file(tmp_path, date(2026, 11, 5), sun=0.5))
+    take(office, *(day_file(tmp_path, date(2026, 12, n)) for n in range(1, 32)))
+    return office
+
+
+def list_corrected_documents(office):
+    """Return the numbers of December's documents that have a row for a day in November."""
+    close(office, "2026-12", unlock(office.folder / KEY), JANUARY)
+    return [
+        document.number
+        for period, _, document in issued_documents(office)
+        if period == "2026-12" and any(row.first_day == date(2026, 11, 5) for row in document.lines)
+    ]
+
+
+def test_a_correction_waits_until_lost_cancellations_are_repeated(corrected_after_restore):
+    office = corrected_after_restore
+    key = unlock(office.folder / KEY)
+    confirm_restore(office, "2026-0006")
+    for remaining in (["2026-0001", "2026-0002"], ["2026-0002"]):
+        before = issued_documents(office)
+        with pytest.raises(InputError) as error:
+            close(office, "2026-12", key, JANUARY)
+        assert re.findall(r"2026-\d{4}", str(error.value)) == remaining
+        assert issued_documents(office) == before
+        cancel(office, remaining[0], key, JANUARY)
+        close(office, "2026-11", key, JANUARY)
+    assert list_corrected_documents(office) == []
+
+
+@pytest.mark.parametrize(
+    "confirmations",
+    [
+        [[]],
+        [["--last-number", "2026-0002"]],
+        [["--last-number", "2026-0006", "--no-lost-cancellations"]],
+        [["--last-number", "2026-0006"], ["--no-lost-cancellations"]],
+    ],
+)
+def test_a_correction_is_billed_if_no_cancellation_was_lost(corrected_after_restore, confirmations):
+    office = corrected_after_restore
+    for options in confirmations:
+        command = ["community", "confirm-restore", str(office.folder), *options]
+        assert CliRunner().invoke(app, command).exit_code == 0
+    assert len(list_corrected_documents(office)) == 2
 
 
 def test_a_backup_copied_over_a_newer_folder_keeps_the_newer_documents(office, tmp_path):

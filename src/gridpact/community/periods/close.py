@@ -39,7 +39,7 @@ from gridpact.community.periods.seller_invoices import draft_seller_bills
 from gridpact.community.readings.gaps import silent_days, waiting_days
 from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.community.readings.staleness import find_stale_days, require_current
-from gridpact.community.restore import require_confirmed_restore
+from gridpact.community.restore import require_confirmed_restore, require_known_cancellations
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import days_between
@@ -140,6 +140,7 @@ def drafts(
             bills = draft_replacements(index, office, closed, period, issue_date)
         else:
             bills = list(_draft_bills(store, index, office, period, issue_date))
+            require_known_cancellations(office, bills)
     if bills or not is_closed:  # stale days must not keep missing files from being written
         require_current(office, period)
     if any(bill.documents for bill in bills):

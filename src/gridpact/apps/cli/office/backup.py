@@ -57,6 +57,14 @@ def confirm_restore(
             "With contracts, one for each seller, separated by commas."
         ),
     ] = None,
+    no_lost_cancellations: Annotated[
+        bool,
+        typer.Option(
+            "--no-lost-cancellations",
+            help="State that no document was cancelled after the backup, or that you have "
+            "cancelled each of them again.",
+        ),
+    ] = False,
 ) -> None:
     """Confirm that you have checked a restored backup, so that it issues documents again.
 
@@ -67,7 +75,11 @@ def confirm_restore(
     from gridpact.community.periods.issue_log import Numbering
 
     office = open_office(folder, command)
-    restore.confirm_restore(office, last_number)
+    # Confirming a second time would make unmatched bank entries block SEPA files again.
+    if last_number or not no_lost_cancellations or (folder / restore.MARK).exists():
+        restore.confirm_restore(office, last_number)
+    if no_lost_cancellations:
+        restore.confirm_cancellations(office)
     issuers = {"", *(parse_issuer(number.strip()) for number in (last_number or "").split(","))}
     numbers = (
         Numbering(office, clock.today(office), name).take_number() for name in sorted(issuers)
@@ -78,10 +90,11 @@ def confirm_restore(
             "Periods that were closed after the backup get new documents when you close them "
             "again. Tell the members that these replace the earlier ones."
         )
-    typer.echo(
-        "If you cancelled a document after the backup, cancel it again and close its period before "
-        "you close a later one. Otherwise the member gets its corrections a second time."
-    )
+    if not no_lost_cancellations:
+        typer.echo(
+            "If you cancelled a document after the backup, cancel it again and close its period "
+            "before you close a later one."
+        )
 
 
 def rebuild(
