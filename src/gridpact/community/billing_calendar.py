@@ -60,7 +60,7 @@ class BillingCalendar:
             period=repr(period),
             example=self.name_period(first_day or date(2026, 11, 1)),
         )
-        raise InputError([Problem("period", text)])
+        raise InputError([Problem(Message("period"), text)])
 
     def check_changes(self) -> Iterator[Message]:
         """Yield an error for each change of length that would cut a period in two."""

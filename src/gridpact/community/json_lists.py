@@ -8,6 +8,7 @@ import msgspec
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,11 +28,12 @@ def read_list(path: Path, kind: type[Item]) -> list[Item]:
     except FileNotFoundError:
         return []
     except OSError as error:  # also a name that is too long, of a period that somebody typed
-        raise InputError([Problem(str(path), f"cannot be read: {error.strerror}")]) from error
+        text = Message("cannot be read: {reason}", reason=str(error.strerror))
+        raise InputError([Problem(str(path), text)]) from error
     try:
         return msgspec.json.decode(data, type=list[kind])  # type: ignore[valid-type]
     except msgspec.MsgspecError as error:
-        text = f"is damaged: {error}; restore it from a backup"
+        text = Message("is damaged: {error}; restore it from a backup", error=str(error))
         raise InputError([Problem(str(path), text)]) from error
 
 

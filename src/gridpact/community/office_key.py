@@ -17,6 +17,7 @@ from gridpact.community.office import KEY, OFFICE, Task, command_line
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.model import Party
+from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, RotateKey
 from gridpact.node.duty_key import DUTY_KEY, SEALED_DUTY_KEY
@@ -36,8 +37,12 @@ CODE_BYTES = 15  # 24 letters and digits in Base32
 def check_key(folder: Path) -> None:
     """Raise InputError if replacing the office's key was interrupted."""
     if (folder / NEXT).exists():
-        text = f"replacing the key was interrupted; run `{command_line('key', folder)}`"
-        raise InputError([Problem(NEXT, f"{text} again, with the same new passphrase")])
+        text = Message(
+            "replacing the key was interrupted; run `{command}` again, with the same new "
+            "passphrase",
+            command=command_line("key", folder),
+        )
+        raise InputError([Problem(NEXT, text)])
 
 
 def unseal_duty_key(folder: Path, key: SigningKey) -> None:

@@ -21,7 +21,10 @@ from gridpact.community.readings.series import ALLOCATED, FED_IN, SHARED, by_day
 from gridpact.community.tariffs.prices import SHARED_CENTS, cents_text
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.amounts import counted, energy_text, price_text
-from gridpact.core.text.translation import Translator, check_language
+from gridpact.core.text.translation import (
+    Translator,
+    check_language,
+)
 from gridpact.energy.metering.folders import describe_skipped, listed
 from gridpact.energy.metering.types import ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
@@ -160,7 +163,7 @@ def preview(  # noqa: PLR0913 (the options of the command)
         got=got,
         lacking=_list_incomplete(members, energies),
         differences=deviations,
-        findings=[*findings, *about_files],
+        findings=[*findings, *map(str, about_files)],
         remarks=[*remarks, *map(str, comparison.outliers), *oddities(members, energies)],
         comparison=comparison,
     )

@@ -17,6 +17,7 @@ from gridpact.community.invoicing.tax_profile import (
     load_shipped_profiles,
     read_profile,
 )
+from gridpact.community.settings_errors import describe_validation_error
 from gridpact.community.tariffs.fees import Fee
 from gridpact.community.tariffs.prices import (
     SHARED_CENTS,
@@ -277,9 +278,7 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
     try:
         settings = msgspec.convert(table, Settings, strict=True)
     except msgspec.ValidationError as error:
-        reason = str(error).replace("float | object", "float")  # a number was probably meant
-        text = f"{reason}; correct it (`gridpact community init` writes an example file)"
-        raise InputError([Problem(path.name, text)]) from error
+        raise InputError([Problem(path.name, describe_validation_error(error))]) from error
     problems = [Problem(path.name, text) for text in settings.calendar.check_changes()]
     try:
         check_language(settings.language, path.name)
@@ -288,7 +287,7 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
     try:
         parse_zone(settings.time_zone)
     except ValueError as error:
-        problems.append(Problem(path.name, str(error)))
+        problems.append(Problem(path.name, error.args[0]))
     tariff_errors = check_tariffs(
         settings.prices,
         settings.tariffs,

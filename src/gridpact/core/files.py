@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from importlib.resources.abc import Traversable
@@ -33,7 +34,12 @@ def read_text(path: Path | Traversable) -> str:
     try:
         return path.read_bytes().decode("utf-8-sig")
     except OSError as error:
-        where, reason = str(path), f"cannot be read: {error.strerror or error}; check the path"
+        where = str(path)
+        reason: str | Message = Message(
+            "cannot be read: {reason}; {remedy}",
+            reason=str(error.strerror or error),
+            remedy=Message("check the path"),
+        )
     except UnicodeDecodeError as error:
         line = error.object.count(b"\n", 0, error.start) + 1
         where = f"{path.name}:{line}"
@@ -80,10 +86,13 @@ def write_atomically(path: Path, data: bytes, mode: int = 0o666) -> None:
             raise
         sync_folder(path.parent)
     except OSError as error:
-        raise StoreError(
-            f"{path}: cannot be written: {error.strerror}; choose an existing, writable folder "
-            "with free space"
-        ) from error
+        message = Message(
+            "{path}: cannot be written: {reason}; choose an existing, writable folder with free "
+            "space",
+            path=str(path),
+            reason=str(error.strerror),
+        )
+        raise StoreError(message) from error
 
 
 @contextmanager

@@ -58,6 +58,8 @@ def list_problems(error: Exception) -> list[Problem]:
     """Return the reasons why an operation failed."""
     if isinstance(error, InputError):
         return list(error.problems)
+    if error.args and isinstance(error.args[0], Message):
+        return [Problem("", error.args[0])]
     return [Problem("", line) for line in str(error).splitlines()]
 
 

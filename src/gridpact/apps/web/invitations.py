@@ -9,6 +9,7 @@ from gridpact.apps.web.accounts import Role
 from gridpact.community.membership.directory import person_named
 from gridpact.community.periods.mail import address_of
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, verbatim
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -34,9 +35,10 @@ def invite(
     Raises:
         InputError: the name matches no member or several, or belongs to a different account.
     """
+    where = verbatim("NAME").in_browser(Message("Name"))
     name, member = name.strip(), ""
     if not name:
-        raise InputError([Problem("NAME", "is empty; give an e-mail address or a name")])
+        raise InputError([Problem(where, Message("is empty; give an e-mail address or a name"))])
     if role is Role.MEMBER:
         person = person_named(people, name, "NAME")
         member, name = person.id, _choose_sign_in_name(accounts, person)
@@ -45,9 +47,17 @@ def invite(
             role,
             member,
         ):
-            whose = f"member {existing.member}" if existing.member else "the office or an auditor"
-            text = f"{name!r} is already the sign-in name of {whose}; choose another"
-            raise InputError([Problem("NAME", text)])
+            whose = (
+                Message("member {member}", member=existing.member)
+                if existing.member
+                else Message("the office or an auditor")
+            )
+            text = Message(
+                "{name} is already the sign-in name of {owner}; choose another",
+                name=repr(name),
+                owner=whose,
+            )
+            raise InputError([Problem(where, text)])
     return name, f"/invitation/{accounts.invite(name, role, member, now_s)}"
 
 

@@ -12,6 +12,7 @@ from typing import Literal
 
 from gridpact.community.invoicing.types import Document, Mandate, Party
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,9 +174,14 @@ def open_items(
         references[document.number] = reference
         before = items.get(reference)
         if before and before.member.id != member.id:
-            message = f"reference {reference!r} is already used by member {before.member.id}"
-            remedy = f"give the documents of member {member.id} a different reference"
-            problems.append(Problem(f"document {document.number}", f"{message}; {remedy}"))
+            message = Message(
+                "reference {reference} is already used by member {owner}; give the documents of "
+                "member {member} a different reference",
+                reference=repr(reference),
+                owner=before.member.id,
+                member=member.id,
+            )
+            problems.append(Problem(Message("document {number}", number=document.number), message))
             continue
         items[reference] = OpenItem(
             reference=reference,

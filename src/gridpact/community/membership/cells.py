@@ -10,6 +10,7 @@ from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_pro
 from gridpact.core.model import IntervalLabel
 from gridpact.core.spreadsheets import FORMULA
 from gridpact.core.text.amounts import HIGHEST_PRICES
+from gridpact.core.text.translation import Message, Plain
 from gridpact.core.units import MICRO_PER_CURRENCY, floor_divide
 from gridpact.energy.metering.detection.vocabulary import TWO_SIDED, role_in
 from gridpact.energy.metering.profile import Role
@@ -20,8 +21,8 @@ from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
 from gridpact.ledger.days.types import WHOLE_PERCENT
 from gridpact.ledger.supply.types import WHOLE_PPM
 
-POINT_RULE = "all its digits, in a column of text"
-DAY_RULE = "a day such as 2026-11-30 or 30.11.2026"
+POINT_RULE = Message("all its digits, in a column of text")
+DAY_RULE = Message("a day such as 2026-11-30 or 30.11.2026")
 
 Directions = tuple[bool, bool]
 """Whether a metering point consumes, and whether it feeds in."""
@@ -89,10 +90,13 @@ def parse_percent(text: str) -> int | None:
     return percent if percent and not rest else None
 
 
-def describe_prices(profile: TaxProfile) -> str:
+def describe_prices(profile: TaxProfile) -> Message:
     """Describe the prices that `parse_price` accepts."""
-    limit = f"{_get_max_price(profile):g} {profile.currency}"
-    return f"0 to {limit} per kWh, or cents in a column 'Preis ct/kWh'"
+    return Message(
+        "0 to {limit} {currency} per kWh, or cents in a column 'Preis ct/kWh'",
+        limit=Plain(float(_get_max_price(profile))),
+        currency=profile.currency,
+    )
 
 
 def _get_max_price(profile: TaxProfile) -> float:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from datetime import date
+from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from gridpact.community.membership.terms import split_by_price
 from gridpact.community.membership.types import key_of
 from gridpact.community.office import MARKET, SETTINGS
 from gridpact.community.tariffs.prices import cents_text
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.ledger.days.types import CommunityDay
 
@@ -137,27 +138,35 @@ def _list_terms(holdings: Sequence[Holding], day: date) -> set[tuple[object, ...
     }
 
 
-def warn_about_billing(settings: Settings, members: Sequence[Member]) -> Iterator[str]:
+def warn_about_billing(settings: Settings, members: Sequence[Member]) -> Iterator[Message]:
     """Describe how members pay, and warn about tariffs that may be mistakes."""
     debited = [member for member in members if member.mandate]
     if debited and not settings.sender.creditor_id:
-        yield f"no direct debits: {SETTINGS} has no creditor_id, so all members pay by transfer"
+        yield Message(
+            "no direct debits: {file} has no creditor_id, so all members pay by transfer",
+            file=SETTINGS,
+        )
     elif debited:
-        yield f"{len(debited)} of {len(members)} members pay by direct debit"
+        yield Message(
+            "{debited} of {members} members pay by direct debit",
+            debited=Plain(len(debited)),
+            members=Plain(len(members)),
+        )
     if settings.has_contracts:
         return
     tariffs = {holding.tariff for member in members for holding in member.holdings} - {""}
     if unpriced := sorted(tariffs - settings.tariffs.keys()):
-        yield (
-            f"tariffs billed at the common price, because {SETTINGS} has no price for them: "
-            f"{', '.join(unpriced)}"
+        yield Message(
+            "tariffs billed at the common price, because {file} has no price for them: {tariffs}",
+            file=SETTINGS,
+            tariffs=", ".join(unpriced),
         )
     if unknown := sorted(settings.tariffs.keys() - tariffs):
-        yield f"tariffs that no member has: {', '.join(unknown)}"
+        yield Message("tariffs that no member has: {tariffs}", tariffs=", ".join(unknown))
     yield from _warn_below_cost(settings, members)
 
 
-def _warn_below_cost(settings: Settings, members: Sequence[Member]) -> Iterator[str]:
+def _warn_below_cost(settings: Settings, members: Sequence[Member]) -> Iterator[Message]:
     """Name consumers who pay less for shared energy than a producer gets for it."""
 
     def get_latest_price(holding: Holding, common: int) -> int:
@@ -170,10 +179,17 @@ def _warn_below_cost(settings: Settings, members: Sequence[Member]) -> Iterator[
         default=0,
     )
     low = {
-        f"{holding.tariff or member.name} pays {cents_text(paid)}"
+        Message(
+            "{payer} pays {price}",
+            payer=holding.tariff or member.name,
+            price=Decimal(cents_text(paid)),
+        )
         for member, holding in holdings
         if holding.takes and (paid := get_latest_price(holding, shared)) < highest
     }
     if low:
-        text = f"{'; '.join(sorted(low))} ct/kWh, while others get up to {cents_text(highest)}"
-        yield f"{text}: the community pays the difference"
+        yield Message(
+            "{payers} ct/kWh, while others get up to {price}: the community pays the difference",
+            payers=join_messages("; ", *sorted(low, key=str)),
+            price=Decimal(cents_text(highest)),
+        )

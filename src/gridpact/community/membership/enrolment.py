@@ -41,7 +41,12 @@ def plan_enrolment(office: Office, people: Sequence[Person]) -> list[Task]:
         [share for membership in terms.values() for share in membership.shares],
     )
     if problems := rule_problems(combined):
-        raise InputError([Problem("members", problem) for problem in problems])
+        raise InputError(
+            [
+                Problem(Message("members", context="the member table"), problem)
+                for problem in problems
+            ]
+        )
     releases, tasks = [], []
     for person in people:
         name, new = person.member.name, terms[person.id]

@@ -237,7 +237,9 @@ def _warn_about_table(
     members = [person.member for person in people[: len(table.entries)]]
     warnings: list[str | Message | Problem] = [*table.warnings]
     if table.unused:
-        warnings.append(f"columns that are not used: {', '.join(table.unused)}")
+        warnings.append(
+            Message("columns that are not used: {columns}", columns=", ".join(table.unused))
+        )
     unnumbered = [
         f"{member.name} {member.party.id}"
         for member, entry in zip(members, table.entries, strict=True)
@@ -249,7 +251,11 @@ def _warn_about_table(
     if reported := latest_points(office.folder):
         warnings += contradictions(reported, members)
     elif unread := unread_points(office, people):
-        warnings.append(f"metering points without any readings so far: {'; '.join(unread)}")
+        warnings.append(
+            Message(
+                "metering points without any readings so far: {points}", points="; ".join(unread)
+            )
+        )
     return [*warnings, *warn_about_billing(office.settings, members)]
 
 

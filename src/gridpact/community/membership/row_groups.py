@@ -47,7 +47,7 @@ def group_rows(rows: Sequence[Row]) -> list[tuple[str, list[Row]]]:
             key = number, row.name
         # A row with neither number nor name continues the one above, as merged cells do.
         if key is None:
-            row.reject("has no name; enter the member who owns this metering point")
+            row.reject(Message("has no name; enter the member who owns this metering point"))
         else:
             groups.setdefault(key, []).append(row)
     for (_, name), group in groups.items():

@@ -11,7 +11,7 @@ from gridpact.community.membership import cells
 from gridpact.community.membership.columns import plain_name
 from gridpact.community.membership.types import Holding, State, key_of
 from gridpact.core.errors import shown
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.energy.tables.fixed_point import ONE
 from gridpact.ledger.days.types import WHOLE_PERCENT
@@ -58,14 +58,19 @@ class Row:
         return self.cells.get(key, "")
 
     def read(
-        self, key: str, parse: Callable[[str], Value | None], default: Value, rule: str
+        self, key: str, parse: Callable[[str], Value | None], default: Value, rule: str | Message
     ) -> Value:
         """Parse a cell. An empty one gives the default; an invalid one is also reported."""
         text = self.text(key)
         value = parse(text) if text else default
         if value is None and text:
             self.reject(
-                f"{self.columns[key]} {shown(text)} is not allowed; allowed: {rule}; correct it"
+                Message(
+                    "{column} {value} is not allowed; allowed: {rule}; correct it",
+                    column=self.columns[key],
+                    value=shown(text),
+                    rule=rule,
+                )
             )
         return default if value is None else value
 
@@ -129,8 +134,15 @@ def read_holdings(
             continue
         point = row.read(column, cells.parse_point, name, cells.POINT_RULE)
         if (takes and not terms.takes) or (gives and not terms.gives):
-            stated = f"{row.columns['direction']} {shown(row.text('direction'))}"
-            row.reject(f"{stated} contradicts {column!r}, which has {point}; correct one of them")
+            row.reject(
+                Message(
+                    "{column} {value} contradicts {other}, which has {point}; correct one of them",
+                    column=row.columns["direction"],
+                    value=shown(row.text("direction")),
+                    other=repr(column),
+                    point=point,
+                )
+            )
         _, took, gave = points.get(key_of(point), (point, False, False))
         points[key_of(point)] = point, took or takes, gave or gives
     # A share is a part of the community's generation, so only one consumption point gets it.
@@ -150,16 +162,28 @@ def read_holdings(
 def _read_terms(row: Row, name: str, profile: TaxProfile) -> Holding:
     both = True, True
     takes, gives = row.read(
-        "direction", cells.parse_directions, both, "consumption, generation, or both"
+        "direction", cells.parse_directions, both, Message("consumption, generation, or both")
     )
     first_day = row.read("from", cells.parse_day, FIRST_DATE, cells.DAY_RULE)
     last_day = row.read("to", cells.parse_day, LAST_DATE, cells.DAY_RULE)
     if last_day < first_day:
-        row.reject(f"{name} leaves on {last_day}, before joining on {first_day}; correct a day")
+        row.reject(
+            Message(
+                "{name} leaves on {last_day}, before joining on {first_day}; correct a day",
+                name=name,
+                last_day=Plain(last_day),
+                first_day=Plain(first_day),
+            )
+        )
     active: State = "active"
     state = row.read("state", _parse_state, active, ", ".join(STATES.values()))
     if state == "left" and last_day == LAST_DATE:
-        row.reject(f"{name} has left, but no last day is given; write it in a column 'bis' or 'to'")
+        row.reject(
+            Message(
+                "{name} has left, but no last day is given; write it in a column 'bis' or 'to'",
+                name=name,
+            )
+        )
     in_cents = bool(re.search(r"ct|cent", row.columns.get("price", "").casefold()))
     parse_price = partial(cells.parse_price, cents=in_cents, profile=profile)
     return Holding(
@@ -170,9 +194,9 @@ def _read_terms(row: Row, name: str, profile: TaxProfile) -> Holding:
         first_day=first_day,
         last_day=last_day,
         percent=row.read(
-            "percent", cells.parse_percent, WHOLE_PERCENT, "a whole number from 1 to 100 %"
+            "percent", cells.parse_percent, WHOLE_PERCENT, Message("a whole number from 1 to 100 %")
         ),
-        share_ppm=row.read("share", cells.parse_ppm, 0, "0 to 100 %"),
+        share_ppm=row.read("share", cells.parse_ppm, 0, Message("0 to 100 %")),
         tariff=row.text("tariff"),
         price_micro_per_kwh=row.read("price", parse_price, None, cells.describe_prices(profile)),
     )

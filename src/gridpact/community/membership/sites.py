@@ -10,6 +10,7 @@ from gridpact.community.membership.columns import plain_name
 from gridpact.community.membership.row_groups import find_row
 from gridpact.core.errors import shown
 from gridpact.core.model.certificate_schemes import RENEWABLE
+from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.fixed_point import ONE
 
 if TYPE_CHECKING:
@@ -67,12 +68,14 @@ def read_site(name: str, rows: Sequence[Row]) -> Site:
                     f"{name} has {row.columns[key]} {shown(first)} and {shown(row.text(key))}; "
                     "a member has one connection, so enter the other one as another member"
                 )
-    rule = f"0 to {PLANT_KW_MAX} kW"
+    rule = Message("0 to {limit} kW", limit=Plain(PLANT_KW_MAX))
     technology = find_row(rows, "technology").read(
         "technology", _parse_technology, DEFAULT_TECHNOLOGY, ", ".join(RENEWABLE)
     )
     plant_w = sum(row.read("plant", _parse_power_w, 0, rule) for row in rows)
-    answers = {row.read("household", _parse_answer, None, "yes or no") for row in rows} - {None}
+    answers = {row.read("household", _parse_answer, None, Message("yes or no")) for row in rows} - {
+        None
+    }
     if len(answers) > 1:
         rows[-1].reject(f"{name} is a household in one row but not in another; correct one")
     return Site(plant_w, technology, find_row(rows, "bus").text("bus"), False not in answers)

@@ -19,7 +19,7 @@ from gridpact.community.membership.rows import Row, mark_percentages, read_holdi
 from gridpact.community.membership.sites import CONTRACT_KEYS, Site, find_site_columns, read_site
 from gridpact.community.membership.types import Holding, Member, count_unused_numbers, key_of
 from gridpact.core.errors import InputError, Problem, shown
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import FIRST_DATE
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
@@ -93,8 +93,11 @@ def read_members(
         columns |= find_site_columns(table.header, CONTRACT_KEYS)
     header = shown(", ".join(table.header))
     if not columns.keys() & {"name", "first", "last"}:
-        message = "has no column with names of members; name one 'Name'; its columns: "
-        raise InputError([Problem(path.name, message + header)])
+        message = Message(
+            "has no column with names of members; name one 'Name'; its columns: {columns}",
+            columns=header,
+        )
+        raise InputError([Problem(path.name, message)])
     problem_log = ProblemLog(path.name, table.row_term)
     rows, skipped, warnings = [], [], []
     for line, *raw in filled_rows(table, list(columns.values()), problem_log).iter_rows():
@@ -125,14 +128,17 @@ def read_members(
     for point_terms in terms.values():
         _check_overlaps(point_terms)
     if not entries and not problem_log.count:
-        problem_log.note_file("has no members; give a row for each metering point")
+        problem_log.note_file(Message("has no members; give a row for each metering point"))
     if problem_log.count:
         problems = problem_log.problems()
         has_points = "point" in columns or point_columns
         if not has_points and any(len(point_terms) > 1 for point_terms in terms.values()):
-            message = "has no column with metering points, which members with several rows need"
-            remedy = f"name one 'Zählpunkt' or 'metering point'; its columns: {header}"
-            problems.insert(0, Problem(path.name, f"{message}; {remedy}"))
+            message = Message(
+                "has no column with metering points, which members with several rows need; name "
+                "one 'Zählpunkt' or 'metering point'; its columns: {columns}",
+                columns=header,
+            )
+            problems.insert(0, Problem(path.name, message))
         raise InputError(problems)
     unused = [name for name in table.header if name not in columns.values()]
     return MemberTable(entries, language, unused, warnings)
@@ -144,16 +150,32 @@ def _check_overlaps(terms: Sequence[tuple[Holding, str, Row]]) -> None:
     for (earlier, owner, earlier_row), (later, name, row) in pairwise(ordered):
         if earlier.last_day < later.first_day:
             continue
-        place = f"{row.problem_log.unit} {earlier_row.line}"
+        place = row.problem_log.name_row(earlier_row.line)
         if earlier.point == owner == name:
-            row.reject(f"{name} has no metering point, here and in {place}; add them")
+            row.reject(
+                Message(
+                    "{name} has no metering point, here and in {row}; add them",
+                    name=name,
+                    row=place,
+                )
+            )
             continue
-        whose = (
-            f"assigned to both {owner} and {name}" if owner != name else f"assigned twice to {name}"
+        fault = (
+            Message("assigned to both {owner} and {name}", owner=owner, name=name)
+            if owner != name
+            else Message("assigned twice to {name}", name=name)
         )
-        since = "" if later.first_day == FIRST_DATE else f" from {later.first_day} on"
-        message = f"{later.point}: {whose}{since}, see {place}"
-        row.reject(f"{message}; enter a last day for one and a first day for the other")
+        if later.first_day != FIRST_DATE:
+            fault = Message("{fault} from {day} on", fault=fault, day=Plain(later.first_day))
+        row.reject(
+            Message(
+                "{point}: {fault}, see {row}; enter a last day for one and a first day for the "
+                "other",
+                point=later.point,
+                fault=fault,
+                row=place,
+            )
+        )
 
 
 class MemberReader:
@@ -187,7 +209,7 @@ class MemberReader:
             vat_id=text("vat_id"),
             tax_number=text("tax_number"),
             iban=find_row(rows, "iban").read(
-                "iban", cells.parse_iban, "", "an IBAN without missing or mistyped digits"
+                "iban", cells.parse_iban, "", Message("an IBAN without missing or mistyped digits")
             ),
             bic=text("bic"),
             email=text("email"),

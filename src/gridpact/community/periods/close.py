@@ -41,7 +41,7 @@ from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.community.readings.staleness import find_stale_days, require_current
 from gridpact.community.restore import require_confirmed_restore, require_known_cancellations
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.days.types import EndDay
 from gridpact.ledger.kernel import account_key
@@ -185,15 +185,26 @@ def _require_settled(office: Office, period: str, today: date) -> None:
             raise InputError([Problem(period, reason) for reason in reasons])
         waiting = list(waiting_days(office, people, open_days))
         # Readings of an interrupted import are settled by the next one.
-        waiting = waiting or [f"{open_days[0]} is not settled, though all readings are there"]
-        remedy = "run `gridpact community import` with them"
+        waiting = waiting or [
+            Message("{day} is not settled, though all readings are there", day=Plain(open_days[0]))
+        ]
+        command = "run `gridpact community import` with them"
+        remedy = verbatim(command).in_browser(
+            Message("upload them on the Readings page, or choose “Fill gaps” there")
+        )
         if open_days[0] < min(office.open_days(), default=date.max):
-            remedy += ", or let members take part from a later day"
-        problems = [Problem(period, f"{text}; {remedy}") for text in waiting]
+            remedy = verbatim(f"{command}, or let members take part from a later day").in_browser(
+                Message(
+                    "upload them on the Readings page, or let members take part from a later day"
+                )
+            )
+        problems = [Problem(period, join_messages("; ", text, remedy)) for text in waiting]
         if not set(open_days).isdisjoint(silent_days(office, people)):
-            text = (
-                "readings that will never arrive can be estimated from the previous week; "
-                "import with --estimate"
+            text = Message(
+                "readings that will never arrive can be estimated from the previous week; {remedy}",
+                remedy=verbatim("import with --estimate").in_browser(
+                    Message("choose “Fill gaps” on the Readings page")
+                ),
             )
             problems.append(Problem(period, text))
         raise InputError(problems)

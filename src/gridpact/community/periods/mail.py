@@ -25,7 +25,7 @@ from smtplib import (
     SMTPResponseException,
     SMTPServerDisconnected,
 )
-from ssl import create_default_context
+from ssl import SSLError, create_default_context
 from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
@@ -41,7 +41,7 @@ from gridpact.community.periods.design import read_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills, require_issued
 from gridpact.community.periods.pdf_files import repair_bics
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message, Translator
+from gridpact.core.text.translation import Message, Translator, join_messages, verbatim
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
@@ -170,7 +170,7 @@ def hand_over(office: Office, period: str, letters: Sequence[Letter], now: datet
 
 def send_letters(
     office: Office, period: str, letters: Sequence[Letter], password: str, now: datetime
-) -> Iterator[tuple[Letter, str]]:
+) -> Iterator[tuple[Letter, str | Message]]:
     """Send letters, and yield each with the server's error, which is empty on success.
 
     Raises:
@@ -203,7 +203,8 @@ def send_letters(
             # The address is removed so that equal errors can be grouped.
             own_address = rf"<?{re.escape(letter.address)}>?\W*"
             text = re.sub(own_address, "", answer.decode(errors="replace"))
-            yield letter, "" if code in SUCCESS_CODES else f"refused: {code} {text}"
+            refusal = Message("refused: {code} {answer}", code=str(code), answer=text)
+            yield letter, "" if code in SUCCESS_CODES else refusal
 
 
 def send_text(
@@ -244,10 +245,13 @@ def _sender_of(office: Office) -> re.Match[str]:
     mail = office.settings.mail
     sender = _ADDRESS.fullmatch(mail.sender or office.settings.sender.email)
     if not mail.server or sender is None:
-        text = "has no server in [mail]" if sender else "has no valid sender address in [mail]"
-        raise InputError(
-            [Problem(SETTINGS, f"{text}; copy it from the community's e-mail program")]
+        text = (
+            Message("has no server in [mail]")
+            if sender
+            else Message("has no valid sender address in [mail]")
         )
+        remedy = Message("copy it from the community's e-mail program")
+        raise InputError([Problem(SETTINGS, join_messages("; ", text, remedy))])
     return sender
 
 
@@ -317,7 +321,9 @@ def _log_in(server: SMTP, user: str, password: str) -> None:
 def _connect(mail: Mail, password: str, own_name: str) -> Iterator[SMTP]:
     """Connect to the mail server, with TLS unless it runs on this machine."""
     tls, encrypted = create_default_context(), mail.port == ENCRYPTED_PORT
-    text = f"see [mail] in {SETTINGS} and the password, which --password-file names"
+    remedy = verbatim(
+        f"see [mail] in {SETTINGS} and the password, which --password-file names"
+    ).in_browser(Message("check the e-mail account in the settings"))
     try:
         server = (
             SMTP_SSL(mail.server, mail.port, own_name, timeout=TIMEOUT_S, context=tls)
@@ -332,13 +338,26 @@ def _connect(mail: Mail, password: str, own_name: str) -> Iterator[SMTP]:
             server.ehlo_or_helo_if_needed()
             yield server
     except SMTPServerDisconnected:
-        text = "closed the connection; run the command again to send the rest"
+        fault = Message("closed the connection")
+        remedy = verbatim("run the command again to send the rest").in_browser(
+            Message("send again to deliver the rest")
+        )
     except SMTPResponseException as error:
         answer = error.smtp_error
         answer = answer.decode(errors="replace") if isinstance(answer, bytes) else answer
-        text = f"{error.smtp_code} {answer}; {text}"
+        fault = verbatim(f"{error.smtp_code} {answer}")
+        if isinstance(error, SMTPAuthenticationError):
+            fault = verbatim(str(fault)).in_browser(
+                Message("The mail server rejects the name or the password ({answer})", answer=fault)
+            )
     except (SMTPException, OSError) as error:
-        text = f"{error}; {text}"
+        fault = verbatim(str(error)).in_browser(
+            Message(
+                "The encrypted connection to the mail server failed ({error})", error=str(error)
+            )
+            if isinstance(error, SSLError)
+            else Message("The connection to the mail server failed ({error})", error=str(error))
+        )
     else:
         return
-    raise InputError([Problem(f"{mail.server}:{mail.port}", text)])
+    raise InputError([Problem(f"{mail.server}:{mail.port}", join_messages("; ", fault, remedy))])

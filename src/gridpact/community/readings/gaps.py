@@ -11,6 +11,7 @@ from gridpact.community.contracts.records import restrict_to_contracts
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.terms import point_id
 from gridpact.community.readings.settlement import settling
+from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.days.types import DayEnergy
 
@@ -49,15 +50,32 @@ def silent_days(office: Office, people: Sequence[Person], new: Collection[date] 
     ]
 
 
-def waiting_days(office: Office, people: Sequence[Person], days: Sequence[date]) -> Iterator[str]:
+def waiting_days(
+    office: Office, people: Sequence[Person], days: Sequence[date]
+) -> Iterator[Message]:
     """Describe each span of these days that cannot be settled for lack of readings."""
     read = {day for _, day in _points_read(office)}
     waiting = settling(office, people, days, {}).waiting
     if office.is_trading:  # days without members, or with readings from devices, need no file
         days = [day for day in days if day in waiting]
-    yield from in_spans(
-        {day: waiting.get(day, []) if day in read else ["all members"] for day in days}
-    )
+    everyone = ["all members"]
+    for first, last, names in spans_of(
+        {day: waiting.get(day, []) if day in read else everyone for day in days}
+    ):
+        members = (
+            Message("all members", context="readings of") if names is everyone else ", ".join(names)
+        )
+        if first == last:
+            yield Message(
+                "{day} waits for readings of {members}", day=Plain(first), members=members
+            )
+        else:
+            yield Message(
+                "{first} to {last} wait for readings of {members}",
+                first=Plain(first),
+                last=Plain(last),
+                members=members,
+            )
 
 
 def in_spans(

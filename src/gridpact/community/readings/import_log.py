@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -25,7 +26,8 @@ def hash_file(path: Path) -> str:
         with path.open("rb") as file:
             return hashlib.file_digest(file, "sha256").hexdigest()
     except OSError as error:
-        raise InputError([Problem(path.name, f"cannot be read: {error.strerror}")]) from error
+        text = Message("cannot be read: {reason}", reason=str(error.strerror))
+        raise InputError([Problem(path.name, text)]) from error
 
 
 def read_imported(folder: Path) -> set[str]:

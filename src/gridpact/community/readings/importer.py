@@ -46,7 +46,7 @@ from gridpact.community.readings.staleness import simulate
 from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.metering.folders import describe_skipped, listed
 from gridpact.energy.metering.types import FileFormat, ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
@@ -187,8 +187,19 @@ def import_of(
     energies, ignored = find_updates(office, people, readings, estimates=estimates)
     ended = {day for day in {day for _, day in energies} if has_ended(office, day)}
     if late := {day for day in ended if not _matches_settled_sums(office, day, energies)}:
-        text = f"from {min(late)} to {max(late)}" if len(late) > 1 else f"of {min(late)}"
-        warnings.append(f"readings {text} come too late: those days can no longer be corrected")
+        warnings.append(
+            Message(
+                "readings from {first} to {last} come too late: those days can no longer be "
+                "corrected",
+                first=Plain(min(late)),
+                last=Plain(max(late)),
+            )
+            if len(late) > 1
+            else Message(
+                "readings of {day} come too late: those days can no longer be corrected",
+                day=Plain(min(late)),
+            )
+        )
     energies = {key: energy for key, energy in energies.items() if key[1] not in ended}
     unsettled = unsettled_days(office)
     aligned = align_intervals(office, people, energies, unsettled)
@@ -249,8 +260,9 @@ def require_past(plan: Import, today: date, files: Sequence[Path]) -> None:
         InputError: the import contains a future day.
     """
     if plan.days and plan.days[-1] > today:
-        text = (
-            f"has readings of {plan.days[-1]}, which is in the future; check the year in the files"
+        text = Message(
+            "has readings of {day}, which is in the future; check the year in the files",
+            day=Plain(plan.days[-1]),
         )
         raise InputError([Problem(files[0].name, text)])
 

@@ -207,7 +207,7 @@ def _examine(
         reason = Reason.FORMAT if isinstance(error, AmbiguousFormatError) else Reason.UNREADABLE
         return HeldFile(path.name, digest, reason, str(error).splitlines())
     unconfirmed = [
-        file_format.description
+        str(file_format.description)
         for file_format in result.formats
         if file_format.basis not in {"bundled", "confirmed"}
     ]

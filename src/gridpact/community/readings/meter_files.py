@@ -39,7 +39,7 @@ class MeterFiles(NamedTuple):
 
     readings: Readings
     formats: Sequence[FileFormat]
-    notes: list[str]
+    notes: list[str | Message]
     """Sentences on how the files were read."""
     warnings: list[Message]
     """Sentences on energy that was skipped."""

@@ -16,6 +16,7 @@ import numpy as np
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.membership.types import key_of
 from gridpact.community.readings.series import FED_IN, TAKEN
+from gridpact.core.text.translation import Message, Plain
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -57,7 +58,21 @@ def keep_points(folder: Path, points: OperatorPoints) -> None:
         write_list(folder / POINTS, [points])
 
 
-def contradictions(reported: OperatorPoints, members: Sequence[Member]) -> Iterator[str]:
+def _describe_participation(holding: Holding, day: date) -> Message:
+    """Name the state or the limit of a holding that keeps it from taking part on a day."""
+    if not holding.takes_part:
+        states = {
+            "requested": Message("requested", context="member table"),
+            "awaiting consent": Message("awaiting consent", context="member table"),
+            "refused": Message("refused", context="member table"),
+        }
+        return states[holding.state]
+    if day < holding.first_day:
+        return Message("from {day}", context="member table", day=Plain(holding.first_day))
+    return Message("to {day}", context="member table", day=Plain(holding.last_day))
+
+
+def contradictions(reported: OperatorPoints, members: Sequence[Member]) -> Iterator[Message]:
     """Describe each difference between a report and the member table."""
     energy = {key_of(point): days for point, days in reported.energy.items()}
     rows: defaultdict[str, list[tuple[str, Holding]]] = defaultdict(list)
@@ -65,7 +80,10 @@ def contradictions(reported: OperatorPoints, members: Sequence[Member]) -> Itera
         for holding in member.points:
             rows[key_of(holding.point)].append((f"{member.name}, {holding.point}", holding))
     if unknown := [point for point in reported.energy if key_of(point) not in rows]:
-        yield f"the grid operator has metering points that no member has: {', '.join(unknown)}"
+        yield Message(
+            "the grid operator has metering points that no member has: {points}",
+            points=", ".join(unknown),
+        )
     silent = []
     for point, holdings in rows.items():
         active = [(name, holding) for name, holding in holdings if holding.takes_part]
@@ -81,21 +99,20 @@ def contradictions(reported: OperatorPoints, members: Sequence[Member]) -> Itera
         for day in days:
             if not any(holding.first_day <= day <= holding.last_day for _, holding in active):
                 name, holding = holdings[-1]
-                text: str = holding.state
-                if holding.takes_part:
-                    text = (
-                        f"from {holding.first_day}"
-                        if day < holding.first_day
-                        else f"to {holding.last_day}"
-                    )
-                yield (
-                    f"{name}: the grid operator reports energy on {day}, but the member "
-                    f"table says {text}"
+                yield Message(
+                    "{name}: the grid operator reports energy on {day}, but the member table says "
+                    "{entry}",
+                    name=name,
+                    day=Plain(day),
+                    entry=_describe_participation(holding, day),
                 )
                 break
     if silent:
-        span = " to ".join(map(str, dict.fromkeys((reported.first_day, reported.last_day))))
-        yield (
-            f"active metering points without energy in the grid operator's report of {span}: "
-            f"{'; '.join(silent)}; if one joined later, write its first day into the table"
+        first, last = Plain(reported.first_day), Plain(reported.last_day)
+        span = Message("{first} to {last}", context="period", first=first, last=last)
+        yield Message(
+            "active metering points without energy in the grid operator's report of {days}: "
+            "{points}; if one joined later, write its first day into the table",
+            days=first if first == last else span,
+            points="; ".join(silent),
         )

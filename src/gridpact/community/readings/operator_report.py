@@ -47,7 +47,7 @@ def map_report(data: MeterData, members: Sequence[Member], zone: tzinfo) -> Read
     if not any(series.role is Role.ALLOCATED for series in data.series):
         return None
     if others:
-        message = (
+        message = Message(
             "has no allocation, unlike the other files; import reports and meter files separately"
         )
         raise InputError([Problem(others[0], message)])

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import midnight_s
@@ -94,9 +95,14 @@ def rules_for(members: Sequence[Member], key: str, zone: tzinfo) -> SharingRules
     rules = SharingRules(KEYS[key], MIDDLE, participations, shares)
     problems = rule_problems(rules)
     if KEYS[key] in WITH_SHARES and not shares:
-        problems = [f"{key} splits by shares; give the member table a column 'Anteil' or 'share'"]
+        problems = [
+            Message(
+                "{key} splits by shares; give the member table a column 'Anteil' or 'share'",
+                key=key,
+            )
+        ]
     if problems:
-        raise InputError([Problem("shares", problem) for problem in problems])
+        raise InputError([Problem(Message("shares"), problem) for problem in problems])
     return rules
 
 

@@ -50,7 +50,18 @@ class DayRange(NamedTuple):
     last_day: date
 
 
-Parameter: TypeAlias = "str | int | Decimal | date | DayRange | Money | Energy | Message"
+class Plain(NamedTuple):
+    """A number or date that English shows as files and commands have it, for scripts to read.
+
+    >>> message = join_messages(" ", Plain(3600), Plain(0.25), Plain(date(2027, 1, 5)))
+    >>> str(message), message.translate("de")
+    ('3600 0.25 2027-01-05', '3.600 0,25 5.\N{NO-BREAK SPACE}Januar 2027')
+    """
+
+    value: int | float | date
+
+
+Parameter: TypeAlias = "str | int | Decimal | date | DayRange | Money | Energy | Plain | Message"
 """Strings are inserted unchanged. All other values are formatted for the reader's language."""
 
 
@@ -88,9 +99,26 @@ class Message:
     def __str__(self) -> str:
         return self.translate(SOURCE_LANGUAGE)
 
+    def __hash__(self) -> int:
+        return hash(self.text)
+
     def translate(self, language: str, country: str = "") -> str:
         """Return the text in a language, or in English if its catalogue lacks the message."""
         return Translator(language, country).render(self)
+
+
+def join_messages(separator: str, *parts: Parameter) -> Message:
+    """Join independent texts, such as the items of a list. Empty strings are omitted."""
+    parameters = {f"part{index}": part for index, part in enumerate(parts) if part != ""}
+    template = separator.join(f"{{{name}}}" for name in parameters)
+    message = Message(template)
+    message.parameters = parameters
+    return message
+
+
+def verbatim(text: str) -> Message:
+    """Wrap a text that needs no translation, such as advice on flags that `in_browser` replaces."""
+    return join_messages("", text)
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,6 +151,11 @@ class Translator(Formatter):
                 return self.format_energy(value.energy_wh)
             case DayRange():
                 return self.format_period(*value)
+            case Plain(plain):
+                text = f"{plain:g}" if isinstance(plain, float) else str(plain)
+                if self.language == SOURCE_LANGUAGE:
+                    return text
+                return self.render(plain if isinstance(plain, date) else Decimal(text))
             case datetime():
                 return f"{self.format_date(value.date())}, {self.format_time(value)}"
             case date():
@@ -144,6 +177,8 @@ class Translator(Formatter):
     def _select_template(self, message: Message) -> str:
         catalogue = _load_translations(LOCALE_FOLDER, self.language)
         text, plural, context = message.text, message.plural, message.context
+        if not text:
+            return text  # gettext would return the catalogue's header
         if not plural:
             return catalogue.pgettext(context, text) if context else catalogue.gettext(text)
         count = message.parameters["count"]
@@ -158,7 +193,9 @@ class Translator(Formatter):
 
 def select_browser_variant(message: Message) -> Message:
     """Return the web page variant of a message, and of the messages among its parameters."""
-    selected = copy(message.browser_variant or message)
+    if message.browser_variant is not None:
+        return select_browser_variant(message.browser_variant)
+    selected = copy(message)
     selected.parameters = {
         name: select_browser_variant(value) if isinstance(value, Message) else value
         for name, value in selected.parameters.items()

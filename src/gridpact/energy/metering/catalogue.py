@@ -12,10 +12,12 @@ from zoneinfo import available_timezones
 import msgspec
 
 from gridpact.core.errors import InputError, Problem, closest, shown
+from gridpact.core.text.translation import Message, join_messages, verbatim
 from gridpact.core.units import MINUTES_PER_DAY
 from gridpact.energy.metering.detection.vocabulary import DATA_EXPORT, role_in
 from gridpact.energy.metering.profile import FormatProfile, Role
 from gridpact.energy.tables.calendar import parse_zone
+from gridpact.energy.tables.problems import suggest
 from gridpact.energy.tables.toml_file import read_toml
 
 if TYPE_CHECKING:
@@ -184,15 +186,36 @@ def _occurs(pattern: str, texts: Collection[str]) -> bool:
     return pattern in texts or any(matches(pattern, text) for text in texts)
 
 
-def _list_misfits(profile: FormatProfile, table: Table, assigned: Iterable[str]) -> Iterator[str]:
+def describe_missing_column(pattern: str, table: Table) -> Message:
+    """Report that a table lacks a column which its profile requires."""
+    fault = Message("the column {column} is missing", column=shown(pattern))
+    return join_messages("; ", fault, suggest(pattern, table.header))
+
+
+def describe_unexplained_column(name: str) -> Message:
+    """Report a column with numbers for which the profile has no rule."""
+    remedy = verbatim(f"give it a role, or skip it with --set 'columns.{name}=unused'")
+    return Message(
+        "the column {column} has numbers but no rule; {remedy}",
+        column=shown(name),
+        remedy=remedy.in_browser(Message("say what it means under “Map columns”")),
+    )
+
+
+def _list_misfits(
+    profile: FormatProfile, table: Table, assigned: Iterable[str]
+) -> Iterator[Message]:
     """Yield a message for each column that the table lacks or the profile does not explain."""
     used = [rule.name for rule in profile.columns if rule.role is not Role.UNUSED]
     required = [*profile.time.columns, *filter(None, [profile.meter.column, profile.time.duration])]
     for pattern in required:
         if not _occurs(pattern, table.header):
-            yield f"the column {shown(pattern)} is missing{closest(pattern, table.header)}"
+            yield describe_missing_column(pattern, table)
     if not any(_occurs(pattern, table.header) for pattern in used):
-        yield f"it has none of the columns {', '.join(map(shown, dict.fromkeys(used)))}"
+        yield Message(
+            "it has none of the columns {columns}",
+            columns=", ".join(map(shown, dict.fromkeys(used))),
+        )
     explained = {*required, *assigned}
     for rule in profile.columns:
         # A repeated value column, named "kWh (2)", needs its own rule: it may be a second table.
@@ -203,5 +226,4 @@ def _list_misfits(profile: FormatProfile, table: Table, assigned: Iterable[str])
         if name in explained or any(matches(pattern, name) for pattern in explained):
             continue
         if any(_NUMBER.fullmatch(row[index].strip()) for row in table.sample if index < len(row)):
-            remedy = f"give it a role, or skip it with --set 'columns.{name}=unused'"
-            yield f"the column {shown(name)} has numbers but no rule; {remedy}"
+            yield describe_unexplained_column(name)

@@ -11,6 +11,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
+from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.file_format import holds_power, unit_by_size
 from gridpact.energy.metering.numbers import NumberReader
@@ -66,7 +67,13 @@ class ChannelReader:
         columns = {ch.column: layout.rows.columns[ch.column] for ch in layout.channels}
         decimal = layout.decimal or decimal_point(columns.values())
         if decimal is None:
-            message = '1,234 can be 1.234 or 1234; set profiles.decimal = "," or "."'
+            message = join_messages(
+                "; ",
+                Message("1,234 can be 1.234 or 1234"),
+                verbatim('set profiles.decimal = "," or "."').in_browser(
+                    Message("choose the decimal mark under “Reading options”")
+                ),
+            )
             raise InputError([Problem(self._problems.file, message)])
         self._decimal = decimal
         self._numbers = NumberReader(columns, decimal, layout.blanks)
@@ -74,7 +81,7 @@ class ChannelReader:
         self._inferred_unit = ""
         self.skipped: Counter[str] = Counter()
         """Numbers of `empty` and `absurd` cells that the policy tolerates."""
-        self.notes: list[str] = []
+        self.notes: list[Message] = []
 
     def read(self, channel: Channel, period: tuple[int, int], *, signed: bool) -> Intervals:
         """Return the intervals of a channel.
@@ -110,10 +117,9 @@ class ChannelReader:
         elif (
             not signed
             and unit.endswith("h")
-            and (fault := self._as_register(amounts, valid, factor))
+            and (fault := self._as_register(track.rows, amounts, valid, factor))
         ):
-            row = int(track.rows[fault[0]])
-            self._report(channel, row, fault[1].format(time=self._layout.labels[row]))
+            self._report(channel, *fault)
         else:
             valid = self._check_range(channel, track.rows, amounts, valid, unit, factor, signed)
         if not valid.all():
@@ -138,14 +144,22 @@ class ChannelReader:
         large, small = ("kW", "W") if is_power else ("kWh", "Wh")
         unit = unit_by_size(per_day)
         if unit is None:
-            message = (
-                f"the unit of its numbers is unknown: read as {large}, column {channel.column} has "
-                f"{per_day:.4g} kWh a day, as {small} {per_day / 1000:.4g} kWh; "
-                f'set profiles.unit = "{large.lower()}" or "{small.lower()}"'
+            remedy = verbatim(f'set profiles.unit = "{large.lower()}" or "{small.lower()}"')
+            message = Message(
+                "the unit of its numbers is unknown: read as {large}, column {column} has "
+                "{large_kwh} kWh a day, as {small} {small_kwh} kWh; {remedy}",
+                large=large,
+                column=channel.column,
+                large_kwh=Plain(float(f"{per_day:.4g}")),
+                small=small,
+                small_kwh=Plain(float(f"{per_day / 1000:.4g}")),
+                remedy=remedy.in_browser(Message("choose the unit under “Reading options”")),
             )
             raise InputError([Problem(self._problems.file, message)])
         name = large if unit.name == "KWH" else small
-        self.notes.append(f"{self._problems.file}: its numbers are taken as {name}")
+        self.notes.append(
+            Message("{file}: its numbers are taken as {unit}", file=self._problems.file, unit=name)
+        )
         self._inferred_unit = name.lower()
         return self._inferred_unit
 
@@ -157,29 +171,45 @@ class ChannelReader:
         if self._policy.substitute_absurd and not self._policy.substitute_gaps:
             # Placeholders such as n/a then count as absurd, so that they are substituted.
             empty = self._layout.rows.text(channel.column).test(lambda text: not text)[track.rows]
-        mark = "comma" if self._decimal == "," else "point"
+        remedy = (
+            Message("write digits with a decimal comma")
+            if self._decimal == ","
+            else Message("write digits with a decimal point")
+        )
         for row in self._rejected(track.rows[~numbers.valid & ~empty]):
-            fault = f"{shown(self._text(channel, row))} is not a number"
-            self._report(channel, row, f"{fault}; write digits with a decimal {mark}")
+            text = shown(self._text(channel, row))
+            self._report(
+                channel, row, Message("{text} is not a number; {remedy}", text=text, remedy=remedy)
+            )
         gaps = track.rows[empty & (track.starts_s >= period[0]) & (track.starts_s < period[1])]
         if self._policy.substitute_gaps:
             self.skipped["empty"] += len(gaps)
             return
+        fault = Message("has no value; fill it in, 0 is not assumed")
+        message = join_messages("; ", fault, 'or set profiles.gaps = "substitute"').in_browser(
+            fault
+        )
         for row in gaps.tolist():
-            fault = "has no value; fill it in, 0 is not assumed"
-            self._report(channel, row, f'{fault}; or set profiles.gaps = "substitute"')
+            self._report(channel, row, message)
 
     def _check_skipped_hour(self, channel: Channel, rows: IntArray, unit: str) -> None:
         """Report energy in the hour that the clocks skip."""
         numbers = self._numbers.read(channel.column, rows, unit)
         has_energy = (numbers.scaled != 0) & (not channel.total)
+        remedy = verbatim("set profiles.time_zone to the clock that the file follows").in_browser(
+            Message("choose the file's time zone under “Reading options”")
+        )
         for row in rows[has_energy | ~(numbers.valid | numbers.blank)].tolist():
             self._problems.note(
                 int(self._layout.rows.lines[row]),
-                f"{self._layout.labels[row]} does not exist in the time zone "
-                f"{self._layout.time.zone}, but has the value {shown(self._text(channel, row))}; "
-                "allowed: 0 in the hour that clocks jump over; set profiles.time_zone to the "
-                "clock that the file follows",
+                Message(
+                    "{time} does not exist in the time zone {zone}, but has the value {value}; "
+                    "allowed: 0 in the hour that clocks jump over; {remedy}",
+                    time=self._layout.labels[row],
+                    zone=str(self._layout.time.zone),
+                    value=shown(self._text(channel, row)),
+                    remedy=remedy,
+                ),
             )
 
     def _read_flags(
@@ -196,19 +226,28 @@ class ChannelReader:
         flags = flag_by_code[column.codes[rows]]
         unknown = flags == _UNKNOWN_CODE
         for row in rows[unknown & valid].tolist():
-            fault = f"column {channel.quality}: {shown(column[row])} is not a known quality code"
-            line = int(self._layout.rows.lines[row])
-            self._problems.note(line, f"{fault}; {self._layout.quality_hint}")
+            message = Message(
+                "column {column}: {code} is not a known quality code; {remedy}",
+                column=channel.quality,
+                code=shown(column[row]),
+                remedy=self._layout.quality_hint,
+            )
+            self._problems.note(int(self._layout.rows.lines[row]), message)
         flags[unknown] = Flag.MEASURED
         return flags
 
-    def _limit(self, factor: Fraction) -> tuple[int, str]:
+    def _limit(self, factor: Fraction) -> tuple[int, Message]:
         """Return the highest plausible value of one interval, and that limit as message text."""
         highest_w = HIGHEST_W if self._policy.highest_w is None else self._policy.highest_w
         wh = Fraction(highest_w * self._interval_s, SECONDS_PER_HOUR)
         if 0 < wh < QUANTITY_MAX:
-            return int(wh / factor), f"{highest_w} W on average, which is profiles.highest_w"
-        return int(QUANTITY_MAX / factor), f"{QUANTITY_MAX} Wh in one interval"
+            allowed = verbatim(f"{highest_w} W on average, which is profiles.highest_w")
+            return int(wh / factor), allowed.in_browser(
+                Message("{power} W on average", power=highest_w)
+            )
+        return int(QUANTITY_MAX / factor), Message(
+            "{energy} Wh in one interval", energy=Plain(QUANTITY_MAX)
+        )
 
     def _check_range(
         self,
@@ -231,31 +270,60 @@ class ChannelReader:
             first = int(high.argmax())
             kw = float(int(amounts[first]) * factor) * 3.6 / self._interval_s
             value = kw * self._interval_s / SECONDS_PER_HOUR if unit == "kwh" else kw
-            self._report(
-                channel,
-                int(rows[first]),
-                f"{value:g} {name} is {kw:g} kW on average, and {count} of {nonzero} values are "
-                f"above {HIGHEST_W // 1000} kW; they look like {name[1:]}: set profiles.unit = "
-                f'"{unit[1:]}", or profiles.highest_w if the meter is that large',
+            remedy = verbatim(
+                f'set profiles.unit = "{unit[1:]}", or profiles.highest_w if the meter is that '
+                "large"
+            ).in_browser(
+                Message(
+                    "choose the unit under “Reading options”, or enter the highest possible power "
+                    "there"
+                )
             )
+            message = Message(
+                "{value} {unit} is {power} kW on average, and {high} of {total} values are above "
+                "{limit} kW; they look like {smaller}: {remedy}",
+                value=Plain(value),
+                unit=name,
+                power=Plain(kw),
+                high=Plain(count),
+                total=Plain(int(nonzero)),
+                limit=Plain(HIGHEST_W // 1000),
+                smaller=name[1:],
+                remedy=remedy,
+            )
+            self._report(channel, int(rows[first]), message)
             return valid & ~wrong
+        remedy = verbatim("correct the value or profiles.unit").in_browser(
+            Message("correct the value, or choose its unit under “Reading options”")
+        )
         for row in self._rejected(rows[wrong]):
             text = self._text(channel, row)
-            fault = f"is absurd; allowed: 0 to {allowed}; correct the value or profiles.unit"
+            amount = f"{text} {name}"
             if channel.negate and not signed and not text.startswith("-"):
-                fault = "is positive, but the profile expects negative values in this column"
-            elif not channel.negate and not signed and text.startswith("-"):
-                fault = (
-                    "is negative; load and generation are gross and never below 0; correct the "
-                    "value, or name the two halves of a column with a sign: COLUMN/import and "
-                    "COLUMN/export"
+                message = Message(
+                    "{amount} is positive, but the profile expects negative values in this column",
+                    amount=amount,
                 )
-            self._report(channel, row, f"{text} {name} {fault}")
+            elif not channel.negate and not signed and text.startswith("-"):
+                message = Message(
+                    "{amount} is negative; load and generation are gross and never below 0; "
+                    "correct the value, or name the two halves of a column with a sign: "
+                    "COLUMN/import and COLUMN/export",
+                    amount=amount,
+                )
+            else:
+                message = Message(
+                    "{amount} is absurd; allowed: 0 to {limit}; {remedy}",
+                    amount=amount,
+                    limit=allowed,
+                    remedy=remedy,
+                )
+            self._report(channel, row, message)
         return valid & ~wrong
 
     def _as_register(
-        self, amounts: NDArray[Any], valid: NDArray[np.bool_], factor: Fraction
-    ) -> tuple[int, str] | None:
+        self, rows: IntArray, amounts: NDArray[Any], valid: NDArray[np.bool_], factor: Fraction
+    ) -> tuple[int, Message] | None:
         """Detect a cumulative register in a column that should hold the energy of each interval.
 
         Returns:
@@ -268,15 +336,34 @@ class ChannelReader:
         counted_wh = float(np.diff(wh).clip(0).sum())
         if counted_wh * SECONDS_PER_HOUR / ((len(wh) - 1) * self._interval_s) < RISING_W:
             return None
-        remedy = f'set profiles.values = "total", which counts {counted_wh / 1000:g} kWh in all'
-        if reset:
-            fault = "this is a register that was reset at {time} (meter replaced?)"
-            return int(np.flatnonzero(valid)[reset]), f"{fault}: {remedy}"
-        return 0, (
-            f"never falls, from {wh[0] / 1000:g} to {wh[-1] / 1000:g} kWh: this is a register, "
-            f"not the energy of each interval; {remedy}; if the reading at the end of the last "
-            'day is missing, set profiles.gaps = "substitute" too'
+        counted_kwh = counted_wh / 1000
+        remedy = verbatim(
+            f'set profiles.values = "total", which counts {counted_kwh:g} kWh in all'
+        ).in_browser(
+            Message(
+                "choose “Cumulative meter totals” under “Reading options”, which counts {energy} "
+                "kWh in all",
+                energy=Plain(counted_kwh),
+            )
         )
+        if reset:
+            row = int(rows[valid][reset])
+            return row, Message(
+                "this is a register that was reset at {time} (meter replaced?): {remedy}",
+                time=self._layout.labels[row],
+                remedy=remedy,
+            )
+        last_reading = verbatim(
+            "if the reading at the end of the last day is missing, set profiles.gaps = "
+            '"substitute" too'
+        ).in_browser(Message("the reading at the end of the last day is needed too"))
+        fault = Message(
+            "never falls, from {first} to {last} kWh: this is a register, not the energy of each "
+            "interval",
+            first=Plain(wh[0] / 1000),
+            last=Plain(wh[-1] / 1000),
+        )
+        return int(rows[0]), join_messages("; ", fault, remedy, last_reading)
 
     def _differences(
         self,
@@ -295,9 +382,13 @@ class ChannelReader:
         restarts = valid & (steps < 0) & (readings <= limit)
         steps[restarts] = readings[restarts]
         self.notes += [
-            f"{self._problems.file}: the register {channel.column} begins anew at "
-            f"{self._layout.labels[row]} (meter replaced?); what the old one counted after its "
-            "last reading is missing"
+            Message(
+                "{file}: the register {column} begins anew at {time} (meter replaced?); what the "
+                "old one counted after its last reading is missing",
+                file=self._problems.file,
+                column=channel.column,
+                time=self._layout.labels[row],
+            )
             for row in track.rows[restarts].tolist()
         ]
         wrong = valid & ((steps < 0) | (steps > limit))
@@ -305,8 +396,10 @@ class ChannelReader:
             self._report(
                 channel,
                 row,
-                "the register falls or leaps here; was the meter replaced? give the readings "
-                "before and after as separate files",
+                Message(
+                    "the register falls or leaps here; was the meter replaced? give the readings "
+                    "before and after as separate files"
+                ),
             )
         return steps, valid & ~wrong
 
@@ -320,5 +413,7 @@ class ChannelReader:
     def _text(self, channel: Channel, row: int) -> str:
         return str(self._layout.rows.columns[channel.column][row] or "").strip()
 
-    def _report(self, channel: Channel, row: int, message: str) -> None:
-        self._problems.note(int(self._layout.rows.lines[row]), f"{channel.name}: {message}")
+    def _report(self, channel: Channel, row: int, message: Message) -> None:
+        self._problems.note(
+            int(self._layout.rows.lines[row]), join_messages(": ", channel.name, message)
+        )

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.settings import read_policy
@@ -50,12 +51,20 @@ def check_span(files: Sequence[MeterFile], slot_s: int, zone: tzinfo) -> None:
                 for file, track in tracks
                 for row in track.rows[track.starts_s // SECONDS_PER_DAY == day]
             )
-            message = (
-                f"{file.layout.labels[row]} is {days[index + 1] - days[index]:,} days "
-                f"{'before the next' if is_early else 'after the previous'} reading; correct or "
-                "remove the row, or read the two periods separately"
+            time, distance = file.layout.labels[row], int(days[index + 1] - days[index])
+            fault = (
+                Message("{time} is {days} days before the next reading", time=time, days=distance)
+                if is_early
+                else Message(
+                    "{time} is {days} days after the previous reading", time=time, days=distance
+                )
             )
-            place = file.problems.place(int(file.layout.rows.lines[row]))
+            message = join_messages(
+                "; ",
+                fault,
+                Message("correct or remove the row, or read the two periods separately"),
+            )
+            place = file.problems.locate(int(file.layout.rows.lines[row]))
             raise InputError([Problem(place, message)])
     series = len({key for file in files for key in file.layout.series})
     covered = sum(
@@ -64,9 +73,12 @@ def check_span(files: Sequence[MeterFile], slot_s: int, zone: tzinfo) -> None:
         for channel in file.layout.channels
     )
     if series * ((end_s - start_s) // slot_s) > SPARE_SLOTS + 4 * covered:
-        message = (
-            f"{series:,} series from {local_text(start_s, zone)} to {local_text(end_s, zone)} have "
-            "readings for less than a quarter of that time; read shorter periods separately"
+        message = Message(
+            "{series} series from {start} to {end} have readings for less than a quarter of that "
+            "time; read shorter periods separately",
+            series=series,
+            start=local_text(start_s, zone),
+            end=local_text(end_s, zone),
         )
         raise InputError([Problem(files[0].problems.file, message)])
 
@@ -100,18 +112,29 @@ def fill_gaps(data: MeterData, options: ReadOptions) -> MeterData:
             series.energy_wh[missing & ~gaps] = 0
             series.flags[gaps & ~unfilled] = Flag.FILLED
         count, filled = int(gaps.sum()), int((gaps & ~unfilled).sum())
-        fault = (
-            f"{count:,} {'slot has' if count == 1 else 'slots have'} no reading, first at "
-            f"{local_text(int(data.starts_s[gaps.argmax()]), zone)}"
+        fault = Message(
+            "{count} slot has no reading, first at {time}",
+            "{count} slots have no reading, first at {time}",
+            count=count,
+            time=local_text(int(data.starts_s[gaps.argmax()]), zone),
         )
         if filled == count or policy.leave_gaps:
-            copied = f"; {filled:,} copied from the week or the day before" if filled else ""
-            notes.append(f"{series.origin}: {fault}{copied}")
+            copied = Message("{number} copied from the week or the day before", number=filled)
+            notes.append(
+                join_messages(
+                    ": ", series.origin, join_messages("; ", fault, copied) if filled else fault
+                )
+            )
         else:
-            remedy = f'set profiles.gaps = "{"leave" if policy.substitutes else "substitute"}"'
-            problems.append(Problem(series.origin, f"{fault}; add the readings, or {remedy}"))
+            setting = "leave" if policy.substitutes else "substitute"
+            remedy = verbatim(f'add the readings, or set profiles.gaps = "{setting}"').in_browser(
+                Message("add the readings")
+            )
+            problems.append(Problem(series.origin, join_messages("; ", fault, remedy)))
     if problems:
         raise InputError(problems)
     if len(notes) > NOTES_MAX:
-        notes[NOTES_MAX - 1 :] = [f"{len(notes) - NOTES_MAX + 1} more series have gaps"]
+        notes[NOTES_MAX - 1 :] = [
+            Message("{number} more series have gaps", number=Plain(len(notes) - NOTES_MAX + 1))
+        ]
     return replace(data, notes=[*data.notes, *notes])

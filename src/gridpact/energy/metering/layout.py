@@ -9,6 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 
+from gridpact.core.text.translation import Message
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from datetime import tzinfo
@@ -60,11 +62,13 @@ class Channel:
     """The column with the quality codes."""
 
     @property
-    def name(self) -> str:
+    def name(self) -> str | Message:
         """Name of the channel in messages."""
         if not self.group.name:
-            return f"column {self.column}"
-        return f"{self.column} of {self.group.name}" if self.column else self.group.name
+            return Message("column {column}", column=self.column)
+        if not self.column:
+            return self.group.name
+        return Message("{column} of {meter}", column=self.column, meter=self.group.name)
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +94,7 @@ class Layout:
     """Further placeholders that mean that a cell has no value."""
     flag_of: Callable[[str], Flag | None] = field(default=lambda _: None)
     """Returns the flag of a quality code, or None if the code is unknown."""
-    quality_hint: str = ""
+    quality_hint: str | Message = ""
     """The remedy for an unknown quality code."""
     tariffs_alternate: bool = False
     """Whether the terms of a series may be tariff registers of which only one has a value at a

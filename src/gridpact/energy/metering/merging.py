@@ -9,8 +9,10 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Repeats
+from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.energy.metering.detection.grouping import Curve, group_files
 from gridpact.energy.metering.slots import SlotEnergy
+from gridpact.energy.metering.terms import ROLE_NAMES
 from gridpact.energy.metering.types import Flag, MeterSeries
 from gridpact.energy.tables.calendar import local_text
 
@@ -107,7 +109,7 @@ class SeriesMerger:
         self._edges_s, self._lengths_s = edges_s, np.diff(edges_s)
         self._repeats, self._zone = repeats, zone
         self._problems: list[Problem] = []
-        self.notes: list[str] = []
+        self.notes: list[Message] = []
 
     def merge(self, parts: list[Part]) -> list[MeterSeries]:
         """Return one series per meter and role. `parts` is emptied to release its memory.
@@ -162,18 +164,35 @@ class SeriesMerger:
         for index, slots in conflicts.items():
             part = parts[index]
             other = next(p for p in parts if p.energy.first <= slots[0] < p.energy.slots.stop)
-            fault = (
-                f"the {part.info.role} of {meter} differs from {other.file} in {len(slots)} slots, "
-                f"first at {local_text(int(self._edges_s[slots[0]]), self._zone)}"
+            fault = Message(
+                "the {role} of {meter} differs from {file} in {number} slots, first at {time}",
+                role=ROLE_NAMES[part.info.role],
+                meter=meter,
+                file=other.file,
+                number=Plain(len(slots)),
+                time=local_text(int(self._edges_s[slots[0]]), self._zone),
             )
             if part.path == other.path and part.file != other.file and not part.info.meter:
                 # The sheets may belong to different meters, so none of them may be dropped.
-                remedy = "if the sheets are different meters, save each as a separate file"
-                self._problems.append(Problem(part.file, f"{fault}; {remedy}"))
+                remedy = Message("if the sheets are different meters, save each as a separate file")
+                self._problems.append(Problem(part.file, join_messages("; ", fault, remedy)))
             elif self._repeats is Repeats.REFUSE:
-                remedy = 'give only the right file, or set profiles.duplicates = "first" or "last"'
-                self._problems.append(Problem(part.file, f"{fault}; {remedy}"))
+                remedy = verbatim(
+                    'give only the right file, or set profiles.duplicates = "first" or "last"'
+                ).in_browser(
+                    Message(
+                        "upload only the right file, or choose which one counts under “Reading "
+                        "options”"
+                    )
+                )
+                self._problems.append(Problem(part.file, join_messages("; ", fault, remedy)))
             else:
-                winner = self._repeats.name.lower()
-                self.notes.append(f"{part.file}: {fault}; the {winner} file counts")
+                winner = (
+                    Message("the first file counts")
+                    if self._repeats is Repeats.FIRST
+                    else Message("the last file counts")
+                )
+                self.notes.append(
+                    join_messages(": ", part.file, join_messages("; ", fault, winner))
+                )
         return energy

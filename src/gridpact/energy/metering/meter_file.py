@@ -10,6 +10,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import IntervalLabel
+from gridpact.core.text.translation import Message, Plain
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY
 from gridpact.energy.metering.channels import ALWAYS, ChannelReader
 from gridpact.energy.metering.import_warnings import file_remarks
@@ -63,7 +64,7 @@ class MeterFile:
         self.end_s = max((int(starts_s[-1]) + self.interval_s for starts_s in starts), default=0)
         if self.only_registers and layout.time.label is IntervalLabel.END:
             self.start_s += self.interval_s  # the first reading only starts an interval
-        self.notes: list[str] = []
+        self.notes: list[str | Message] = []
         """Sentences on what was inferred or skipped, once the file has been summed."""
 
     def sum_slots(
@@ -98,7 +99,7 @@ class MeterFile:
                 wh, covered_s, flags = sum_intervals(intervals, sign, bins_s, self.interval_s)
                 if np.array_equal(covered_s, lengths_s):
                     covered_s = lengths_s  # complete series share one array, to save memory
-                sums[channel, sign] = SlotEnergy(channel.name, wh, covered_s, flags)
+                sums[channel, sign] = SlotEnergy(str(channel.name), wh, covered_s, flags)
         series = {}
         for name, terms in layout.series.items():
             parts = [sums[term.channel, term.sign] for term in terms]
@@ -133,12 +134,15 @@ class MeterFile:
             )
 
 
-def _check_interval(interval_s: int, slot_s: int | None, *, split: bool) -> str:
+def _check_interval(interval_s: int, slot_s: int | None, *, split: bool) -> str | Message:
     """Return why intervals of this length cannot be converted to slots, or "" if they can."""
     if slot_s is None:
         if INTERVAL_MIN_S <= interval_s <= SECONDS_PER_DAY:
             return ""
-        return f"its rows are {interval_s} s apart; export intervals of a minute to a day"
+        return Message(
+            "its rows are {seconds} s apart; export intervals of a minute to a day",
+            seconds=Plain(interval_s),
+        )
     fault = f"its rows are {interval_s} s apart, but slot_length_s is {slot_s}; allowed: "
     if interval_s == slot_s:
         return ""

@@ -11,8 +11,13 @@ from unicodedata import normalize
 
 import numpy as np
 
-from gridpact.core.errors import InputError, Problem, closest, shown
-from gridpact.energy.metering.catalogue import matches
+from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.text.translation import Message, verbatim
+from gridpact.energy.metering.catalogue import (
+    describe_missing_column,
+    describe_unexplained_column,
+    matches,
+)
 from gridpact.energy.metering.file_format import unit_in
 from gridpact.energy.metering.layout import Channel, Layout, RowGroup, Term
 from gridpact.energy.metering.profile import Role
@@ -76,7 +81,9 @@ class ProfileLayouts:
         self.footer = rows.footer
         """Lines with totals at the end of the table, which are skipped."""
         if not len(rows.lines):
-            fault = Problem(problems.file, "has no rows after the header; add the intervals")
+            fault = Problem(
+                problems.file, Message("has no rows after the header; add the intervals")
+            )
             raise InputError(problems.problems() or [fault])
         self._check_unexplained(rows, {*time_columns, *keys})
         rows, labels, time_rules = read_times(
@@ -92,7 +99,7 @@ class ProfileLayouts:
                 for key, term in terms:
                     series.setdefault(key, []).append(term)
         if not by_duration:
-            fault = Problem(problems.file, "has no readings that its profile uses")
+            fault = Problem(problems.file, Message("has no readings that its profile uses"))
             raise InputError(problems.problems() or [fault])
         self.layouts = [
             Layout(
@@ -103,7 +110,9 @@ class ProfileLayouts:
                 profile.decimal,
                 profile.blanks,
                 partial(_flag_of, profile.quality),
-                "add --set quality.CODE=measured, substitute, provisional or missing",
+                verbatim(
+                    "add --set quality.CODE=measured, substitute, provisional or missing"
+                ).in_browser(Message("enter the code under “Reading options”")),
                 tariffs_alternate=True,
                 means_zero=partial(_means_zero, profile.quality) if profile.quality.zero else None,
             )
@@ -119,7 +128,7 @@ class ProfileLayouts:
     def _require(self, pattern: str) -> str:
         if name := self._find(pattern):
             return name
-        message = f"the column {shown(pattern)} is missing{closest(pattern, self._table.header)}"
+        message = describe_missing_column(pattern, self._table)
         raise InputError([Problem(self._problems.file, message)])
 
     def _match_columns(
@@ -159,7 +168,9 @@ class ProfileLayouts:
                 self.unused[name] = pairs[0][0].reason
         if not used:
             names = (rule.name for rule in profile.columns if rule.role is not Role.UNUSED)
-            message = f"has none of the columns {shown(', '.join(dict.fromkeys(names)))}"
+            message = Message(
+                "has none of the columns {columns}", columns=shown(", ".join(dict.fromkeys(names)))
+            )
             raise InputError([Problem(self._problems.file, message)])
         return used
 
@@ -176,11 +187,8 @@ class ProfileLayouts:
                 self.unused[name] = "empty"
             has_number = cells.test(re.compile(_NUMBER).match)
             if has_number.any():
-                self._problems.note(
-                    int(rows.lines[has_number.argmax()]),
-                    f"the column {shown(name)} has numbers but no rule; give it a role, or skip "
-                    f"it with --set 'columns.{name}=unused'",
-                )
+                line = int(rows.lines[has_number.argmax()])
+                self._problems.note(line, describe_unexplained_column(name))
 
     def _list_terms(
         self, cells: Mapping[str, str], indices: IntArray, line: int
@@ -200,7 +208,10 @@ class ProfileLayouts:
                 self.unused[kind if len(self._rules) == 1 else f"{column} ({kind})"] = rule.reason
                 continue
             if self._meter and not row_meter and not rule.meter:
-                self._problems.note(line, f"the column {self._meter} is empty; name the meter")
+                message = Message(
+                    "the column {column} is empty; name the meter", column=self._meter
+                )
+                self._problems.note(line, message)
                 return
             unit = rule.unit or self._find_unit(column, cells.values())
             channel = Channel(group, column, unit, rule.values == "total", rule.negate, quality)
@@ -215,8 +226,11 @@ class ProfileLayouts:
         if not is_explained:
             self._problems.note(
                 line,
-                f"the profile has no rule for rows with {shown(kind)}; add one with a role, or "
-                "with the role 'unused' to skip them",
+                Message(
+                    "the profile has no rule for rows with {kind}; add one with a role, or with "
+                    "the role 'unused' to skip them",
+                    kind=shown(kind),
+                ),
             )
 
     def _applies(self, rule: ColumnRule, cells: Mapping[str, str]) -> bool:
@@ -230,14 +244,22 @@ class ProfileLayouts:
             return None
         interval_s = parse_duration_s(cells[self._duration])
         if interval_s is None:
-            message = f"{shown(cells[self._duration])} is not a duration; write minutes or PT15M"
-            raise InputError([Problem(self._problems.place(line), message)])
+            message = Message(
+                "{text} is not a duration; write minutes or PT15M",
+                text=shown(cells[self._duration]),
+            )
+            raise InputError([Problem(self._problems.locate(line), message)])
         return interval_s
 
     def _find_unit(self, column: str, cells: Iterable[str]) -> str:
         unit = unit_in([column]) or unit_in(cells) or unit_in(self._table.preamble)
         if unit is None:
-            message = f'the column {shown(column)} has no unit; set profiles.unit = "kwh" or "wh"'
+            remedy = verbatim('set profiles.unit = "kwh" or "wh"').in_browser(
+                Message("choose the unit under “Reading options”")
+            )
+            message = Message(
+                "the column {column} has no unit; {remedy}", column=shown(column), remedy=remedy
+            )
             raise InputError([Problem(self._problems.file, message)])
         return unit.name.lower()
 

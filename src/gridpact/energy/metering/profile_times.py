@@ -12,6 +12,7 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import IntervalLabel
+from gridpact.core.text.translation import Message
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.layout import TimeRules
 from gridpact.energy.metering.profile import Role
@@ -126,9 +127,10 @@ def _read_numbered(
     )
     interval_s = rules.interval_s or next(lengths, None)
     if interval_s is None:
-        message = (
-            f"its intervals are numbered up to {count}, which is not a whole day; correct the "
-            "numbers, or state their length as time.minutes in the profile"
+        message = Message(
+            "its intervals are numbered up to {number}, which is not a whole day; correct the "
+            "numbers, or state their length as time.minutes in the profile",
+            number=str(count),
         )
         raise InputError([Problem(file, message)])
     month_first = has_month_first(dates, rules.month_first, file)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.catalogue import recognise
@@ -29,6 +30,7 @@ from gridpact.energy.metering.settings import (
     apply_settings,
     read_policy,
 )
+from gridpact.energy.metering.terms import ROLE_NAMES, UNUSED_REASONS
 from gridpact.energy.metering.types import (
     AmbiguousFormatError,
     FileFormat,
@@ -83,11 +85,16 @@ def read_meter_files(files: Sequence[Path], options: ReadOptions) -> MeterData:
         raise
     except InputError as error:
         # A `Message` names no scenario keys, and would lose its translation as a string.
-        problems = [
-            Problem(p.where, advise_options(p.message)) if isinstance(p.message_source, str) else p
-            for p in error.problems
-        ]
-        raise InputError(problems) from None
+        raise InputError(list(map(_advise_options, error.problems))) from None
+
+
+def _advise_options(problem: Problem) -> Problem:
+    """Name `--set` options in the terminal text of a problem, and keep its text for pages."""
+    text, source = advise_options(problem.message), problem.message_source
+    if text == problem.message:
+        return problem
+    message = verbatim(text).in_browser(source) if isinstance(source, Message) else text
+    return Problem(problem.where_source, message)
 
 
 def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
@@ -116,7 +123,9 @@ def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
         del tables[0]
     if problems or not placed:
         problems += [problem for table in placed for problem in table.problems.problems()]
-        raise InputError(problems or [Problem("files", "no meter file was given")])
+        raise InputError(
+            problems or [Problem(Message("files"), Message("no meter file was given"))]
+        )
     _share_standard_time(placed, options, policy)
     return _assemble(placed, options, policy)
 
@@ -181,7 +190,7 @@ def _place(table: Table, choice: _Choice, options: ReadOptions, policy: DataPoli
     files = [MeterFile(lay, policy, options.slot_length_s, problems) for lay in layouts.layouts]
     files = [file for file in files if file.start_s < file.end_s]
     if not files:
-        fault = Problem(problems.file, "has no complete interval; export a longer period")
+        fault = Problem(problems.file, Message("has no complete interval; export a longer period"))
         raise InputError(problems.problems() or [fault])
     description = _describe(table, choice, layouts, files)
     overrides_unit = "unit" in options.settings and contradicts_stated_unit(table, profile)
@@ -191,29 +200,48 @@ def _place(table: Table, choice: _Choice, options: ReadOptions, policy: DataPoli
 
 def _describe(
     table: Table, choice: _Choice, layouts: ProfileLayouts, files: Sequence[MeterFile]
-) -> str:
+) -> Message:
     profile = choice.profile
-    is_remembered = profile.sender == SENDER and choice.basis == "confirmed"
-    sender = "confirmed format" if is_remembered else profile.sender
-    minutes = " and ".join(f"{file.interval_s / 60:g}" for file in files)
-    meters = len({info.meter for info in layouts.series.values()})
-    roles = ", ".join(
-        dict.fromkeys(
-            info.role if info.role_is_stated else "direction not stated"
-            for info in layouts.series.values()
+    sender: str | Message = profile.sender
+    if sender == SENDER:
+        sender = (
+            Message("confirmed format")
+            if choice.basis == "confirmed"
+            else Message("detected format")
         )
+    roles = dict.fromkeys(
+        ROLE_NAMES[info.role] if info.role_is_stated else Message("direction not stated")
+        for info in layouts.series.values()
     )
     units = {UNIT_NAMES[c.unit] for file in files for c in file.layout.channels if c.unit}
-    text = (
-        f"{table.name}: {sender}; {meters} {'meter' if meters == 1 else 'meters'} "
-        f"({roles}) in intervals of {minutes} minutes, in {' and '.join(sorted(units))}"
+    contents = Message(
+        "{count} meter ({roles}) in intervals of {minutes} minutes, in {units}",
+        "{count} meters ({roles}) in intervals of {minutes} minutes, in {units}",
+        count=len({info.meter for info in layouts.series.values()}),
+        roles=join_messages(", ", *roles),
+        minutes=_join_with_and([f"{file.interval_s / 60:g}" for file in files]),
+        units=_join_with_and(sorted(units)),
     )
+    parts = [sender, contents]
     if profile.time.zone.startswith(("+", "-")):
-        text += f"; its clock is UTC{profile.time.zone} all year"
-    unused = [f"{name} ({why})" if why else name for name, why in layouts.unused.items()]
+        parts.append(Message("its clock is UTC{offset} all year", offset=profile.time.zone))
+    unused = [
+        Message("{column} ({reason})", column=name, reason=UNUSED_REASONS.get(why, why))
+        if why
+        else name
+        for name, why in layouts.unused.items()
+    ]
     if len(unused) > 10:
-        unused[9:] = [f"and {len(unused) - 9} more"]
-    return f"{text}; not used: {', '.join(unused)}" if unused else text
+        unused[9:] = [Message("and {count} more", count=len(unused) - 9)]
+    if unused:
+        parts.append(Message("not used: {columns}", columns=join_messages(", ", *unused)))
+    return join_messages(": ", table.name, join_messages("; ", *parts))
+
+
+def _join_with_and(texts: Sequence[str]) -> str | Message:
+    if len(texts) < 2:
+        return "".join(texts)
+    return Message("{first} and {second}", first=texts[0], second=_join_with_and(texts[1:]))
 
 
 def _assemble(tables: list[_PlacedTable], options: ReadOptions, policy: DataPolicy) -> MeterData:
@@ -245,10 +273,12 @@ def _assemble(tables: list[_PlacedTable], options: ReadOptions, policy: DataPoli
     merger = SeriesMerger(edges, policy.repeats, zone)
     series = merger.merge(parts)
     first_slots = list(accumulate(map(len, slots[:-1]), initial=0))
-    return MeterData(days, first_slots, edges[:-1], slot_s, series, formats, notes + merger.notes)
+    return MeterData(
+        days, first_slots, edges[:-1], slot_s, series, formats, [*notes, *merger.notes]
+    )
 
 
-def _check_mixed_intervals(files: Sequence[MeterFile], slot_s: int) -> list[str]:
+def _check_mixed_intervals(files: Sequence[MeterFile], slot_s: int) -> list[str | Message]:
     """Return a warning if one file's longer intervals force longer slots for all files.
 
     Raises:
@@ -259,12 +289,22 @@ def _check_mixed_intervals(files: Sequence[MeterFile], slot_s: int) -> list[str]
     longest = max(files, key=lambda file: file.interval_s)
     name, minutes = longest.problems.file, longest.interval_s // 60
     if slot_s > SECONDS_PER_HOUR:
-        fault = f"has intervals of {minutes} minutes, unlike the other files"
-        raise InputError([Problem(name, f"{fault}; export it in quarter-hours or hours")])
-    return [f"{name} has intervals of {minutes} minutes, so all files are added up to that length"]
+        fault = Message(
+            "has intervals of {minutes} minutes, unlike the other files; export it in "
+            "quarter-hours or hours",
+            minutes=Plain(minutes),
+        )
+        raise InputError([Problem(name, fault)])
+    return [
+        Message(
+            "{file} has intervals of {minutes} minutes, so all files are added up to that length",
+            file=name,
+            minutes=Plain(minutes),
+        )
+    ]
 
 
-def _sum_table(table: _PlacedTable, edges: IntArray, notes: list[str]) -> list[Part]:
+def _sum_table(table: _PlacedTable, edges: IntArray, notes: list[str | Message]) -> list[Part]:
     name, parts = table.problems.file, []
     for file in table.files:
         for key, energy in file.sum_slots(edges).items():
@@ -273,7 +313,10 @@ def _sum_table(table: _PlacedTable, edges: IntArray, notes: list[str]) -> list[P
     if table.problems.count:
         raise InputError(table.problems.problems())
     notes += [
-        f"{table.problems.place(line)}: skipped as a footer, because it has no time"
+        Message(
+            "{place}: skipped as a footer, because it has no time",
+            place=table.problems.locate(line),
+        )
         for line in table.layouts.footer
     ]
     return parts

@@ -10,6 +10,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.model import ProfileLayout, Quality, Repeats
+from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import find_profile
 from gridpact.energy.metering.file_format import add_time_column, value_columns
 from gridpact.energy.metering.merging import merge_parts
@@ -133,7 +134,7 @@ def _read_with_profiles(
         data = read_with_gaps(source.files, options)
     except InputError as error:
         return _Contents(problems=list(error.problems))
-    contents = _Contents(notes=list(data.notes))
+    contents = _Contents(notes=list(map(str, data.notes)))
     contents.problems = [
         Problem(file.path.name, "fits none of the profiles in profiles.profile; add its profile")
         for file in data.formats
@@ -171,7 +172,7 @@ def _read_named_columns(source: ProfileSource, periods: Periods, window: Window)
     """Read files whose columns the scenario names."""
     contents, files = _Contents(), source.files
     unnamed = dict.fromkeys(periods)
-    absences: dict[str, list[str]] = {name: [] for name in periods}
+    absences: dict[str, list[str | Message]] = {name: [] for name in periods}
     for path in files:
         try:
             table = open_table(path, source.delimiter, list_known_columns(source, list(periods)))
@@ -202,7 +203,7 @@ def _read_table(
     periods: Periods,
     window: Window,
     contents: _Contents,
-) -> dict[str, str]:
+) -> Mapping[str, str | Message]:
     """Read one meter file into `contents`; return a message for each requested series it lacks.
 
     Args:
@@ -229,7 +230,7 @@ def _read_table(
             # What a register counted after its last reading is a gap like any other.
             end_s = file.end_s + file.interval_s * (source.total and source.policy.substitute_gaps)
             contents.spans.append((file.start_s, end_s, file.interval_s))
-            contents.notes += file.notes
+            contents.notes += map(str, file.notes)
     elif not absent and not problems.count:
         problems.note(table.header_line, "has no rows after the header; add the intervals")
     contents.problems += problems.problems()
@@ -253,7 +254,7 @@ def series_problem(tables: Sequence[Table], series: str) -> str:
     messages: list[str] = []
     for table in tables:
         columns = [part.column for part in parts_of(series, table.column_index)]
-        messages += missing_columns(table, columns).values() or [""]
+        messages += list(map(str, missing_columns(table, columns).values())) or [""]
         if len(tables) > 1 and within_file(series, table.path.stem) is not None:
             return ""
     return "" if "" in messages else messages[0]

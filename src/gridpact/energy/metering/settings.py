@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.model import DataPolicy, Repeats
+from gridpact.core.text.translation import Message
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.metering.catalogue import matches
 from gridpact.energy.metering.channels import UNIT_NAMES
@@ -71,7 +72,7 @@ def read_policy(settings: Mapping[str, str]) -> DataPolicy:
     )
 
 
-def _check_setting(key: str, value: str) -> Iterator[str]:
+def _check_setting(key: str, value: str) -> Iterator[str | Message]:
     name = "".join(key.partition(".")[:2])
     if name not in _KEYS:
         yield f"is not a setting{closest(key, _KEYS) or '; allowed: ' + ', '.join(_KEYS)}"
@@ -85,7 +86,7 @@ def _check_setting(key: str, value: str) -> Iterator[str]:
         try:
             parse_zone(value)
         except ValueError as error:
-            yield str(error)
+            yield error.args[0]
 
 
 def apply_settings(profile: FormatProfile, settings: Mapping[str, str]) -> FormatProfile:

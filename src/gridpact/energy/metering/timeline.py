@@ -13,6 +13,7 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel, Repeats
+from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.energy.metering.clock_changes import place_fixed_days, resolve_marks
 from gridpact.energy.tables.calendar import local_text
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, month_first
@@ -54,9 +55,16 @@ def has_month_first(labels: TextColumn, stated: bool | None, file: str) -> bool:
     if order is None:
         label = next(text for text in (labels[0], *labels.texts) if month_first([text]) is None)
         first, second = label.replace("-", "/").replace(" ", "/").split("/")[:2]
-        message = (
-            f"{shown(label)} can be day {first} of month {second} or day {second} of month {first}"
-            ', and no other row decides it; set profiles.dates = "day_first" or "month_first"'
+        remedy = verbatim('set profiles.dates = "day_first" or "month_first"').in_browser(
+            Message("choose the order of dates under “Reading options”")
+        )
+        message = Message(
+            "{date} can be day {first} of month {second} or day {second} of month {first}, and no "
+            "other row decides it; {remedy}",
+            date=shown(label),
+            first=first,
+            second=second,
+            remedy=remedy,
         )
         raise InputError([Problem(file, message)])
     return order
@@ -156,18 +164,28 @@ class Timeline:
         for row in rows[times == NOT_A_TIME].tolist():
             self._report(
                 row,
-                f"{shown(self.layout.labels[row])} is not a time; write 2016-06-09 14:15, "
-                "optionally with seconds and with Z or an offset such as +01:00",
+                Message(
+                    "{text} is not a time; write 2016-06-09 14:15, optionally with seconds and "
+                    "with Z or an offset such as +01:00",
+                    text=shown(self.layout.labels[row]),
+                ),
             )
         order, times, nonexistent = resolve_marks(times, self._clock, self.interval_s)
         rows = rows[order]
         for row in rows[nonexistent].tolist():
-            self._report(
-                row,
-                f"{self.layout.labels[row]} does not exist in the time zone "
-                f"{self.layout.time.zone}: clocks jump over it; write times with an offset, or "
-                "set profiles.time_zone to the fixed offset that the file uses",
+            remedy = verbatim(
+                "write times with an offset, or set profiles.time_zone to the fixed offset that "
+                "the file uses"
+            ).in_browser(
+                Message("choose the file's fixed offset as the time zone under “Reading options”")
             )
+            message = Message(
+                "{time} does not exist in the time zone {zone}: clocks jump over it; {remedy}",
+                time=self.layout.labels[row],
+                zone=str(self.layout.time.zone),
+                remedy=remedy,
+            )
+            self._report(row, message)
         return rows, times
 
     def _check_steps(
@@ -215,48 +233,73 @@ class Timeline:
         for index in np.flatnonzero(other & np.insert(~other[:-1], 0, values=True)).tolist():
             self._report(
                 int(rows[index]),
-                f"from here on rows are {steps[index]} s apart, elsewhere {self.interval_s} s; "
-                "allowed: one interval per file; save the two parts as separate files, and give "
-                "both",
+                Message(
+                    "from here on rows are {seconds} s apart, elsewhere {usual} s; allowed: one "
+                    "interval per file; save the two parts as separate files, and give both",
+                    seconds=Plain(int(steps[index])),
+                    usual=Plain(self.interval_s),
+                ),
             )
         return other
 
-    def _describe_step(self, row: int, previous: int, time_s: int, step_s: int) -> str:
-        label = self.layout.labels[row]
-        before = f"{self.problems.unit} {self.layout.rows.lines[previous]}"
+    def _describe_step(self, row: int, previous: int, time_s: int, step_s: int) -> Message:
+        time, earlier = self.layout.labels[row], self.layout.labels[previous]
+        place = self.problems.name_row(int(self.layout.rows.lines[previous]))
         if step_s == 0:
-            return (
-                f"{label} is the time of {before} again; remove one of them, or set "
-                'profiles.duplicates = "first" or "last"'
+            remedy = verbatim(
+                'remove one of them, or set profiles.duplicates = "first" or "last"'
+            ).in_browser(Message("remove one of them, or choose one under “Reading options”"))
+            return Message(
+                "{time} is the time of {row} again; {remedy}", time=time, row=place, remedy=remedy
             )
-        before += f" ({self.layout.labels[previous]})"
         if step_s < 0:
-            return (
-                f"{label} is before {before}; times must increase: sort the rows, and write "
-                "offsets if clocks were set back"
+            return Message(
+                "{time} is before {row} ({earlier}); times must increase: sort the rows, and "
+                "write offsets if clocks were set back",
+                time=time,
+                row=place,
+                earlier=earlier,
             )
-        remedy = "correct the time"
+        remedy = Message("correct the time")
         if self._offset_s(time_s - step_s) != self._offset_s(time_s):
-            remedy = "clocks change in between: give the file in shorter intervals"
-        fault = f"{label} is {step_s} s after {before}"
-        return f"{fault}; allowed: steps of {self.interval_s} s; {remedy}"
-
-    def _describe_gap(self, row: int, time_s: int, length_s: int) -> str:
-        rules = self.layout.time
-        start_s = time_s - length_s - self.interval_s * (rules.label is IntervalLabel.END)
-        hint = ""
-        if not rules.fixed_day and self._offset_s(start_s - 1) > self._offset_s(start_s + length_s):
-            hint = (
-                "; clocks are set back here: if the file does not follow them, set "
-                "profiles.time_zone to its fixed offset"
-            )
-        start = local_text(start_s, UTC if rules.fixed_day else rules.zone)
-        return (
-            f"{length_s // self.interval_s} intervals are missing before {self.layout.labels[row]}"
-            f', from {start} on{hint}; add them, or set profiles.gaps = "substitute"'
+            remedy = Message("clocks change in between: give the file in shorter intervals")
+        return Message(
+            "{time} is {seconds} s after {row} ({earlier}); allowed: steps of {step} s; {remedy}",
+            time=time,
+            seconds=Plain(step_s),
+            row=place,
+            earlier=earlier,
+            step=Plain(self.interval_s),
+            remedy=remedy,
         )
 
-    def _report(self, row: int, message: str) -> None:
+    def _describe_gap(self, row: int, time_s: int, length_s: int) -> Message:
+        rules = self.layout.time
+        start_s = time_s - length_s - self.interval_s * (rules.label is IntervalLabel.END)
+        hint: str | Message = ""
+        if not rules.fixed_day and self._offset_s(start_s - 1) > self._offset_s(start_s + length_s):
+            hint = verbatim(
+                "clocks are set back here: if the file does not follow them, set "
+                "profiles.time_zone to its fixed offset"
+            ).in_browser(
+                Message(
+                    "clocks are set back here: if the file does not follow them, choose its fixed "
+                    "offset as the time zone under “Reading options”"
+                )
+            )
+        start = local_text(start_s, UTC if rules.fixed_day else rules.zone)
+        fault = Message(
+            "{number} intervals are missing before {time}, from {start} on",
+            number=Plain(length_s // self.interval_s),
+            time=self.layout.labels[row],
+            start=start,
+        )
+        remedy = verbatim('add them, or set profiles.gaps = "substitute"').in_browser(
+            Message("add them")
+        )
+        return join_messages("; ", fault, hint, remedy)
+
+    def _report(self, row: int, message: Message) -> None:
         self.problems.note(int(self.layout.rows.lines[row]), message)
 
     def _offset_s(self, instant_s: int) -> float:

@@ -7,6 +7,7 @@ from enum import IntEnum
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -88,7 +89,7 @@ class FileFormat:
     basis: Basis
     """Origin of the profile: bundled, one of `ReadOptions.confirmed`, the user's settings, or
     detection of an unknown format."""
-    description: str
+    description: Message
     """One line for the user, with the columns that were not used."""
     overrides_unit: bool = False
     """Whether the setting `unit` contradicts a unit that the file states."""
@@ -106,7 +107,7 @@ class MeterData:
     slot_length_s: int
     series: Sequence[MeterSeries]
     formats: Sequence[FileFormat]
-    notes: Sequence[str]
+    notes: Sequence[str | Message]
     """Sentences on how the files were combined, and on everything that was repaired or skipped."""
 
 
@@ -114,7 +115,7 @@ class MeterData:
 class Interpretation:
     """One plausible way to read a file."""
 
-    description: str
+    description: Message
     import_wh: int
     export_wh: int
     settings: Mapping[str, str]

@@ -15,6 +15,7 @@ import numpy as np
 from gridpact.core.model import Slot, SlotRow, WallClock
 from gridpact.core.model.assets import utc_text
 from gridpact.core.quantize import divide_half_even
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -56,11 +57,13 @@ def parse_zone(text: str) -> tzinfo:
     try:
         return ZoneInfo(text)
     except (KeyError, ValueError, OSError) as error:
-        raise ValueError(
-            f"{text!r} is not a known time zone; allowed: an IANA name such as 'Europe/Berlin' "
+        message = Message(
+            "{name} is not a known time zone; allowed: an IANA name such as 'Europe/Berlin' "
             "(needs the system's time zone data or the package tzdata), or an offset from "
-            "'-14:00' to '+14:00'"
-        ) from error
+            "'-14:00' to '+14:00'",
+            name=repr(text),
+        )
+        raise ValueError(message) from error
 
 
 def days_between(first: date, last: date) -> list[date]:

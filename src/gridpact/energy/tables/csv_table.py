@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, TextIO
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.dialect import detect_delimiter, detect_encoding
 from gridpact.energy.tables.encoded import choose_types
@@ -71,7 +72,11 @@ class CsvTable(Table):
 
         frame, malformed = self._content
         for line, fields in malformed:
-            message = f"has {fields} fields, the header has {len(self.header)}; correct the row"
+            message = Message(
+                "has {fields} fields, the header has {expected}; correct the row",
+                fields=Plain(fields),
+                expected=Plain(len(self.header)),
+            )
             problems.note(line, message)
         selected = (
             frame[str(self.column_index(name))].alias(str(i)) for i, name in enumerate(columns)
@@ -92,8 +97,11 @@ class CsvTable(Table):
     def _read_line(self, stream: TextIO) -> str:
         line = stream.readline(limits.LINE_CHARACTERS_MAX + 1)
         if len(line) > limits.LINE_CHARACTERS_MAX:
-            message = f"has a line of more than {limits.LINE_CHARACTERS_MAX} characters"
-            raise InputError([Problem(self.path.name, f"{message}; save it as CSV")])
+            message = Message(
+                "has a line of more than {limit} characters; save it as CSV",
+                limit=Plain(limits.LINE_CHARACTERS_MAX),
+            )
+            raise InputError([Problem(self.path.name, message)])
         return line
 
     @cached_property
@@ -221,5 +229,7 @@ class CsvTable(Table):
         return pl.DataFrame(rows, schema=schema, orient="row")
 
     def _syntax_error(self, line: int, error: csv.Error) -> InputError:
-        message = f"is not readable as CSV: {error}; look for a quote that is not closed"
+        message = Message(
+            "is not readable as CSV: {error}; look for a quote that is not closed", error=str(error)
+        )
         return InputError([Problem(f"{self.path.name}:{line}", message)])

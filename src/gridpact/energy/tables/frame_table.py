@@ -6,6 +6,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from gridpact.core.errors import InputError, Problem, install
+from gridpact.core.text.translation import Message
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.header import HEAD_ROWS
 from gridpact.energy.tables.problems import damaged_file
@@ -52,9 +53,11 @@ class FrameTable(Table):
         selected = [body.to_series(self.column_index(name)) for name in columns]
         for column in selected:
             if not _is_printable(column.dtype):
-                message = (
-                    f"column {column.name} holds {column.dtype}; allowed: numbers, text, and for "
-                    "times timestamps; convert it"
+                message = Message(
+                    "column {column} holds {kind}; allowed: numbers, text, and for times "
+                    "timestamps; convert it",
+                    column=column.name,
+                    kind=str(column.dtype),
                 )
                 raise InputError([Problem(self.name, message)])
         lines = pl.int_range(self.header_line + 1, self._frame.height + 1, eager=True)

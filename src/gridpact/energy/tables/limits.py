@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Plain
 
 BYTES_MAX = 1_000_000_000
 UNPACKED_BYTES_MAX = 2_000_000_000
@@ -22,8 +23,21 @@ LINE_CHARACTERS_MAX = 4_000_000
 def check_limit(name: str, count: int, limit: int, unit: str) -> None:
     """Reject the file `name` if it has more than `limit` of a unit such as rows."""
     if count > limit:
-        message = f"has {count} {unit}, and the limit is {limit}"
-        raise InputError([Problem(name, f"{message}; split it into smaller files")])
+        units = {
+            "bytes": Message("bytes"),
+            "bytes after unpacking": Message("bytes after unpacking"),
+            "rows": Message("rows"),
+            "columns": Message("columns"),
+            "cells": Message("cells"),
+            "cells or more": Message("cells or more"),
+        }
+        message = Message(
+            "has {size} {unit}, and the limit is {limit}; split it into smaller files",
+            size=Plain(count),
+            unit=units[unit],
+            limit=Plain(limit),
+        )
+        raise InputError([Problem(name, message)])
 
 
 def check_shape(name: str, rows: int, columns: int) -> None:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
-from gridpact.core.errors import InputError, Problem, Translatable, closest
+from gridpact.core.errors import InputError, Problem, Translatable
+from gridpact.core.text.translation import Message, Plain
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -31,7 +34,19 @@ class ProblemLog:
 
     def place(self, line: int) -> str:
         """Format the location of a line for messages."""
-        return f"{self.file}:{line}" if self.unit == "line" else f"{self.file} {self.unit} {line}"
+        return str(self.locate(line))
+
+    def locate(self, line: int) -> str | Message:
+        """Return the same place as a translatable text."""
+        if self.unit == "line":
+            return f"{self.file}:{line}"
+        return Message("{file} {row}", file=self.file, row=self.name_row(line))
+
+    def name_row(self, line: int) -> Message:
+        """Name a line of a text file, or a row of any other table."""
+        if self.unit == "line":
+            return Message("line {number}", number=str(line))
+        return Message("row {number}", number=str(line))
 
     def note(self, line: int, message: str | Translatable) -> None:
         """Record a problem in one line.
@@ -39,9 +54,9 @@ class ProblemLog:
         Raises:
             InputError: the number of problems has reached `STOP_AFTER`.
         """
-        self._store(line, Problem(self.place(line), message))
+        self._store(line, Problem(self.locate(line), message))
 
-    def note_file(self, message: str) -> None:
+    def note_file(self, message: str | Translatable) -> None:
         """Record a problem of the whole file, which is listed after those of single lines."""
         self._store(2**62, Problem(self.file, message))
 
@@ -52,8 +67,9 @@ class ProblemLog:
             self._stored = sorted(self._stored)[:PROBLEMS_SHOWN]
         if self.count == STOP_AFTER:
             problems = self.problems()[:-1]
-            rest = (
-                f"and at least {STOP_AFTER - PROBLEMS_SHOWN} more problems; reading stopped there"
+            rest = Message(
+                "and at least {number} more problems; reading stopped there",
+                number=Plain(STOP_AFTER - PROBLEMS_SHOWN),
             )
             raise InputError([*problems, Problem(self.file, rest)])
 
@@ -61,21 +77,33 @@ class ProblemLog:
         """Return the first `PROBLEMS_SHOWN` problems by line, and one entry counting the rest."""
         listed = [problem for _, _, problem in sorted(self._stored)[:PROBLEMS_SHOWN]]
         if self.count > len(listed):
-            rest = self.count - len(listed)
-            listed.append(Problem(self.file, f"and {rest} more problems in this file"))
+            rest = Message(
+                "and {number} more problems in this file", number=Plain(self.count - len(listed))
+            )
+            listed.append(Problem(self.file, rest))
         return listed
+
+
+def suggest(word: str, words: Iterable[str]) -> str | Message:
+    """Ask whether the closest known word was meant; return an empty string if none is close."""
+    near = get_close_matches(word, list(words), n=1, cutoff=0.5)
+    return Message("did you mean {word}?", word=repr(near[0])) if near else ""
 
 
 def unreadable_file(path: Path, error: Exception) -> InputError:
     """Return the error for a file that cannot be opened."""
     reason = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
-    remedy = "; check the path"
+    remedy: str | Message = Message("check the path")
     if isinstance(error, FileNotFoundError) and path.parent.is_dir():
-        remedy = closest(path.name, (file.name for file in path.parent.iterdir())) or remedy
-    return InputError([Problem(str(path), f"cannot be read: {reason}{remedy}")])
+        remedy = suggest(path.name, (file.name for file in path.parent.iterdir())) or remedy
+    message = Message("cannot be read: {reason}; {remedy}", reason=reason, remedy=remedy)
+    return InputError([Problem(str(path), message)])
 
 
-def damaged_file(name: str, kind: str, error: BaseException) -> InputError:
+def damaged_file(name: str, kind: str | Message, error: BaseException) -> InputError:
     """Return the error for a file that a parser of the format `kind` has rejected."""
     reason = " ".join(str(error).split())[:200]
-    return InputError([Problem(name, f"is not readable as {kind}: {reason}; save the file again")])
+    message = Message(
+        "is not readable as {kind}: {reason}; save the file again", kind=kind, reason=reason
+    )
+    return InputError([Problem(name, message)])

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.plugins import added
 from gridpact.core.registry import load
+from gridpact.core.text.translation import Message
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.csv_table import CsvTable
 from gridpact.energy.tables.frame_table import FrameTable, read_parquet
@@ -38,14 +39,14 @@ def open_tables(
         InputError: the file cannot be opened, is too large or damaged, or has no header.
     """
     if path.name.startswith(_LOCK_PREFIX):
-        message = "is the lock file of an open Excel workbook; leave it out"
+        message = Message("is the lock file of an open Excel workbook; leave it out")
         raise InputError([Problem(path.name, message)])
     try:
         limits.check_limit(path.name, path.stat().st_size, limits.BYTES_MAX, "bytes")
         with path.open("rb") as stream:
             magic = stream.read(8)
         if magic.startswith(b"%PDF"):
-            message = "is a PDF, which holds no table; ask the sender for CSV or XLSX"
+            message = Message("is a PDF, which holds no table; ask the sender for CSV or XLSX")
             raise InputError([Problem(path.name, message)])
         if magic.startswith(WORKBOOK_MAGIC):
             sheets = read_sheets(path, tuple(known_columns))
@@ -75,6 +76,9 @@ def open_table(
     tables = tables[:1] + [table for table in tables[1:] if not table.name.endswith("[QoV Log]")]
     if len(tables) > 1:
         sheets = ", ".join(table.name.removeprefix(f"{path.name} ") for table in tables)
-        message = f"has such a table on several sheets: {sheets}; save each as a file of its own"
+        message = Message(
+            "has such a table on several sheets: {sheets}; save each as a file of its own",
+            sheets=sheets,
+        )
         raise InputError([Problem(path.name, message)])
     return tables[0]

@@ -8,10 +8,12 @@ from collections import Counter
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from gridpact.core.errors import InputError, Problem, closest, shown
+from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.header import find_header, is_units_row, normalise_name, number_repeats
 from gridpact.energy.tables.portal_report import portal_header
+from gridpact.energy.tables.problems import suggest
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -43,7 +45,7 @@ class Table(ABC):
         self.name = path.name
         """The file's name in messages, with the sheet if a workbook has several tables."""
         if not rows:
-            message = "has no header; the first line names the columns"
+            message = Message("has no header; the first line names the columns")
             raise InputError([Problem(f"{path.name}:1", message)])
         report = portal_header(rows)
         index = report[0] if report else find_header([row for _, row in rows], known_columns)
@@ -125,20 +127,26 @@ def _complete_names(names: Sequence[str]) -> list[str]:
     return [name.strip() or f"column {i}" for i, name in enumerate(names[:width], start=1)]
 
 
-def missing_columns(table: Table, columns: Iterable[str]) -> dict[str, str]:
+def missing_columns(table: Table, columns: Iterable[str]) -> dict[str, Message]:
     """Return an error message for each requested column that is missing or ambiguous."""
     # If even the first column is repeated, tables stand side by side, and a name means the first.
     repeated = {} if table.header[0] in table.repeated else table.repeated
     messages = {}
     for column in columns:
         if column in repeated:
-            messages[column] = (
-                f"{shown(column)} is the name of {repeated[column]} columns of {table.name}; "
-                "rename all but one"
+            messages[column] = Message(
+                "{column} is the name of {number} columns of {file}; rename all but one",
+                column=shown(column),
+                number=Plain(repeated[column]),
+                file=table.name,
             )
         elif table.column_index(column) < 0:
-            messages[column] = (
-                f"{shown(column)} is not a column of {table.name}"
-                f"{closest(column, table.header)}; its columns: {shown(', '.join(table.header))}"
+            messages[column] = join_messages(
+                "; ",
+                Message(
+                    "{column} is not a column of {file}", column=shown(column), file=table.name
+                ),
+                suggest(column, table.header),
+                Message("its columns: {columns}", columns=shown(", ".join(table.header))),
             )
     return messages

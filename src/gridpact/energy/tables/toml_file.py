@@ -9,16 +9,17 @@ from typing import TYPE_CHECKING, Any
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import read_text
+from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.workbook_limits import WORKBOOK_MAGIC
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 PASTED = {
-    "```": "``` is a Markdown code fence, not TOML: remove such lines",
-    "\u00a0": "the line has a no-break space, which looks like any other: retype it",
+    "```": Message("``` is a Markdown code fence, not TOML: remove such lines"),
+    "\u00a0": Message("the line has a no-break space, which looks like any other: retype it"),
     **dict.fromkeys(
-        "\u201c\u201d\u201e\u2018\u2019", "the line has curly quotes: write straight ones"
+        "\u201c\u201d\u201e\u2018\u2019", Message("the line has curly quotes: write straight ones")
     ),
 }
 """Hints for characters that come from pasted text and are invalid in TOML outside strings."""
@@ -48,19 +49,29 @@ def read_toml(path: Path) -> dict[str, Any]:
     try:
         return tomllib.loads(text)
     except (ValueError, RecursionError) as error:
-        reason = f"is not TOML: {error}; {_remedy(text, str(error))}"
-        raise InputError([Problem(path.name, reason)]) from error
+        fault = Message("is not TOML: {error}", error=str(error))
+        if place := re.fullmatch(r"(.*) \(at line (\d+), column (\d+)\)", str(error)):
+            fault = Message(
+                "is not TOML: {error} (at line {line}, column {column})",
+                error=place[1],
+                line=place[2],
+                column=place[3],
+            )
+        message = join_messages("; ", fault, _remedy(text, str(error)))
+        raise InputError([Problem(path.name, message)]) from error
 
 
-def _remedy(text: str, error: str) -> str:
+def _remedy(text: str, error: str) -> Message:
     """Suggest a fix for the line that a TOML error refers to."""
     place = re.search(r"at line (\d+)", error)
     lines = text.split("\n")
     line = lines[int(place[1]) - 1] if place and int(place[1]) <= len(lines) else ""
     comma = _DECIMAL_COMMA.search(line)
     if comma:
-        return f"write {comma[1]}.{comma[2]} with a point"
+        return Message("write {whole}.{fraction} with a point", whole=comma[1], fraction=comma[2])
     if "overwrite a value" in error:
-        key = line.partition("=")[0].strip() if "=" in line else "a key"
-        return f"{key} occurs twice: remove one"
-    return next((words for sign, words in PASTED.items() if sign in line), "correct the syntax")
+        key = line.partition("=")[0].strip() if "=" in line else Message("a key")
+        return Message("{key} occurs twice: remove one", key=key)
+    return next(
+        (words for sign, words in PASTED.items() if sign in line), Message("correct the syntax")
+    )

@@ -8,6 +8,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.core.errors import InputError, Problem, install
+from gridpact.core.text.translation import Message
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.frame_table import FrameTable
 from gridpact.energy.tables.problems import damaged_file
@@ -51,7 +52,7 @@ def read_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
     """
     sheets = _load_sheets(path, known_columns)
     if not sheets:
-        raise InputError([Problem(path.name, "has no sheet with rows; add the intervals")])
+        raise InputError([Problem(path.name, Message("has no sheet with rows; add the intervals"))])
     ranks = {title: _rank_sheet(table, known_columns) for title, table in sheets.items()}
     first = max(sheets, key=ranks.__getitem__)
     best = ranks[first]
@@ -88,7 +89,7 @@ def _load_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
             if frame.height > 1:
                 sheets[title] = FrameTable(path, frame, known_columns)
     except excel.FastExcelError as error:
-        raise damaged_file(path.name, "a workbook", error) from error
+        raise damaged_file(path.name, Message("a workbook"), error) from error
     return sheets
 
 

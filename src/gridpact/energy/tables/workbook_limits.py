@@ -47,7 +47,7 @@ def check_workbook(stream: IO[bytes], name: str, cells_max: int) -> None:
         else:
             sheets = _measure_archive(stream, name, cells_max)
     except _READ_ERRORS as error:
-        raise damaged_file(name, "a workbook", error) from error
+        raise damaged_file(name, Message("a workbook"), error) from error
     largest = max(sheets, key=lambda sheet: sheet.cells, default=SheetSize())
     if largest.cells > cells_max or largest.columns > limits.COLUMNS_MAX:
         message = Message(
@@ -72,7 +72,9 @@ def _measure_archive(stream: IO[bytes], name: str, cells_max: int) -> list[Sheet
             raise ValueError("unsupported compression method")
         names = {member.filename.lower().replace("\\", "/") for member in members}
         if len(names & {"xl/workbook.xml", "xl/workbook.bin", "content.xml"}) != 1:
-            message = "is not an XLSX, XLS or ODS workbook; unpack it, or save it as XLSX or CSV"
+            message = Message(
+                "is not an XLSX, XLS or ODS workbook; unpack it, or save it as XLSX or CSV"
+            )
             raise InputError([Problem(name, message)])
         if "xl/workbook.bin" in names:
             return list(measure_xlsb(archive))

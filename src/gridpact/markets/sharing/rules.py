@@ -13,6 +13,7 @@ from typing import Annotated
 from msgspec import Meta
 
 from gridpact.core.codec import Wire
+from gridpact.core.text.translation import Message, Plain
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.days.memberships import has_overlap
 from gridpact.ledger.days.types import Participation, Share
@@ -80,20 +81,27 @@ def market_problems(market: Market) -> list[str]:
     ]
 
 
-def rule_problems(rules: SharingRules) -> list[str]:
+def rule_problems(rules: SharingRules) -> list[str | Message]:
     """Return the inconsistencies in sharing rules, such as overlaps or shares above 100 %."""
-    spans: dict[str, list[tuple[int, int]]] = defaultdict(list)
+    spans: dict[Message, list[tuple[int, int]]] = defaultdict(list)
     for participation in rules.participations:
-        spans[f"participation of {participation.meter}"].append(
+        spans[Message("participation of {meter}", meter=participation.meter)].append(
             (participation.since_s, participation.until_s)
         )
     by_plant: dict[str, list[Share]] = defaultdict(list)
     for share in rules.shares:
-        of = f" of {share.plant}" if share.plant else ""
-        spans[f"share of {share.meter}{of}"].append((share.since_s, share.until_s))
+        subject = (
+            Message("share of {meter} of {plant}", meter=share.meter, plant=share.plant)
+            if share.plant
+            else Message("share of {meter}", meter=share.meter)
+        )
+        spans[subject].append((share.since_s, share.until_s))
         by_plant[share.plant].append(share)
-    problems = [
-        f"{subject} is given twice for the same time; end one before the next begins"
+    problems: list[str | Message] = [
+        Message(
+            "{subject} is given twice for the same time; end one before the next begins",
+            subject=subject,
+        )
         for subject, times in spans.items()
         if has_overlap(times)
     ]
@@ -106,9 +114,14 @@ def rule_problems(rules: SharingRules) -> list[str]:
     for plant, shares in by_plant.items():
         peak_ppm = _highest_sum(shares)
         if peak_ppm > WHOLE_PPM:
-            subject = f"shares of {plant}" if plant else "shares"
+            subject = Message("shares of {plant}", plant=plant) if plant else Message("shares")
             problems.append(
-                f"{subject} sum to {peak_ppm} ppm; allowed: up to {WHOLE_PPM}; lower some"
+                Message(
+                    "{shares} sum to {total} ppm; allowed: up to {limit}; lower some",
+                    shares=subject,
+                    total=Plain(peak_ppm),
+                    limit=Plain(WHOLE_PPM),
+                )
             )
     return problems
 

@@ -271,7 +271,7 @@ def _with_values(table: TableReader, source: ProfileSource, file: Table) -> Prof
         if file.column_index(source.time_column) < 0:
             times = source.time_column.split(SUM)
         for message in missing_columns(file, times).values():
-            table.problem("time_column", message)
+            table.problem("time_column", str(message))
     if source.long is None:
         return source
     a_column = "the name of a column of the file"
@@ -306,7 +306,7 @@ def _with_values(table: TableReader, source: ProfileSource, file: Table) -> Prof
     for key, column in columns.items():
         if column and not table.faulty(key):
             for message in missing_columns(file, [column]).values():
-                table.problem(key, message)
+                table.problem(key, str(message))
     pairs = (("", value), (IMPORT, imported), (EXPORT, exported))
     values = tuple((suffix, column) for suffix, column in pairs if column)
     return replace(source, long=replace(source.long, values=values))

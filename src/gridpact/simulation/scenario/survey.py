@@ -89,14 +89,15 @@ def survey(
         slot_length_s=data.slot_length_s,
     )
     profiles = _load({**contents, SCENARIO: draft.to_toml(None)})
+    notes = list(map(str, data.notes))
     findings = (
-        *report.truncate_lines([file_format.description for file_format in data.formats]),
-        *report.truncate_lines(data.notes),
+        *report.truncate_lines([str(file_format.description) for file_format in data.formats]),
+        *report.truncate_lines(notes),
         *day_notes,
         *report.describe_totals(draft.participants, profiles),
         *report.describe_partial_members(draft.participants),
         *report.describe_assumptions(draft.participants),
-        *(advise_options(remark) for remark in profiles.remarks if remark not in data.notes),
+        *(advise_options(remark) for remark in profiles.remarks if remark not in notes),
         (
             f"Meter files hold no prices, so the scenario has {', '.join(TARIFF)} EUR per kWh; "
             f"enter yours under [tariff] in {folder / SCENARIO}. Members trade at the midpoint "

@@ -8,6 +8,8 @@ import json
 import re
 from importlib.resources import files
 
+from gridpact.apps.web.checker.texts import TEXTS
+from gridpact.apps.web.words import LANGUAGES
 from gridpact.core.text.markup import Html, joined, tag
 
 HOME = files(__package__)
@@ -44,12 +46,17 @@ def checker_page(documents: str = "", back: str = "", language: str = "") -> str
         tag("style", Html(style)),
     )
     navigation = tag("nav", tag("a", href=back, data_say="back")) if back else ""
+    notes = (
+        tag("p", TEXTS["noscript"].translate(code), class_="note", lang=_format_tag(code))
+        for code in LANGUAGES
+    )
+    markup = _read("page.html").replace("<noscript></noscript>", tag("noscript", *notes))
     body = joined(
-        Html("\n" + _read("page.html").replace("<nav></nav>", navigation)),
+        Html("\n" + markup.replace("<nav></nav>", navigation)),
         tag("script", _embed_translations(), id="words", type="application/json"),
         tag("script", Html(script), type="module"),
     )
-    body = tag("body", body, data_documents=documents, data_language=language)
+    body = tag("body", body, data_documents=documents, data_language=_format_tag(language))
     page = tag("html", tag("head", head), body, lang="en")
     return f"<!DOCTYPE html>\n{page}\n"
 
@@ -84,10 +91,18 @@ def _wrap_module(module: str) -> str:
 
 def _embed_translations() -> Html:
     """Return all translations as JSON, with `<` escaped so that it cannot close the element."""
-    names = sorted(path.name for path in (HOME / "words").iterdir() if path.name.endswith(".json"))
-    words = {name.removesuffix(".json"): json.loads(_read(f"words/{name}")) for name in names}
+    words = {
+        _format_tag(code): {"language": name}
+        | {key: text.translate(code) for key, text in TEXTS.items()}
+        for code, name in LANGUAGES.items()
+    }
     text = json.dumps(words, ensure_ascii=False, separators=(",", ":"))
     return Html(text.replace("<", "\\u003c"))
+
+
+def _format_tag(language: str) -> str:
+    """Write a locale identifier such as pt_BR as the language tag that browsers use."""
+    return language.replace("_", "-")
 
 
 def _read(name: str) -> str:

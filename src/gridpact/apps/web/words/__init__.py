@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from babel import Locale
+
 from gridpact.apps.web.words.wording import Wording
-from gridpact.core.text.translation import Translator
+from gridpact.core.text.translation import Translator, list_languages
 
 __all__ = ["LANGUAGES", "Words", "language_for"]
 
-LANGUAGES: dict[str, str] = {"de": "Deutsch", "en": "English"}
-"""Native name of each supported language, by code."""
+LANGUAGES: dict[str, str] = {
+    code: Locale.parse(code).display_name or code for code in list_languages()
+}
+"""Native name of English and of each language with a catalogue, by locale identifier."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,12 +46,16 @@ def language_for(accepted: str, usual: str) -> str:
     for part in accepted.split(","):
         name, _, weight = part.partition(";q=")
         try:
-            wanted.append((-float(weight or 1), name.strip().lower()[:2]))
+            wanted.append((-float(weight or 1), name.strip().lower().replace("-", "_")))
         except ValueError:
             continue
+    # A regional catalogue, such as pt_BR, also serves its language if that has none of its own.
+    codes = {code.partition("_")[0]: code for code in LANGUAGES}
+    codes |= {code.lower(): code for code in LANGUAGES}
     supported = (
-        name
-        for weight, name in sorted(wanted, key=lambda preference: preference[0])
-        if name in LANGUAGES
+        codes[candidate]
+        for _, name in sorted(wanted, key=lambda preference: preference[0])
+        for candidate in (name, name.partition("_")[0])
+        if candidate in codes
     )
     return next(supported, usual)

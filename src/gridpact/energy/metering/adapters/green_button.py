@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from xml.etree.ElementTree import Element, ParseError, TreeBuilder, XMLParser
 
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -49,7 +50,9 @@ def read_rows(path: Path) -> Iterator[list[str]]:
         parser.feed(path.read_bytes())
         yield from _list_readings(parser.close())
     except (ParseError, ValueError, LookupError) as error:  # LookupError: an unknown encoding
-        message = f"is not valid Green Button XML: {error}; download the file again"
+        message = Message(
+            "is not valid Green Button XML: {error}; download the file again", error=str(error)
+        )
         raise InputError([Problem(path.name, message)]) from error
 
 

@@ -11,6 +11,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.text.translation import Message, Plain
 from gridpact.core.units import SECONDS_PER_HOUR
 
 if TYPE_CHECKING:
@@ -72,7 +73,10 @@ def _read_histories(path: Path) -> dict[str, list[tuple[float, str]]]:
         except ValueError:
             time = None
         if not (time and time.tzinfo):
-            message = f"{shown(changed)} is not a time such as 2024-06-13T08:00:00.000Z; correct it"
+            message = Message(
+                "{text} is not a time such as 2024-06-13T08:00:00.000Z; correct it",
+                text=shown(changed),
+            )
             raise InputError([Problem(f"{path.name}:{line}", message)])
         histories[entity].append((time.timestamp(), "" if state in _NO_STATE else state))
     for entity, history in histories.items():
@@ -82,9 +86,10 @@ def _read_histories(path: Path) -> dict[str, list[tuple[float, str]]]:
         if not all(map(_NUMBER.fullmatch, states)) or any(
             float(later) < float(earlier) for earlier, later in pairwise(states)
         ):
-            message = (
-                f"the state of {shown(entity)} is not a meter reading that only rises; "
-                "download only energy totals, or use the download of the energy dashboard"
+            message = Message(
+                "the state of {entity} is not a meter reading that only rises; download only "
+                "energy totals, or use the download of the energy dashboard",
+                entity=shown(entity),
             )
             raise InputError([Problem(path.name, message)])
     return histories
@@ -97,11 +102,17 @@ def _read_records(path: Path) -> list[tuple[int, list[str]]]:
         try:
             records = [(reader.line_num, row) for row in reader if row]
         except csv.Error as error:
-            message = f"is not readable as CSV: {error}; download the file again"
+            message = Message(
+                "is not readable as CSV: {error}; download the file again", error=str(error)
+            )
             raise InputError([Problem(f"{path.name}:{reader.line_num}", message)]) from error
     width = len(records[0][1])
     for line, row in records:
         if len(row) != width:
-            message = f"has {len(row)} fields, the header has {width}; download the file again"
+            message = Message(
+                "has {fields} fields, the header has {expected}; download the file again",
+                fields=Plain(len(row)),
+                expected=Plain(width),
+            )
             raise InputError([Problem(f"{path.name}:{line}", message)])
     return records

@@ -13,6 +13,7 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.text.translation import Message
 from gridpact.core.units import MINUTES_PER_DAY
 
 if TYPE_CHECKING:
@@ -62,7 +63,9 @@ def read_rows(path: Path) -> Iterator[list[str]]:
                 elif kind not in {"100", "500", "900"} and any(fields):
                     raise ValueError(f"a record of type {shown(kind)} is not expected here")
         except (ValueError, csv.Error) as error:
-            message = f"is not valid NEM12: {error}; ask the sender for a new file"
+            message = Message(
+                "is not valid NEM12: {error}; ask the sender for a new file", error=str(error)
+            )
             raise InputError([Problem(f"{path.name}:{records.line_num}", message)]) from error
     yield from day
 

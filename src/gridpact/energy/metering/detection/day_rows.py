@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from gridpact.core.errors import shown
+from gridpact.core.errors import InputError, shown
+from gridpact.core.text.translation import Message
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.questions import reject
 from gridpact.energy.metering.detection.time_axis import find_time_columns, is_clock
@@ -29,6 +30,13 @@ def has_day_rows(table: Table) -> bool:
     return sum(map(is_clock, table.header)) >= 24
 
 
+def _reject_column(table: Table, name: str) -> InputError:
+    return reject(
+        table,
+        Message("has a row for each day, but {column} is not a time of day", column=shown(name)),
+    )
+
+
 class UnpivotedTable(FrameTable):
     """A table with a row per day, reshaped to a row per interval so that detection can read it.
 
@@ -41,7 +49,7 @@ class UnpivotedTable(FrameTable):
 
         intervals = [name for name in table.header if ":" in name]
         if odd := [name for name in intervals if not is_clock(name)]:
-            raise reject(table, f"has a row for each day, but {shown(odd[0])} is not a time of day")
+            raise _reject_column(table, odd[0])
         self._statistics = [n for n in table.header if n in _STATISTIC or n in words.TOTAL]
         self._date = find_time_columns(table)[0]
         names = [name for name in table.header if name not in self._statistics]
@@ -50,7 +58,9 @@ class UnpivotedTable(FrameTable):
         is_end = not is_midnight(read_column_clocks(intervals, is_end=False)[0])
         clocks = read_column_clocks(intervals, is_end=is_end)
         if is_end and clocks[-1] != "24:00":
-            raise reject(table, "has a row for each day, but its times do not span a calendar day")
+            raise reject(
+                table, Message("has a row for each day, but its times do not span a calendar day")
+            )
         columns = dict(rows.unpivot(intervals, ACROSS_VALUE).columns)
         columns["interval end" if is_end else "interval start"] = pl.Series(
             clocks * len(rows.lines)
@@ -66,9 +76,7 @@ class UnpivotedTable(FrameTable):
         """
         for rule in profile.columns:
             if rule.name != ACROSS_VALUE and rule.role is not Role.UNUSED:
-                raise reject(
-                    self, f"has a row for each day, but {shown(rule.name)} is not a time of day"
-                )
+                raise _reject_column(self, rule.name)
         rules = [
             replace(rule, name=_CLOCK_COLUMNS) if rule.name == ACROSS_VALUE else rule
             for rule in profile.columns

@@ -10,6 +10,7 @@ import numpy as np
 from msgspec.structs import replace
 
 from gridpact.core.model import IntervalLabel
+from gridpact.core.text.translation import Message, verbatim
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection.questions import UndecidedError
 from gridpact.energy.metering.detection.time_axis import OFFSET
@@ -75,23 +76,26 @@ def choose_clock(
             ):
                 return replace(time, zone=axis.zone or offset)
             raise UndecidedError(
-                "the times ignore the clock change, and do not begin at midnight",
-                {"standard time all year": {"time_zone": offset}, "UTC": {"time_zone": "UTC"}},
+                Message("the times ignore the clock change, and do not begin at midnight"),
+                {
+                    Message("standard time all year"): {"time_zone": offset},
+                    verbatim("UTC"): {"time_zone": "UTC"},
+                },
             )
         before_s = starts_s[is_skipped].min() - axis.interval_s
         if axis.zone or has_energy[starts_s == before_s].any():
             return replace(time, fixed_day=True)
-        question = "the hour that the clocks skip has rows, but the night has no energy"
-        local_time = "local time, with 24 hours every day"
+        question = Message("the hour that the clocks skip has rows, but the night has no energy")
+        local_time = Message("local time, with 24 hours every day")
     elif repeated and not axis.zone:
-        question = "the hour that repeats when the clocks go back occurs only once"
-        local_time = "local time, with one hour missing"
+        question = Message("the hour that repeats when the clocks go back occurs only once")
+        local_time = Message("local time, with one hour missing")
     else:
         return time
     raise UndecidedError(
         question,
         {
-            "standard time all year": {"time_zone": _format_standard_offset(axis, zone)},
+            Message("standard time all year"): {"time_zone": _format_standard_offset(axis, zone)},
             local_time: {"time_zone": user_zone},
         },
     )

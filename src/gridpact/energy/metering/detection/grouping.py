@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from gridpact.core.text.translation import Message
 from gridpact.energy.metering.detection.vocabulary import owner_in
 
 if TYPE_CHECKING:
@@ -59,7 +60,7 @@ class Grouping(NamedTuple):
 
     meters: dict[Path, dict[str, str]]
     """The final name of each file's meters. Copies of another file are absent."""
-    notes: list[str]
+    notes: list[Message]
 
 
 @dataclass(frozen=True, eq=False)
@@ -134,7 +135,7 @@ def _summarise(path: Path, curves: Sequence[Curve]) -> _File:
     return _File(path, by_key, min(edges_s, default=0), max(edges_s, default=0))
 
 
-def _drop_copies(files: Sequence[_File]) -> tuple[list[_File], list[str]]:
+def _drop_copies(files: Sequence[_File]) -> tuple[list[_File], list[Message]]:
     """Drop copies such as `ada (1).csv` that add no readings; return the other files and notes."""
     kept: list[_File] = []
     notes = []
@@ -144,13 +145,26 @@ def _drop_copies(files: Sequence[_File]) -> tuple[list[_File], list[str]]:
         is_identified = any(map(_METER_ID.search, file.meters))
         original = None if is_identified else next((k for k in kept if _contains(k, file)), None)
         if original is not None:
-            fact = f"{file.path.name} has the same readings as {original.path.name}"
+            name, other = file.path.name, original.path.name
             if file.base_name == original.base_name:
-                notes.append(f"{fact} and was skipped")
+                notes.append(
+                    Message(
+                        "{file} has the same readings as {other} and was skipped",
+                        file=name,
+                        other=other,
+                    )
+                )
                 continue
-            notes.append(f"{fact}; if both are the same household, omit one of them")
+            notes.append(
+                Message(
+                    "{file} has the same readings as {other}; if both are the same household, "
+                    "omit one of them",
+                    file=name,
+                    other=other,
+                )
+            )
         kept.append(file)
-    return [file for file in files if file in kept], sorted(notes)
+    return [file for file in files if file in kept], sorted(notes, key=str)
 
 
 def _common(first: Curve, second: Curve) -> tuple[IntArray, IntArray]:
@@ -240,8 +254,12 @@ def _is_same_meter(first: Curve, second: Curve) -> bool | None:
     return bool((here == there)[has_energy].mean() >= SAME_SHARE) if has_energy.any() else None
 
 
-def _describe_continuations(files: Sequence[_File]) -> Iterator[str]:
+def _describe_continuations(files: Sequence[_File]) -> Iterator[Message]:
     for earlier, later in pairwise(sorted(files, key=lambda file: file.first_s)):
         is_unnamed = "" in earlier.meters & later.meters
         if is_unnamed and earlier.base_name != later.base_name and earlier.last_s <= later.first_s:
-            yield f"{later.path.name} continues {earlier.path.name}, so both count as one meter"
+            yield Message(
+                "{file} continues {other}, so both count as one meter",
+                file=later.path.name,
+                other=earlier.path.name,
+            )

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Literal, get_args
 import numpy as np
 
 from gridpact.core.errors import shown
+from gridpact.core.text.translation import Message
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
@@ -94,7 +95,12 @@ def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> La
     meter = meter or _find_meter_column(table, axis, selectors, [*others, *integers], cells)
     values = [name for name in values if name != meter]
     if not values:
-        raise reject(table, f"no column holds energy; its columns: {', '.join(table.header)}")
+        raise reject(
+            table,
+            Message(
+                "no column holds energy; its columns: {columns}", columns=", ".join(table.header)
+            ),
+        )
     unused |= {name: "an identifier" for name in others if name != meter and kinds[name] == "id"}
     return Layout(
         values=values,
@@ -184,8 +190,10 @@ def _find_meter_column(
             return name
     raise reject(
         table,
-        "has several rows for most times, and no column says which meter they belong to; add a "
-        "column with the meter's id",
+        Message(
+            "has several rows for most times, and no column says which meter they belong to; add "
+            "a column with the meter's id"
+        ),
     )
 
 
@@ -213,8 +221,8 @@ def _choose_decimal_mark(
     if mark is None:
         example = next(text for text in texts if "," in text)
         raise UndecidedError(
-            f"the comma in {shown(example)} can mark decimals or thousands",
-            {"a decimal comma": {"decimal": ","}, "thousands": {"decimal": "."}},
+            Message("the comma in {number} can mark decimals or thousands", number=shown(example)),
+            {Message("a decimal comma"): {"decimal": ","}, Message("thousands"): {"decimal": "."}},
         )
     return "," if mark == "," else "."
 
@@ -234,11 +242,18 @@ def find_quality_codes(axis: TimeAxis, layout: Layout, settings: Mapping[str, st
             if meaning is None and name in words.ESTIMATED and code.casefold() in _FALSE | _TRUE:
                 meaning = "substitute" if code.casefold() in _TRUE else "measured"
             if meaning not in get_args(words.Quality):
+                key = f"quality.{code}"
                 raise UndecidedError(
-                    f"the code {shown(code)} in column {name!r} is unknown",
+                    Message(
+                        "the code {code} in column {column} is unknown",
+                        code=shown(code),
+                        column=repr(name),
+                    ),
                     {
-                        f"it marks {quality} values": {f"quality.{code}": quality}
-                        for quality in get_args(words.Quality)
+                        Message("it marks measured values"): {key: "measured"},
+                        Message("it marks substitute values"): {key: "substitute"},
+                        Message("it marks provisional values"): {key: "provisional"},
+                        Message("it marks missing values"): {key: "missing"},
                     },
                 )
             meanings[code] = meaning

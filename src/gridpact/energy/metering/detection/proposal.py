@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
 from gridpact.energy.metering.detection import redundancy, roles
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.channels import read_channels
@@ -68,7 +69,10 @@ def propose(table: Table, options: ReadOptions) -> FormatProfile:
         lines = [f"{question}; choose an interpretation:"]
         lines += [f"{n}. {_describe(choice)}" for n, choice in enumerate(interpretations, start=1)]
         if not interpretations:
-            raise reject(table, f"{question}, and no interpretation is plausible") from None
+            message = Message(
+                "{question}, and no interpretation is plausible", question=question.args[0]
+            )
+            raise reject(table, message) from None
         raise AmbiguousFormatError(
             Problem(table.name, "\n  ".join(lines)), interpretations
         ) from None
@@ -118,7 +122,12 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     redundancy.check_addends(channels)
     used = roles.in_use(channels)
     if not used:
-        raise reject(table, f"no column holds energy; its columns: {', '.join(table.header)}")
+        raise reject(
+            table,
+            Message(
+                "no column holds energy; its columns: {columns}", columns=", ".join(table.header)
+            ),
+        )
     infer_units(table, channels, axis.interval_s, settings)
     registers = all(channel.is_register for channel in used)
     # The profile must not fit a later file whose title or name states another direction or unit.

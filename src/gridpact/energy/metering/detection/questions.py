@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -19,11 +20,11 @@ class UndecidedError(Exception):
         answers: the settings that select each answer, by its description.
     """
 
-    def __init__(self, question: str, answers: Mapping[str, Mapping[str, str]]) -> None:
+    def __init__(self, question: Message, answers: Mapping[Message, Mapping[str, str]]) -> None:
         super().__init__(question)
         self.answers = answers
 
 
-def reject(table: Table, message: str) -> InputError:
+def reject(table: Table, message: Message) -> InputError:
     """Return the error for a file that has no plausible interpretation."""
     return InputError([Problem(table.name, message)])

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import shown
+from gridpact.core.text.translation import Message
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.questions import UndecidedError
@@ -57,7 +58,10 @@ def discard_parts(channels: Sequence[Channel]) -> None:
         if part.text in words.SHARE:
             candidates = [c for c in candidates if not (part.sample > c.sample + ROUNDING).any()]
         if not candidates:
-            question = "is named like a part, but no column holds the whole"
+            question = Message(
+                "{columns} is named like a part, but no column holds the whole",
+                columns=list_names([part]),
+            )
             raise ask_role(question, [part], Role.UNUSED, part.role or Role.IMPORT)
         part.discard("a part of other energy in the file")
 
@@ -75,14 +79,20 @@ def resolve_registers(
     if counters and "values" not in settings:
         if any(channel.trend == "varying" for channel in used):
             if unsettled := [channel for channel in counters if not channel.is_chosen]:
-                question = "rises like a counter and is reset in between"
+                question = Message(
+                    "{columns} rises like a counter and is reset in between",
+                    columns=list_names(unsettled),
+                )
                 raise ask_role(question, unsettled, Role.UNUSED, counters[0].role or Role.IMPORT)
         else:
             raise UndecidedError(
-                f"{list_names(counters)} rises like a register and is reset in between",
+                Message(
+                    "{columns} rises like a register and is reset in between",
+                    columns=list_names(counters),
+                ),
                 {
-                    "a register of a meter that was replaced": {"values": "total"},
-                    "the energy of each interval": {"values": "interval"},
+                    Message("a register of a meter that was replaced"): {"values": "total"},
+                    Message("the energy of each interval"): {"values": "interval"},
                 },
             )
     only_registers = {c.trend for c in used} - {"constant"} == {"register"}
@@ -130,10 +140,14 @@ def _discard_register_beside_energy(
     is_sparse = register.readings * 2 < max(channel.readings for channel in energies)
     if not (agrees or is_sparse or not register.rise):
         raise UndecidedError(
-            f"the register {shown(register.name)} does not agree with {list_names(energies)}",
+            Message(
+                "the register {register} does not agree with {columns}",
+                register=shown(register.name),
+                columns=list_names(energies),
+            ),
             {
-                "use the interval values": choose([register], Role.UNUSED),
-                "use the register": choose(energies, Role.UNUSED),
+                Message("use the interval values"): choose([register], Role.UNUSED),
+                Message("use the register"): choose(energies, Role.UNUSED),
             },
         )
     register.discard("a register beside its interval energy")
@@ -183,12 +197,19 @@ def discard_sums(channels: Sequence[Channel], options: ReadOptions) -> None:
     open_channels = [c for c in used if not c.is_chosen and c not in meters]
     totals = [c for c in open_channels if c.text in words.TOTAL and not c.owner]
     if totals and len(by_owner(used)) > 1:
-        question = "is named like a sum, but is not the sum of the other columns"
+        question = Message(
+            "{columns} is named like a sum, but is not the sum of the other columns",
+            columns=list_names(totals),
+        )
         raise ask_role(question, totals, Role.UNUSED, totals[0].role or Role.IMPORT)
     for part, whole in product(open_channels, used if len(used) <= PAIRWISE_MAX else ()):
         is_rival = _is_same_way(part, whole) and part.owner != whole.owner
         if is_rival and _is_part(part.sample, whole.sample):
-            question = f"often equals {shown(whole.name)} and never exceeds it, like a part"
+            question = Message(
+                "{part} often equals {whole} and never exceeds it, like a part",
+                part=shown(part.name),
+                whole=shown(whole.name),
+            )
             raise ask_role(question, [part], Role.UNUSED, part.role or Role.IMPORT)
 
 
@@ -238,11 +259,13 @@ def check_addends(channels: Sequence[Channel]) -> None:
             are_tariffs = all(channel.text in words.TARIFF for channel in active)
             if not are_tariffs and is_present.sum(axis=0).max() > 1:
                 answers = {
-                    f"only {shown(kept.name)}": choose([kept], None)
+                    Message("only {column}", column=shown(kept.name)): choose([kept], None)
                     | choose([channel for channel in active if channel is not kept], Role.UNUSED)
                     for kept in active[:PAIRWISE_MAX]
                 }
                 raise UndecidedError(
-                    f"{list_names(active)} have the same meter and direction",
-                    answers | {"their sum": choose(active, active[0].role)},
+                    Message(
+                        "{columns} have the same meter and direction", columns=list_names(active)
+                    ),
+                    answers | {Message("their sum"): choose(active, active[0].role)},
                 )

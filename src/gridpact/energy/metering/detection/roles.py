@@ -7,6 +7,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import shown
+from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.metering.catalogue import matches
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.questions import UndecidedError
@@ -23,14 +24,14 @@ if TYPE_CHECKING:
 OUTGOING = frozenset({Role.EXPORT, Role.GENERATION, Role.SURPLUS})
 NAMES_SHOWN = 3
 _ANSWERS = {
-    Role.IMPORT: "energy drawn from the grid",
-    Role.EXPORT: "energy fed into the grid",
-    Role.LOAD: "consumption behind the meter",
-    Role.GENERATION: "generation behind the meter",
-    Role.ALLOCATED: "energy allocated from the community",
-    Role.SURPLUS: "surplus that the community did not use",
-    Role.NET: "import where positive and export where negative",
-    Role.UNUSED: "not to be counted",
+    Role.IMPORT: Message("energy drawn from the grid"),
+    Role.EXPORT: Message("energy fed into the grid"),
+    Role.LOAD: Message("consumption behind the meter"),
+    Role.GENERATION: Message("generation behind the meter"),
+    Role.ALLOCATED: Message("energy allocated from the community"),
+    Role.SURPLUS: Message("surplus that the community did not use"),
+    Role.NET: Message("import where positive and export where negative"),
+    Role.UNUSED: Message("not to be counted"),
 }
 
 
@@ -47,10 +48,11 @@ def by_owner(channels: Iterable[Channel]) -> dict[str, list[Channel]]:
     return groups
 
 
-def list_names(channels: Sequence[Channel]) -> str:
+def list_names(channels: Sequence[Channel]) -> str | Message:
     """List the names of up to `NAMES_SHOWN` channels for a message, and count the rest."""
     names = ", ".join(shown(channel.name) for channel in channels[:NAMES_SHOWN])
-    return f"{names} and {len(channels) - NAMES_SHOWN} more" if channels[NAMES_SHOWN:] else names
+    more = len(channels) - NAMES_SHOWN
+    return join_messages(" ", names, Message("and {count} more", count=more)) if more > 0 else names
 
 
 def choose(channels: Iterable[Channel], role: Role | None) -> dict[str, str]:
@@ -58,12 +60,10 @@ def choose(channels: Iterable[Channel], role: Role | None) -> dict[str, str]:
     return {f"columns.{c.name}": role or c.role or Role.IMPORT for c in channels}
 
 
-def ask_role(question: str, channels: Sequence[Channel], *roles: Role) -> UndecidedError:
+def ask_role(question: Message, channels: Sequence[Channel], *roles: Role) -> UndecidedError:
     """Return the error that asks if the channels are import, export or unused, `roles` first."""
     roles += (Role.IMPORT, Role.EXPORT, Role.UNUSED)
-    return UndecidedError(
-        f"{list_names(channels)} {question}", {_ANSWERS[r]: choose(channels, r) for r in roles}
-    )
+    return UndecidedError(question, {_ANSWERS[r]: choose(channels, r) for r in roles})
 
 
 def read_names(channels: Sequence[Channel], layout: Layout, options: ReadOptions) -> None:
@@ -152,9 +152,10 @@ def find_directions(table: Table, channels: Sequence[Channel], options: ReadOpti
         and channel.role in {None, Role.LOAD}
     ]
     if doubtful and not can_defer:
-        raise ask_role(
-            "has energy only by day, like a PV plant", doubtful, Role.EXPORT, Role.IMPORT
+        question = Message(
+            "{columns} has energy only by day, like a PV plant", columns=list_names(doubtful)
         )
+        raise ask_role(question, doubtful, Role.EXPORT, Role.IMPORT)
     for group in groups.values():
         _settle_gross_and_net(group)
     return from_name
@@ -176,7 +177,8 @@ def _resolve_sign(channel: Channel) -> None:
     ):
         channel.role = Role.NET
     elif channel.role is None and is_curve:
-        raise ask_role("has negative values", [channel], Role.NET, Role.UNUSED)
+        question = Message("{column} has negative values", column=shown(channel.name))
+        raise ask_role(question, [channel], Role.NET, Role.UNUSED)
 
 
 def _resolve_two_sided(channel: Channel, group: Sequence[Channel]) -> Role:
@@ -189,7 +191,8 @@ def _resolve_two_sided(channel: Channel, group: Sequence[Channel]) -> Role:
         return Role.EXPORT
     if stated == {True} or any(other.is_solar for other in group):
         return Role.IMPORT
-    raise ask_role("can mean either direction", [channel], Role.IMPORT, Role.EXPORT)
+    question = Message("{column} can mean either direction", column=shown(channel.name))
+    raise ask_role(question, [channel], Role.IMPORT, Role.EXPORT)
 
 
 def _role_around(text: str, group: Sequence[Channel], *, can_defer: bool) -> Role | None:
@@ -206,7 +209,10 @@ def _role_around(text: str, group: Sequence[Channel], *, can_defer: bool) -> Rol
     if text in words.EXPORT:
         return role
     if text in words.PRODUCTION and not can_defer:
-        question = "has energy at night, but the file speaks of production"
+        question = Message(
+            "{columns} has energy at night, but the file speaks of production",
+            columns=list_names(group),
+        )
         raise ask_role(question, group, Role.EXPORT, Role.IMPORT)
     return None
 
@@ -227,12 +233,14 @@ def _settle_gross_and_net(group: Sequence[Channel]) -> None:
             if Role.IMPORT in roles:
                 channel.discard("gross consumption beside import and export")
             elif Role.GENERATION in roles:
-                question = "can be gross consumption or the import"
                 raise UndecidedError(
-                    f"{shown(channel.name)} {question}",
+                    Message(
+                        "{column} can be gross consumption or the import",
+                        column=shown(channel.name),
+                    ),
                     {
-                        "the import": choose([channel], Role.IMPORT),
-                        "gross consumption": choose([channel], Role.LOAD)
+                        Message("the import"): choose([channel], Role.IMPORT),
+                        Message("gross consumption"): choose([channel], Role.LOAD)
                         | choose(exports, Role.UNUSED),
                     },
                 )
@@ -264,10 +272,10 @@ def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions
     if unknown:
         opposite = Role.IMPORT if all(c.role in OUTGOING for c in unknown) else Role.EXPORT
         raise UndecidedError(
-            f"the meaning of {list_names(unknown)} is unknown",
+            Message("the meaning of {columns} is unknown", columns=list_names(unknown)),
             {
-                "not to be counted": choose(unknown, Role.UNUSED),
-                "the energy of another meter": choose(unknown, None),
+                _ANSWERS[Role.UNUSED]: choose(unknown, Role.UNUSED),
+                Message("the energy of another meter"): choose(unknown, None),
                 _ANSWERS[opposite]: choose(unknown, opposite),
             },
         )

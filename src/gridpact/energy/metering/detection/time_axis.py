@@ -12,6 +12,7 @@ import numpy as np
 
 from gridpact.core.errors import shown
 from gridpact.core.model import IntervalLabel
+from gridpact.core.text.translation import Message, Plain
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
 from gridpact.energy.metering.detection.vocabulary import Words
@@ -110,11 +111,14 @@ def find_time_columns(table: Table) -> tuple[str, ...]:
         if is_unix or timestamps.looks_like_serial_dates(cells):
             return (name,)
     if not table.sample:
-        raise reject(table, "has no rows after the header; add the intervals")
+        raise reject(table, Message("has no rows after the header; add the intervals"))
     raise reject(
         table,
-        f"no column holds times; its columns: {shown(', '.join(table.header))}; write times "
-        "such as 2024-06-01 00:15 or 01.06.2024 00:15",
+        Message(
+            "no column holds times; its columns: {columns}; write times such as 2024-06-01 00:15 "
+            "or 01.06.2024 00:15",
+            columns=shown(", ".join(table.header)),
+        ),
     )
 
 
@@ -207,8 +211,13 @@ def _choose_date_order(
     month_first = timestamps.month_first(labels)
     if month_first is None:
         raise UndecidedError(
-            f"dates such as {shown(max(labels))} can have the day or the month first",
-            {"day first": {"dates": "day_first"}, "month first": {"dates": "month_first"}},
+            Message(
+                "dates such as {date} can have the day or the month first", date=shown(max(labels))
+            ),
+            {
+                Message("day first"): {"dates": "day_first"},
+                Message("month first"): {"dates": "month_first"},
+            },
         )
     # A profile must keep the order, as the sender's next file may not reveal it.
     return "month_first" if month_first else "day_first"
@@ -221,15 +230,20 @@ def _find_interval(table: Table, instants_s: IntArray, labels: Sequence[str], he
     interval_s = int(steps[counts.argmax()]) if len(steps) else SECONDS_PER_DAY
     rows_per_time = height / max(len(instants_s), 1)
     if not has_clock and interval_s >= SECONDS_PER_DAY and rows_per_time >= 23:
-        message = "has many rows for each day, and no column tells their time of day; add it"
+        message = Message(
+            "has many rows for each day, and no column tells their time of day; add it"
+        )
         raise reject(table, message)
     if not len(steps):
-        raise reject(table, "has fewer than two readings; add the intervals")
+        raise reject(table, Message("has fewer than two readings; add the intervals"))
     if SECONDS_PER_DAY % interval_s:
         raise reject(
             table,
-            f"has readings mostly {interval_s} s apart, which does not divide a day evenly; export "
-            "quarter-hourly or hourly readings",
+            Message(
+                "has readings mostly {seconds} s apart, which does not divide a day evenly; "
+                "export quarter-hourly or hourly readings",
+                seconds=Plain(interval_s),
+            ),
         )
     return interval_s
 
@@ -253,8 +267,11 @@ def choose_time_format(
         label = label or _infer_label(axis, parse_zone(user_zone))
     if label is None:
         raise UndecidedError(
-            f"the times in {axis.columns[-1]!r} can be the start or the end of each interval",
-            {"start times": {"label": "start"}, "end times": {"label": "end"}},
+            Message(
+                "the times in {column} can be the start or the end of each interval",
+                column=repr(axis.columns[-1]),
+            ),
+            {Message("start times"): {"label": "start"}, Message("end times"): {"label": "end"}},
         )
     return TimeFormat(axis.columns, axis.kind, label, axis.zone, axis.dates)
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.core.text.translation import Message
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.metering.catalogue import matches
 from gridpact.energy.metering.detection import vocabulary as words
@@ -86,8 +87,16 @@ def infer_units(
             channel.unit = unit
 
 
-def _ask_unit(question: str, *units: words.Unit) -> UndecidedError:
-    return UndecidedError(question, {_SYMBOLS[unit]: {"unit": unit} for unit in units})
+def _ask_unit(question: Message, *units: words.Unit) -> UndecidedError:
+    return UndecidedError(
+        question,
+        {
+            Message("{unit}", context="answer about a file's unit", unit=_SYMBOLS[unit]): {
+                "unit": unit
+            }
+            for unit in units
+        },
+    )
 
 
 def _are_whole(channels: Sequence[Channel]) -> bool:
@@ -100,9 +109,13 @@ def _check_stated_units(channels: Sequence[Channel], interval_s: int) -> None:
     units = {channel.unit for channel in active}
     daily = [daily_amount(channel, interval_s) for channel in active]
     if units == {"wh"} and max(daily) < LEAST_WH_A_DAY:
-        raise _ask_unit(f"{list_names(active)} is too small for Wh", "kwh", "wh")
+        question = Message("{columns} is too small for Wh", columns=list_names(active))
+        raise _ask_unit(question, "kwh", "wh")
     if units == {"kwh"} and _are_whole(active) and min(daily) >= HOUSEHOLD_WH_A_DAY[0]:
-        raise _ask_unit(f"{list_names(active)} is too large for a household's kWh", "wh", "kwh")
+        question = Message(
+            "{columns} is too large for a household's kWh", columns=list_names(active)
+        )
+        raise _ask_unit(question, "wh", "kwh")
 
 
 def _infer_unit(
@@ -133,6 +146,6 @@ def _infer_unit(
     if has_fractions or (named and named.isdisjoint(fitting)):
         fitting = []
     if len(fitting) != 1 or fitting[0] not in candidates[:2]:
-        question = f"the unit of {list_names(channels)} is not stated"
+        question = Message("the unit of {columns} is not stated", columns=list_names(channels))
         raise _ask_unit(question, *(fitting if len(fitting) > 1 else candidates))
     return fitting[0]

@@ -59,4 +59,4 @@ def terms_of(draft: Draft, key: SharingKey, market: Market) -> SharingRules:
 
 def membership_problems(draft: Draft, market: Market) -> list[str]:
     """Return the inconsistencies between members' participations and shares and the sharing key."""
-    return rule_problems(terms_of(draft, sharing_rules(market).key, market))
+    return list(map(str, rule_problems(terms_of(draft, sharing_rules(market).key, market))))

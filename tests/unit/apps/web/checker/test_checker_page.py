@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from pathlib import Path
 
@@ -11,9 +10,9 @@ from litestar.testing import TestClient
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.web.checker import checker_page
+from gridpact.apps.web.checker.texts import TEXTS
 
 HOME = Path(__file__).parents[5] / "src" / "gridpact" / "apps" / "web" / "checker"
-WORDS = {path.stem: json.loads(path.read_text("utf-8")) for path in HOME.glob("words/*.json")}
 
 
 @pytest.mark.parametrize(("documents", "connects"), [("", "'none'"), ("documents/", "'self'")])
@@ -46,16 +45,6 @@ def test_a_server_offers_the_offline_page_as_a_file(visitor: TestClient) -> None
     assert answer.headers["content-disposition"].startswith("attachment")
 
 
-def test_all_languages_have_the_same_keys() -> None:
-    """With the same room for names and amounts."""
-    room = {
-        language: {key: sorted(re.findall(r"\{\w+\}", text)) for key, text in words.items()}
-        for language, words in WORDS.items()
-    }
-    assert set(room) >= {"de", "en"}
-    assert all(keys == room["en"] for keys in room.values())
-
-
 def test_every_translation_key_exists_and_is_used() -> None:
     source = "".join(
         path.read_text("utf-8") for path in [*HOME.glob("scripts/*.js"), HOME / "page.html"]
@@ -63,9 +52,9 @@ def test_every_translation_key_exists_and_is_used() -> None:
     said = set(re.findall(r'say\("([\w.-]+)"', source)) | set(
         re.findall(r'data-say="(\w+)"', source)
     )
-    assert said <= set(WORDS["en"])
+    assert said <= set(TEXTS)
     reasons = set(
         re.findall(r'"([a-z]+-[a-z-]+|damaged|forged|mistyped|newer|resaved|unreadable)"', source)
     )
-    titles = {key.removesuffix(".title") for key in WORDS["en"] if key.endswith(".title")}
+    titles = {key.removesuffix(".title") for key in TEXTS if key.endswith(".title")}
     assert titles <= reasons

@@ -9,12 +9,14 @@ let region = "en";
 export const languages = Object.entries(LANGUAGES).map(([code, words]) => [code, words.language]);
 
 const codeOf = (name) => name.split("-")[0].toLowerCase();
+const findLanguage = (name) =>
+  name in LANGUAGES ? name : Object.keys(LANGUAGES).find((code) => codeOf(code) === codeOf(name));
 
 /** Speak a language; the first of those that the browser prefers where none is named. */
 export function speak(language) {
-  const preferred = (navigator.languages ?? []).map(codeOf);
-  chosen = language ?? preferred.find((name) => name in LANGUAGES) ?? "en";
-  region = (navigator.languages ?? []).find((name) => codeOf(name) === chosen) ?? chosen;
+  const preferred = navigator.languages ?? [];
+  chosen = language ?? preferred.map(findLanguage).find(Boolean) ?? "en";
+  region = preferred.find((name) => codeOf(name) === codeOf(chosen)) ?? chosen;
   document.documentElement.lang = chosen;
   return chosen;
 }

@@ -1,0 +1,201 @@
+"""The texts of the checker page, by the keys that its markup and scripts use.
+
+The scripts insert the values, so each parameter here is its own placeholder.
+"""
+
+from __future__ import annotations
+
+from gridpact.core.text.translation import Message
+
+TEXTS = {
+    "back": Message("← Back"),
+    "switch": Message("Language"),
+    "title": Message("Is my bill right?"),
+    "intro": Message(
+        "Check an invoice, a credit note or a cancellation for electricity from your neighbours. "
+        "The file stays on this device."
+    ),
+    "file": Message("1. Your file"),
+    "choose": Message("Choose a PDF or drop it here"),
+    "file_hint": Message("The PDF as you received it. A photo or a scan is not enough."),
+    "code": Message("2. The check code"),
+    "code_hint": Message(
+        "32 characters, best from a neighbour's document for the same period. That shows that the "
+        "same records hold for everybody."
+    ),
+    "check": Message("Check"),
+    "proved": Message("The energy on this document is right"),
+    "proved_text": Message("It has the same amount in the records that the check code belongs to."),
+    "proved_charges": Message("Everything that the market billed on this document is right"),
+    "proved_none": Message("It is right that there is no energy on this document"),
+    "partly": Message("Not everything is proved"),
+    "partly_text": Message(
+        "The records that this check code belongs to have another amount for energy. See below "
+        "what may be the reason."
+    ),
+    "takes_back": Message("This cancellation takes back {old} in full.", old="{old}"),
+    "replaces": Message("This document holds in place of {old}.", old="{old}"),
+    "invoice": Message("Invoice {number}", number="{number}"),
+    "credit": Message("Credit note {number}", number="{number}"),
+    "cancellation": Message("Cancellation {number}", number="{number}"),
+    "compare": Message(
+        "Compare: does the document that you read also say {total} and {name}? A later document "
+        "may correct it or take it back.",
+        total="{total}",
+        name="{name}",
+    ),
+    "how": Message("How the total comes about"),
+    "part_energy": Message("Energy", context="checker"),
+    "part_charges": Message("Certificates, fees and penalties of the market"),
+    "part_corrections": Message("Corrections for earlier days"),
+    "part_fee": Message("Fees"),
+    "part_vat": Message("VAT", context="checker"),
+    "is_proved": Message("proved"),
+    "proved_amount": Message("proved: {amount}", amount="{amount}"),
+    "open_replaced": Message(
+        "not in this proof: {amount}, corrected later as the office says. Ask if you do not know "
+        "why.",
+        amount="{amount}",
+    ),
+    "open_elsewhere": Message(
+        "missing here: {amount}. This must be on the document that you got in place of a "
+        "cancelled one. Else this one is wrong.",
+        amount="{amount}",
+    ),
+    "unproved_fee": Message("not in the proof: the office sets them"),
+    "unproved_vat": Message("not in the proof: it follows from the law"),
+    "total": Message("Total"),
+    "each_line": Message("See all {count} lines", count="{count}"),
+    "column_when": Message("When"),
+    "column_energy": Message("Energy"),
+    "column_price": Message("ct/kWh"),
+    "column_amount": Message("Amount"),
+    "taken_back": Message("taken back"),
+    "corrected": Message("new", context="checker"),
+    "kind_1": Message("from members"),
+    "kind_2": Message("to members"),
+    "kind_3": Message("network fee"),
+    "kind_4": Message("from the grid"),
+    "kind_5": Message("to the grid"),
+    "kind_6": Message("undeliverable"),
+    "kind_7": Message("lost deposit"),
+    "kind_8": Message("transfer", context="checker"),
+    "kind_9": Message("compensation"),
+    "kind_10": Message("handling fee"),
+    "kind_11": Message("damages"),
+    "kind_12": Message("fine", context="checker"),
+    "kind_13": Message("share of fines"),
+    "kind_14": Message("certificates"),
+    "limits": Message("What this check does not show"),
+    "limit_account": Message(
+        "Whether the account that you pay to is right: compare it with the one on earlier invoices."
+    ),
+    "limit_rates": Message("Whether prices and fees are those that you agreed on."),
+    "bill_proved": Message("This bill is proved"),
+    "bill_proved_text": Message(
+        "The records have it like this. A credit note or a later bill may have changed it since."
+    ),
+    "absent": Message(
+        "Proved: there is no bill of {member} for {period}", member="{member}", period="{period}"
+    ),
+    "get": Message("You get", context="checker"),
+    "pay": Message("To pay"),
+    "bill_purchases": Message("From members"),
+    "bill_sales": Message("To members"),
+    "bill_fees": Message("Network fees"),
+    "bill_lost_deposits": Message("Lost deposits"),
+    "bill_grid_import": Message("From the grid"),
+    "bill_grid_export": Message("To the grid"),
+    "experts": Message("For experts"),
+    "member": Message("Member"),
+    "in_record": Message(
+        "{name} is {member} in the records, the same on each document",
+        name="{name}",
+        member="{member}",
+    ),
+    "entry": Message("Entry of the ledger"),
+    "record": Message("Block hash"),
+    "block": Message("block {height}", height="{height}"),
+    "checked": Message("Checked"),
+    "checked_lines": Message("SHA-256 from the record down to each line: {count}", count="{count}"),
+    "same_check": Message("The same with gridpact"),
+    "file_name": Message("FILE"),
+    "ask_first": Message("Ask the office that issued it before you pay, and show it this page."),
+    "no-file.title": Message("Which file?"),
+    "no-file.text": Message("Choose the PDF that you want to check, above."),
+    "no-code.title": Message("The check code is missing"),
+    "no-code.text": Message("Type it above. It is on each invoice and credit note of this period."),
+    "no-hash.title": Message("This needs the long code"),
+    "no-hash.text": Message(
+        "For a saved proof it has 64 characters, only digits and a to f. You entered {letters}.",
+        letters="{letters}",
+    ),
+    "no-proof.title": Message("There is no proof in this PDF"),
+    "no-proof.text": Message(
+        "Take the file that you received. Printing, scanning or saving a PDF anew loses its proof."
+    ),
+    "no-document.title": Message("This document is not here"),
+    "no-document.text": Message("Choose the file yourself, above."),
+    "resaved.title": Message("This PDF was saved anew"),
+    "resaved.text": Message("Take the file as you received it, such as from the e-mail."),
+    "other-kind.title": Message("This proves something else"),
+    "other-kind.text": Message(
+        "This page checks invoices, credit notes and bills. The program gridpact checks "
+        "everything else."
+    ),
+    "supply-contract.title": Message("This is a contract, not an invoice"),
+    "supply-contract.text": Message(
+        "This page cannot check its signatures. Compare its check code with the other party's "
+        "copy, or use the command at the end of the contract."
+    ),
+    "newer.title": Message("This page is too old for the file"),
+    "newer.text": Message("Ask the office for the new page."),
+    "code-form.title": Message("This is no whole check code"),
+    "code-form.text": Message(
+        "It has 32 characters, only digits and a to f. You entered {letters}. An o is always a "
+        "zero, an l a one.",
+        letters="{letters}",
+    ),
+    "mistyped.title": Message("The check code is not quite right"),
+    "mistyped.text": Message(
+        "Read these groups of four again: no. {groups}. If you typed them as printed, the "
+        "document belongs to other records: ask before you pay.",
+        groups="{groups}",
+    ),
+    "other-code.title": Message("The check code belongs to other records"),
+    "other-code.text": Message(
+        "Is the code from a document for the same period? Then this document was written from "
+        "other records than your neighbour's."
+    ),
+    "damaged.title": Message("This file is damaged"),
+    "damaged.text": Message(
+        "Take it from the e-mail again. If that does not help, somebody has changed it."
+    ),
+    "unreadable.title": Message("The proof in the file cannot be read"),
+    "unreadable.text": Message(
+        "The file is damaged, or somebody has changed it. Take it from the e-mail again."
+    ),
+    "forged.title": Message("The proof in the file is wrong"),
+    "forged.text": Message(
+        "It does not fit the records that it is said to be from. Somebody has changed it."
+    ),
+    "other-energy.title": Message("The energy on this document is wrong"),
+    "other-energy.text": Message(
+        "It costs {here} on the document, and {there} in the records.",
+        here="{here}",
+        there="{there}",
+    ),
+    "other-quantity.title": Message("The energy on this document is wrong"),
+    "other-quantity.text": Message("The records have another number of kWh from this seller."),
+    "other-charges.title": Message("The market's charges on this document are wrong"),
+    "other-charges.text": Message(
+        "Certificates, fees and penalties are {here} on the document, and {there} in the records.",
+        here="{here}",
+        there="{there}",
+    ),
+    "other-total.title": Message("The total of this document is wrong"),
+    "other-total.text": Message("Its lines add up to another amount."),
+    "other-period.title": Message("The proof is of another period"),
+    "other-period.text": Message("It does not belong to this document."),
+    "noscript": Message("This page needs JavaScript. It runs on your device alone."),
+}
