@@ -232,7 +232,7 @@ def test_a_mistyped_metering_point_is_told(office: Office) -> None:
     told = f"Ada Moser; metering point removed: {ADA}; metering point added: {new}"
     assert (update.joined, update.changed) == (["Ben Kern"], [told])
     assert "settled without the readings of Ada Moser" in str(update.remarks[-1])
-    assert update.remarks[:-1] == [
+    assert list(map(str, update.remarks[:-1])) == [
         "columns that are not used: Telefon",
         f"metering points without any readings so far: Ada Moser, {new}",
     ]
@@ -259,7 +259,7 @@ def test_a_tariff_below_what_producers_get_is_told(office: Office) -> None:
         f"Name;Zählpunkt;Richtung;Tarif\nAda Moser;{ADA};Verbrauch;Haus\n{SUNS}"
     )
     told = "Haus pays 9 ct/kWh, while others get up to 10: the community pays the difference"
-    assert update_of(office, office.folder / "m.csv").remarks == [told]
+    assert list(map(str, update_of(office, office.folder / "m.csv").remarks)) == [told]
 
 
 def test_the_status_names_days_that_wait(office: Office) -> None:

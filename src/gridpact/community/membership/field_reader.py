@@ -55,7 +55,7 @@ class _FieldRow(Row):
     problems: list[Problem]
 
     def read(
-        self, key: str, parse: Callable[[str], Value | None], default: Value, rule: str
+        self, key: str, parse: Callable[[str], Value | None], default: Value, rule: str | Message
     ) -> Value:
         """Parse a field. An empty one gives the default; an invalid one is also reported."""
         value = parse(self.text(key)) if self.text(key) else default

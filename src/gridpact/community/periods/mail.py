@@ -170,7 +170,7 @@ def hand_over(office: Office, period: str, letters: Sequence[Letter], now: datet
 
 def send_letters(
     office: Office, period: str, letters: Sequence[Letter], password: str, now: datetime
-) -> Iterator[tuple[Letter, str | Message]]:
+) -> Iterator[tuple[Letter, str]]:
     """Send letters, and yield each with the server's error, which is empty on success.
 
     Raises:
@@ -203,8 +203,7 @@ def send_letters(
             # The address is removed so that equal errors can be grouped.
             own_address = rf"<?{re.escape(letter.address)}>?\W*"
             text = re.sub(own_address, "", answer.decode(errors="replace"))
-            refusal = Message("refused: {code} {answer}", code=str(code), answer=text)
-            yield letter, "" if code in SUCCESS_CODES else refusal
+            yield letter, "" if code in SUCCESS_CODES else f"refused: {code} {text}"
 
 
 def send_text(

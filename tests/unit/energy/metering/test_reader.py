@@ -73,7 +73,7 @@ def test_a_wide_file_has_a_series_for_each_column_and_direction(read):
         "Bo/export": [2000, 0] * 12,
     }
     assert (data.days, data.slot_length_s) == ([date(2024, 6, 1)], 3600)
-    assert data.formats[0].description.endswith("not used: volts (voltage)")
+    assert str(data.formats[0].description).endswith("not used: volts (voltage)")
 
 
 @pytest.mark.parametrize("decimals", [4, 9, 17])
@@ -203,7 +203,7 @@ def test_gaps_are_filled_and_named_but_the_ends_stay_missing(read):
     assert series.flags.tolist() == [5] * 2 + [0] * 29 + [Flag.FILLED] + [0] * 10 + [5] * 6
     assert series.energy_wh[31] == series.energy_wh[7] == 5000
     assert not series.energy_wh[42:].any()
-    assert "1 slot has no reading, first at 2024-06-02 07:00" in data.notes[0]
+    assert "1 slot has no reading, first at 2024-06-02 07:00" in str(data.notes[0])
     with pytest.raises(InputError, match="--set gaps=substitute"):
         read(PLAIN, lines, gaps="refuse")
 

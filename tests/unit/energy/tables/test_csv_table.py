@@ -57,7 +57,7 @@ def test_tables_side_by_side_get_distinct_column_names(tmp_path):
 
 def test_repeated_name_within_one_table_is_ambiguous(tmp_path):
     table = open_text(tmp_path, "At;Use;Use\n3.6.2024 0:00;1;2\n")
-    assert "is the name of 2 columns" in missing_columns(table, ["Use"])["Use"]
+    assert "is the name of 2 columns" in str(missing_columns(table, ["Use"])["Use"])
 
 
 @pytest.mark.parametrize("seed", range(12))

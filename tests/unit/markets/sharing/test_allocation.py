@@ -104,7 +104,7 @@ def test_every_key_reads_its_own_terms() -> None:
     ],
 )
 def test_rules_that_do_not_fit_together_are_named(wrong: SharingRules, words: str) -> None:
-    (problem,) = rule_problems(wrong)
+    (problem,) = map(str, rule_problems(wrong))
     assert words in problem
 
 

@@ -32,7 +32,7 @@ def write_day(folder, day, *, divisor=1000, shift_minutes=0):
 def test_files_of_consecutive_days_are_read_as_one(tmp_path):
     files, energies = zip(*(write_day(tmp_path, f"2025-01-0{d}") for d in (1, 2, 3)), strict=True)
     data = read_meter_files(files, OPTIONS)
-    assert [file.description.split(":")[0] for file in data.formats] == [
+    assert [str(file.description).split(":")[0] for file in data.formats] == [
         "2025-01-01.csv and 2 more"
     ]
     assert data.series[0].energy_wh.tolist() == [wh for day in energies for wh in day]
