@@ -184,7 +184,7 @@ def require_known_cancellations(office: Office, bills: Sequence[ClosedBill]) -> 
     marks = read_list(office.folder / LOST_DOCUMENTS, _LostDocuments)
     if not marks:
         return
-    corrected = defaultdict(set)
+    corrected: dict[str, set[date]] = defaultdict(set)
     for bill in bills:
         for document in bill.documents:
             days = {line.first_day for line in document.lines if not line.one_off_fee}
