@@ -36,11 +36,13 @@ if TYPE_CHECKING:
         verify_bill,
         verify_carbon,
     )
+    from gridpact.apps.api.community import Community
     from gridpact.apps.client.member import MemberClient
 
 __all__ = [
     "CarbonTrace",
     "Clearing",
+    "Community",
     "LastResult",
     "Manifest",
     "MemberClient",
@@ -64,6 +66,12 @@ __all__ = [
     "verify_carbon",
 ]
 
+# These need other optional packages than the rest; the client runs on a meter computer.
+_OWN_MODULES = {
+    "Community": "gridpact.apps.api.community",
+    "MemberClient": "gridpact.apps.client.member",
+}
+
 install_finder()
 
 
@@ -71,8 +79,7 @@ def __getattr__(name: str) -> object:
     """Load the Python interface when one of its names is first used."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    # The client runs on a meter computer, which lacks the optional packages of the rest.
-    package = "gridpact.apps.client.member" if name == "MemberClient" else "gridpact.apps.api"
+    package = _OWN_MODULES.get(name, "gridpact.apps.api")
     value: object = getattr(import_module(package), name)
     globals()[name] = value
     return value

@@ -17,7 +17,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
-from unittest.mock import patch
 from zoneinfo import ZoneInfo
 
 import httpx
@@ -170,9 +169,7 @@ def bill_september(folder: Path) -> None:
         run_office(folder, "cancel", "2024-0004")
         run_office(folder, "close", "2024-09")
     write_statement(folder / "first-statement.csv", "10.10.2024;2024-0004;2,00")
-    # `pay` reads the time through `datetime`, which `at_time` does not reach.
-    with at_time("2024-10-11 12:00"), patch("gridpact.apps.cli.office.pay.datetime") as clock:
-        clock.now.return_value = datetime(2024, 10, 11, 12, tzinfo=VIENNA)
+    with at_time("2024-10-11 12:00"):
         run_office(folder, "pay", "first-statement.csv")
         run_office(folder, "pay", "--for", "E1=2024-0004")
         run_office(folder, "pay")

@@ -69,6 +69,7 @@ MOVE_MARKS = ("retired", "committed")
 INTERVAL_S = 900
 AT_ONCE = 5_000
 """Maximum number of transactions per write, so that they and their barrier fit in one block."""
+LOCK_WAIT_S = 60.0
 _SEND_ATTEMPTS = 3
 _ROLES = Role.OPERATOR | Role.METERING_OPERATOR | Role.VALIDATOR
 LIMITS = Limits(
@@ -124,7 +125,8 @@ def send_with_shared_keys(folder: Path, written: Sequence[Written]) -> None:
 
 
 def _describe_rejection(what: str, verdict: Verdict) -> Problem:
-    return Problem(what, f"the ledger rejected it: {verdict.name.replace('_', ' ').lower()}")
+    reason = verdict.name.replace("_", " ").lower()
+    return Problem(what, Message("the ledger rejected it: {reason}", reason=reason))
 
 
 def create(
@@ -216,16 +218,25 @@ def _require_same(key: str, wanted: str, actual: str) -> None:
 
 
 @contextmanager
-def alone(folder: Path) -> Iterator[None]:
-    """Lock a community against other commands. The lock ends with the process that holds it.
+def lock_folder(folder: Path, on_wait: Callable[[], None] = lambda: None) -> Iterator[None]:
+    """Lock a community against other programs. The lock ends with the process that holds it.
 
+    Args:
+        on_wait: called once if another program holds the lock.
     Raises:
-        InputError: another command holds the lock.
+        InputError: that program has not finished within `LOCK_WAIT_S`.
     """
+    deadline = time.monotonic() + LOCK_WAIT_S
     with (folder / LOCK).open("ab") as file:
         if not take_lock(file.fileno()):
-            text = "another command is changing this community; try again when it has finished"
-            raise InputError([Problem(str(folder), text)])
+            on_wait()
+            while not take_lock(file.fileno()):
+                if time.monotonic() > deadline:
+                    text = Message(
+                        "another command is changing this community; try again when it has finished"
+                    )
+                    raise InputError([Problem(str(folder), text)])
+                time.sleep(0.1)
         yield
 
 
@@ -449,12 +460,17 @@ class Office:
             upgrade = Task(Kind.RAISE_RULES, RaiseRules(version, 0), None, f"rules {version}")
             self._write([upgrade], Author(OFFICE, key.sign))
 
+    @property
+    def has_pending(self) -> bool:
+        """Whether transactions wait for a barrier."""
+        return any(name.startswith("claim/") for name in self.entries)
+
     def finish(self, key: SigningKey) -> None:
         """Apply the transactions that an interrupted command left pending.
 
         Call this before comparing the state with its target, or a change would be planned twice.
         """
-        if any(name.startswith("claim/") for name in self.entries):
+        if self.has_pending:
             self._write([], Author(OFFICE, key.sign))
 
     def _write(self, tasks: Sequence[Task], author: Author) -> None:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Passphrase, key_for_pages
-from gridpact.apps.cli.office.send import PASSWORD_HELP, mail_password
+from gridpact.apps.cli.office.runner import PasswordFile, read_mail_password
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ def serve(
         Path | None, typer.Option(help="Private key file of the TLS certificate.")
     ] = None,
     passphrase_file: Passphrase = None,
-    mail_password_file: Annotated[Path | None, typer.Option(help=PASSWORD_HELP)] = None,
+    mail_password_file: PasswordFile = None,
 ) -> None:
     """Run the web app, in which the office works and members see their energy and invoices.
 
@@ -83,10 +83,10 @@ def serve(
 
         serve_demo(place, speed, begin, typer.echo)
     elif what.is_dir() and any(what.iterdir()):
-        _serve_folder(what, place, passphrase_file, mail_password(mail_password_file))
+        _serve_folder(what, place, passphrase_file, read_mail_password(mail_password_file))
     # A missing name with a suffix is a mistyped scenario, and not a folder to create.
     elif what.is_dir() or not (what.exists() or what.suffix):
-        _serve_wizard(what, place, passphrase_file, mail_password(mail_password_file))
+        _serve_wizard(what, place, passphrase_file, read_mail_password(mail_password_file))
     else:
         _serve_scenario(what, speed, begin, place)
 

@@ -12,7 +12,7 @@ from gridpact.apps.demo.founding import build_iban
 from gridpact.apps.demo.meters import measure_days
 from gridpact.apps.demo.village import SEED, TRADING_DAY
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import KEY, Office, alone
+from gridpact.community.office import KEY, Office, lock_folder
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.bookings import book
 from gridpact.community.periods.close import close
@@ -36,7 +36,7 @@ OUTAGE = {("m49", date(2026, 5, 20)), ("m49", date(2026, 5, 21))}
 def write_history(folder: Path) -> None:
     """Settle the days before trading began, and invoice and collect the first months."""
     key = unlock(folder / KEY)
-    with alone(folder):
+    with lock_folder(folder):
         office = Office.open(folder)
         for period in (*INVOICED, "2026-05", "2026-06"):
             first, last = office.settings.days_of(period)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any
 
-from litestar import Litestar, Request, Router
+from litestar import Litestar, Request, Response, Router
 from litestar.datastructures import MutableScopeHeaders, State
 from litestar.exceptions import (
     ClientException,
@@ -17,7 +17,10 @@ from litestar.openapi.config import OpenAPIConfig
 from gridpact.apps.web.assets import send_asset
 from gridpact.apps.web.data.uploads import FILES_MAX
 from gridpact.apps.web.errors import API, explain_bug, explain_http_error, explain_input_error
-from gridpact.apps.web.forms import receive_form
+from gridpact.apps.web.forms import get_form, receive_form
+from gridpact.apps.web.repeats import answer_repeat, record_response
+from gridpact.apps.web.request_context import SUBMISSION
+from gridpact.apps.web.submissions import FIELD, Submissions
 from gridpact.core.errors import InputError
 from gridpact.core.version import __version__
 
@@ -58,8 +61,8 @@ def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
     return _App(
         [send_asset, router],
         request_class=_Request,
-        before_request=prepare_request,
-        before_send=[add_headers],
+        before_request=_prepare_or_repeat,
+        before_send=[add_headers, record_response],
         exception_handlers={
             HTTPException: explain_http_error,
             InputError: explain_input_error,
@@ -72,7 +75,14 @@ def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
         request_max_body_size=BODY_BYTES_MAX,
         multipart_form_part_limit=FILES_MAX,
         lifespan=[part.running for part in site.parts if part.running is not None],
-        state=State({"site": site, "hosts": frozenset(hosts), "address": address}),
+        state=State(
+            {
+                "site": site,
+                "hosts": frozenset(hosts),
+                "address": address,
+                "submissions": Submissions(),
+            }
+        ),
         logging_config=None,
     )
 
@@ -84,7 +94,11 @@ class _App(Litestar):
         """Serve a request."""
         if scope["type"] == "http" and scope["method"] == "HEAD":
             scope = {**scope, "method": "GET"}
-        await super().__call__(scope, receive, send)
+        try:
+            await super().__call__(scope, receive, send)
+        finally:  # Repetitions of a form wait for this, however the first one ends.
+            if submission := scope.get("state", {}).get(SUBMISSION):
+                submission.answered.set()
 
 
 class _Request(Request[Any, Any, Any]):
@@ -103,6 +117,11 @@ async def prepare_request(request: Request[Any, Any, Any]) -> None:
     reject_foreign(request)
     if request.method not in SAFE and not request.url.path.startswith(API):
         await receive_form(request)
+
+
+async def _prepare_or_repeat(request: Request[Any, Any, Any]) -> Response[Any] | None:
+    await prepare_request(request)
+    return await answer_repeat(request) if FIELD in get_form(request).values else None
 
 
 def reject_foreign(request: Request[Any, Any, Any]) -> None:

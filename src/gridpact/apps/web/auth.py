@@ -65,9 +65,12 @@ class NewPassword(msgspec.Struct, forbid_unknown_fields=True):
 
 
 @get("/sign-in")
-async def show_sign_in(request: WebRequest, back: FromQuery[str] = "") -> Response[Any]:
+async def show_sign_in(
+    request: WebRequest, back: FromQuery[str] = "", lost: FromQuery[bool] = False
+) -> Response[Any]:
     """Ask for name and password."""
-    return _render_sign_in(request, back)
+    text = Message("Your session had ended, so nothing was changed. Sign in, and try again.")
+    return _render_sign_in(request, back, text if lost else None)
 
 
 @post("/sign-in")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from traceback import format_exception
 from typing import Any
 from urllib.parse import urlencode
@@ -69,14 +70,26 @@ def explain_http_error(request: WebRequest, error: HTTPException) -> Response[An
     if request.url.path.startswith(API):
         return Response(request_problems(error), status_code=status, headers=error.headers)
     if isinstance(error, NotAuthorizedException):
-        query = urlencode({"back": request.url.path}, safe="/")
-        return Redirect(f"/sign-in?{query}", status_code=303)
+        return _send_to_sign_in(request)
     if status == STARTING:
         text = Message("This page reloads by itself in a few seconds.")
         response = render_error(request, text, status, title=Message("The market is starting"))
         response.headers["refresh"] = "1"
         return response
     return render_error(request, _EXPLANATIONS.get(status, _UNREADABLE_REQUEST), status)
+
+
+def _send_to_sign_in(request: WebRequest) -> Redirect:
+    query = {"back": request.url.path}
+    if request.method != "GET":
+        # Many forms post to an address without a page, so the user returns to the form's page.
+        query = {"lost": "true"}
+        referrer = own_path(_ORIGIN.sub("", request.headers.get("referer", "")))
+        for path in (request.url.path, referrer):
+            with suppress(HTTPException):
+                request.app.asgi_router.handle_routing(path.partition("?")[0], "GET")
+                query |= {"back": path} if path != "/" else {}
+    return Redirect(f"/sign-in?{urlencode(query, safe='/')}", status_code=303)
 
 
 def explain_rejection(request: WebRequest, error: Exception) -> Response[Any]:

@@ -10,7 +10,8 @@ from litestar.response import Redirect
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.navigation import find_current, list_links
-from gridpact.apps.web.request_context import TOAST, WebRequest, get_context
+from gridpact.apps.web.request_context import SUBMISSION, TOAST, WebRequest, get_context
+from gridpact.apps.web.submissions import add_request_ids
 from gridpact.apps.web.templating import build_environment
 from gridpact.apps.web.toasts import Toast
 from gridpact.core.text.translation import Message
@@ -45,6 +46,7 @@ def render(
         toast=None if is_refresh else context.site.toasts.pop(request.cookies.get(TOAST, "")),
         **values,
     )
+    text = add_request_ids(text, context.path) if context.account else text
     return Response(text, media_type=MediaType.HTML, status_code=status)
 
 
@@ -59,8 +61,10 @@ def redirect(
     cookies = []
     if confirmation is not None:
         context = get_context(request)
-        key = context.site.toasts.add(Toast(context.translator.render(confirmation), undo))
-        cookies.append(make_cookie(request, TOAST, key, TOAST_S))
+        toast = Toast(context.translator.render(confirmation), undo)
+        cookies.append(make_cookie(request, TOAST, context.site.toasts.add(toast), TOAST_S))
+        if submission := request.scope["state"].get(SUBMISSION):
+            submission.toast = toast
     return Redirect(path, cookies=cookies, status_code=303)
 
 

@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 
 SESSION, BROWSER, LANGUAGE, TOAST = "session", "browser", "language", "toast"
 """Names of cookies."""
+SUBMISSION = "submission"
+"""Key of a request's state under which a form with a request id is registered."""
 WebRequest = Request[Any, Any, Any]
 
 

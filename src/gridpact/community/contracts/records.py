@@ -107,3 +107,15 @@ def _join_spans(spans: Sequence[tuple[date, date]]) -> list[tuple[date, date]]:
         else:
             joined.append((first, last))
     return joined
+
+
+def precedes_contracts(office: Office, name: str) -> bool:
+    """Return whether a month of an organiser's market ends before its first contract begins.
+
+    Such a month is best left open: once it is closed, the energy of a contract that is recorded
+    later can only be billed as corrections.
+    """
+    last_day = office.settings.days_of(name)[1].isoformat()
+    return office.settings.has_contracts and not any(
+        contract.accepted and contract.first_day <= last_day for contract in list_contracts(office)
+    )

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.database.connection import compact_database, write_database
 from gridpact.community.database.members import erase_member
 from gridpact.community.database.migration import erase_archived_member
+from gridpact.community.database.requests import erase_findings
 from gridpact.community.membership.applications import erase_applications
 from gridpact.community.membership.contract_members import list_contract_obstacles
 from gridpact.community.membership.copies import erase_copies, list_remaining
@@ -59,6 +60,12 @@ class Erasure(NamedTuple):
     """The day from which the last of the documents may be deleted."""
 
 
+def find_person(people: list[Person], name: str) -> Person:
+    """Find a member to erase. An erased one is found by its id, to complete an interrupted run."""
+    person = next((person for person in people if person.id == name), None)
+    return person or person_named(people, name, name)
+
+
 def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     """Close a member's account and remove its data from the ledger and the office's records.
 
@@ -67,9 +74,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     """
     office.finish(key)
     people = read_people(office.folder)
-    # An erased member is still found by its id, so that an interrupted run can be completed.
-    person = next((person for person in people if person.id == name), None)
-    person = person or person_named(people, name, name)
+    person = find_person(people, name)
     if closure_key(person.id) not in office.entries:
         if obstacles := [
             Problem(person.member.name, text) for text in list_obstacles(office, person)
@@ -85,6 +90,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     erase_from_predecessors(office, person.id)
     remove_bus(office.folder, person.id)
     erase_applications(office.folder, person)
+    erase_findings(office.folder)
     office.read()
     with write_database(office.folder) as db:
         erase_archived_member(office.folder, person.id)

@@ -71,6 +71,8 @@ class Report:
     unmatched: tuple[Question, ...]
     kept: tuple[str, ...]
     """References that the user named but that were skipped, because an entry already pays them."""
+    added: range
+    """The ids of the entries that the statements add."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +118,8 @@ class Draft:
         counts = _count_outcomes(stored, books.entries, self.statements, self.row_ids)
         questioned = (entry.id for entry in books.entries.values() if entry != stored.get(entry.id))
         questions = list_questions(books, sorted({*self.scope, *questioned}))
-        return Report(self.statements, counts, changes, questions, self.kept)
+        added = range(len(stored) + 1, len(self.books.entries) + 1)
+        return Report(self.statements, counts, changes, questions, self.kept, added)
 
 
 def book(

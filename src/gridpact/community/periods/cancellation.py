@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from datetime import date
     from pathlib import Path
 
+    from gridpact.community.invoicing import Document
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -44,27 +45,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
     require_confirmed_restore(office)
     office.finish(key)
     closed = plans(office)
-    matches = [
-        (period, bill, document)
-        for period, bills in closed.items()
-        for bill in bills
-        for document in bill.documents
-        if number in (document.number, document.reference)
-    ]
-    if not matches:
-        text = Message(
-            "There is no document with this number. Issued documents are in {folder}.",
-            folder=str(office.folder / DOCUMENTS),
-        )
-        raise InputError([Problem(number, text)])
-    # A reference stands for the latest of its documents that is not a cancellation.
-    period, old, document = max(matches, key=lambda hit: (not hit[2].cancels, hit[1].first_number))
-    if document.cancels:
-        text = Message(
-            "This is the cancellation of {number}, and cannot be cancelled itself.",
-            number=document.cancels,
-        )
-        raise InputError([Problem(number, text)])
+    period, old, document = find_document(office, number)
     name = f"{name_bill(period, old.seller)}.cancelled-{document.number}"
     bill = next((bill for bill in closed[period] if bill.bill == name), None)
     new_bills = []
@@ -95,3 +76,33 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
         new_bills.append(bill)
     issue_bills(office, period, new_bills, key)
     return office.folder / DOCUMENTS / period / f"{bill.documents[0].number}.pdf", period
+
+
+def find_document(office: Office, number: str) -> tuple[str, ClosedBill, Document]:
+    """Return the period, the bill and the document that a number or payment reference cancels.
+
+    Raises:
+        InputError: there is no such document, or it is a cancellation.
+    """
+    matches = [
+        (period, bill, document)
+        for period, bills in plans(office).items()
+        for bill in bills
+        for document in bill.documents
+        if number in (document.number, document.reference)
+    ]
+    if not matches:
+        text = Message(
+            "There is no document with this number. Issued documents are in {folder}.",
+            folder=str(office.folder / DOCUMENTS),
+        )
+        raise InputError([Problem(number, text)])
+    # A reference stands for the latest of its documents that is not a cancellation.
+    period, old, document = max(matches, key=lambda hit: (not hit[2].cancels, hit[1].first_number))
+    if document.cancels:
+        text = Message(
+            "This is the cancellation of {number}, and cannot be cancelled itself.",
+            number=document.cancels,
+        )
+        raise InputError([Problem(number, text)])
+    return period, old, document

@@ -69,6 +69,7 @@ def close(
     progress: Callable[[int, int], None] | None = None,
     *,
     issue_date: date | None = None,
+    drafted: list[ClosedBill] | None = None,
 ) -> list[Path]:
     """Issue the documents of a period and return their PDFs.
 
@@ -77,13 +78,19 @@ def close(
 
     Args:
         issue_date: the date on the documents, if it is not today.
+        drafted: the result of `preview` for this state of the office, if the caller has it.
     Raises:
         InputError: as `drafts`, or a document cannot be rendered. Nothing was changed.
     """
+    drafted_entries = office.entries
     office.finish(key)
     require_confirmed_restore(office)
     office.write(plan_day_billing(office), key)
-    bills = drafts(office, period, today, issue_date)
+    # Every write replaces the entries, and the proofs of a preview lack what was written since.
+    if drafted is not None and office.entries is drafted_entries:
+        bills = drafted
+    else:
+        bills = drafts(office, period, today, issue_date)
     paths = issue_bills(office, period, bills, key, progress)
     # A day with outdated results must not become final. Drafting new bills has ruled that out.
     if bills or not find_stale_days(office, read_people(office.folder)):

@@ -170,8 +170,8 @@ def hand_over(office: Office, period: str, letters: Sequence[Letter], now: datet
 
 def send_letters(
     office: Office, period: str, letters: Sequence[Letter], password: str, now: datetime
-) -> Iterator[tuple[Letter, str]]:
-    """Send letters, and yield each with the server's error, which is empty on success.
+) -> Iterator[tuple[Letter, Message | None]]:
+    """Send letters, and yield each with the server's error, which is None on success.
 
     Raises:
         InputError: a setting is missing, or the connection or the login failed. The next call
@@ -203,7 +203,8 @@ def send_letters(
             # The address is removed so that equal errors can be grouped.
             own_address = rf"<?{re.escape(letter.address)}>?\W*"
             text = re.sub(own_address, "", answer.decode(errors="replace"))
-            yield letter, "" if code in SUCCESS_CODES else f"refused: {code} {text}"
+            rejection = Message("refused: {code} {answer}", code=str(code), answer=text)
+            yield letter, None if code in SUCCESS_CODES else rejection
 
 
 def send_text(

@@ -110,9 +110,14 @@ class Import(NamedTuple):
     @property
     def left_out(self) -> list[str]:
         """Warnings about skipped or questionable readings."""
+        warnings = *self.doubts, *self.gross_values, *self.comparison.outliers
+        return [*map(str, warnings), *self.skipped_days]
+
+    @property
+    def skipped_days(self) -> list[str]:
+        """One sentence per span of days that are skipped because they are incomplete."""
         gaps = in_spans(self.gaps, ("lacks some", "lack some"))
-        skipped = (f"{text}: not imported; add --estimate to fill gaps" for text in gaps)
-        return [*map(str, (*self.doubts, *self.gross_values, *self.comparison.outliers)), *skipped]
+        return [f"{text}: not imported; add --estimate to fill gaps" for text in gaps]
 
     @property
     def estimates(self) -> list[str]:

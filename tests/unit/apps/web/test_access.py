@@ -118,7 +118,7 @@ class Server:
         if self.site is not None and method == "POST":
             self.site.folder.audits.wait(HANG_S)
             community = self.site.folder.community
-            if job := community and community.jobs.running:
+            while job := community and community.jobs.running:
                 assert job.ended.wait(HANG_S)
             if user in self.table.get(Route(method, url.partition("?")[0]), ()) and (
                 "sign-out" in url or "/token" in url

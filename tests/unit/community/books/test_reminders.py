@@ -48,7 +48,7 @@ def test_a_cancelled_invoice_is_not_reminded(community):
 
 def test_an_unassigned_payment_of_the_same_amount_holds_a_reminder_back(community):
     community.import_statement("20.01.2025;Strom;+215,47")
-    assert remind(community)[1] == {"2025-0006": "unassigned_payment"}
+    assert remind(community)[1] == {"2025-0006": "unassigned_payment", "2025-0010": "may_have_paid"}
 
 
 def test_a_restored_backup_reminds_nobody(community, tmp_path):

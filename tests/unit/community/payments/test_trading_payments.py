@@ -38,8 +38,7 @@ def test_traded_energy_is_collected_paid_out_and_reminded(tmp_path, monkeypatch)
     text = PdfReader(find_pdf(folder, ada)).pages[0].extract_text()
     assert ("Rehearsal" in text, "We collect on" in text) == (False, True)
 
-    with patch("gridpact.apps.cli.office.pay.datetime") as clock:
-        clock.now.return_value = datetime.fromtimestamp(at(44, 9), UTC)
+    with patch("gridpact.community.clock.now", lambda *_: datetime.fromtimestamp(at(44, 9), UTC)):
         run("community", "pay", folder)
     entries = []
     for kind, sign, document, iban in (

@@ -183,7 +183,8 @@ def write_settings(office: Office, server: MailServer) -> None:
 def send(office: Office, *again: str, password: str = "") -> dict[str, str]:
     """Send what is left; return what was said about each member."""
     letters = [one for one in letters_of(office, PERIOD, again) if one.address and one.documents]
-    return {one.name: wrong for one, wrong in send_letters(office, PERIOD, letters, password, NOW)}
+    results = send_letters(office, PERIOD, letters, password, NOW)
+    return {letter.name: str(error or "") for letter, error in results}
 
 
 def numbers(server: MailServer) -> list[str]:

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import date, datetime
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN, write_report
 from typer.testing import CliRunner, Result
 
 from gridpact.apps.cli import app
-from gridpact.community.office import LEDGER, Office, alone
+from gridpact.community.office import LEDGER, Office, lock_folder
 from gridpact.core.model import Bill
 from gridpact.ledger.days.types import CommunityDay, DayEnergy, day_key, energy_key
 from gridpact.node import audit_ledger
@@ -102,7 +103,7 @@ def test_a_bank_statement_in_the_folder_is_named_and_skipped(folder: Path) -> No
 
 def test_two_commands_do_not_change_a_community_at_once(folder: Path) -> None:
     path = report(folder, 2.0)
-    with alone(folder):
+    with lock_folder(folder), patch("gridpact.community.office.LOCK_WAIT_S", 0):
         refused = run("import", folder, path)
         assert (refused.exit_code, run("status", folder).exit_code) == (1, 0)
     assert "another command is changing this community" in str(refused.exception)

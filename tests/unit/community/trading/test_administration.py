@@ -103,7 +103,7 @@ def test_terms_change_from_a_day_that_has_not_opened(folder):
     assert "choose 2026-11-02" in reject("terms", folder, "retail=1", "--from", day(1))
     assert "such as 3d" in reject("terms", folder, "retail=1", "wait=soon")
     lines = run("community", "terms", folder, "retail=31", "feed_in=7").splitlines()
-    assert lines[1:-1] == ["from 2026-11-02: retail=31 feed_in=7", "from 2026-11-05: retail=29"]
+    assert lines[-3:-1] == ["from 2026-11-02: retail=31 feed_in=7", "from 2026-11-05: retail=29"]
     run("community", "advance", folder, day(2))
     office = Office.open(folder)
     slots = (entry.value for entry in office.entries.values() if isinstance(entry.value, SlotState))
@@ -167,7 +167,7 @@ def test_an_interrupted_change_does_not_overwrite_the_next_one(planned, monkeypa
 
 def test_a_change_names_the_later_terms_that_it_reaches(planned):
     def list_warned_days(change):
-        output = call("community", "terms", planned, change, "--from", day(2)).err
+        output = call("community", "terms", planned, change, "--from", day(2)).out
         return re.findall(r"^! .*--from (\S+)\.$", output, re.MULTILINE)
 
     assert list_warned_days("feed_in=7.5") == []
@@ -245,7 +245,7 @@ def test_a_backup_has_no_usable_key_and_its_node_starts_with_the_office_key(fold
 def test_euros_in_place_of_cents_are_rejected_or_reported(folder, tmp_path):
     assert "nobody could trade" in reject("terms", folder, "retail=0.29")
     shown = run("community", "terms", folder, "feed_in=0.08")
-    assert "cents per kWh\n! feed_in=0.08 is less than one cent per kWh; for 8 cents" in shown
+    assert "! feed_in=0.08 is less than one cent per kWh; for 8 cents" in shown
     founding = ("community", "init", tmp_path / "new", "--name", "N", "--market", "auction")
     for option, text in (("--term=retail=0.32", "nobody could"), ("--carbon=0.2", "like kg")):
         assert text in call(*founding, "--unsealed", option).err

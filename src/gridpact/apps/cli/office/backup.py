@@ -8,8 +8,9 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, open_office
+from gridpact.apps.cli.office.commands import Folder
 from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import progress_bar
 
@@ -70,31 +71,18 @@ def confirm_restore(
 
     Example: `gridpact community confirm-restore sonnfeld --last-number 2026-0042`
     """
-    from gridpact.community import clock, restore
+    from gridpact.community.actions.settings import ConfirmRestore
     from gridpact.community.invoicing.references import parse_issuer
     from gridpact.community.periods.issue_log import Numbering
 
-    office = open_office(folder, command)
-    # Confirming a second time would make unmatched bank entries block SEPA files again.
-    if last_number or not no_lost_cancellations or (folder / restore.MARK).exists():
-        restore.confirm_restore(office, last_number)
-    if no_lost_cancellations:
-        restore.confirm_cancellations(office)
+    runner, action = Runner(command, folder), ConfirmRestore(last_number, no_lost_cancellations)
+    office, outcome = runner.office, runner.apply(action, runner.plan(action))
     issuers = {"", *(parse_issuer(number.strip()) for number in (last_number or "").split(","))}
     numbers = (
-        Numbering(office, clock.today(office), name).take_number() for name in sorted(issuers)
+        Numbering(office, runner.session.today, name).take_number() for name in sorted(issuers)
     )
     typer.echo(f"confirmed; the next document is {' or '.join(numbers)}")
-    if last_number:
-        typer.echo(
-            "Periods that were closed after the backup get new documents when you close them "
-            "again. Tell the members that these replace the earlier ones."
-        )
-    if not no_lost_cancellations:
-        typer.echo(
-            "If you cancelled a document after the backup, cancel it again and close its period "
-            "before you close a later one."
-        )
+    runner.report(outcome.findings)
 
 
 def rebuild(

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
-from gridpact.apps.cli.office.send import mail_password
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
+from gridpact.apps.cli.office.runner import Runner, read_mail_password
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.community import clock
@@ -54,7 +54,7 @@ def list_(
 
     Example: `gridpact community contract list roof`
     """
-    office = _open(folder)
+    office = _require_contracts(open_office(folder))
     rows = _list_rows(office)
     if member:
         person = _find_member(office, member, "--member")
@@ -90,7 +90,8 @@ def offer(
     """
     from gridpact.community.contracts import actions
 
-    office = _open(folder, command)
+    runner = Runner(command, folder, passphrase_file)
+    office = _require_contracts(runner.office)
     step = partial(
         actions.offer,
         share_ppm=_parse_number("--share", share.removesuffix("%").strip()),
@@ -102,7 +103,7 @@ def offer(
         notice_days=notice_days,
         through_organiser=through_organiser,
     )
-    offered = _sign(office, _find_member(office, seller, "seller"), step, passphrase_file)
+    offered = _sign(runner, _find_member(office, seller, "seller"), step)
     _print(office, [_find_row(office, offered.id)], as_json)
 
 
@@ -116,9 +117,10 @@ def withdraw(
     """
     from gridpact.community.contracts import actions
 
-    office = _open(folder, command)
+    runner = Runner(command, folder, passphrase_file)
+    office = _require_contracts(runner.office)
     row, step = _find_row(office, contract_id), partial(actions.withdraw, contract_id=contract_id)
-    _sign(office, row.seller, step, passphrase_file, row.contract)
+    _sign(runner, row.seller, step)
     typer.echo(f"Offer {contract_id} is withdrawn.")
 
 
@@ -139,10 +141,12 @@ def accept(
     """
     from gridpact.community.contracts import actions
 
-    office = _open(folder, command)
-    before, day = _find_row(office, contract_id).contract, first_day and first_day.date()
+    runner = Runner(command, folder, passphrase_file)
+    office = _require_contracts(runner.office)
+    _find_row(office, contract_id)
+    day = first_day and first_day.date()
     step = partial(actions.accept, contract_id=contract_id, point=point, first_day=day)
-    _sign(office, _find_member(office, buyer, "buyer"), step, passphrase_file, before)
+    _sign(runner, _find_member(office, buyer, "buyer"), step)
     _print(office, [_find_row(office, contract_id)], as_json)
 
 
@@ -163,7 +167,8 @@ def change_price(
     """
     from gridpact.community.contracts import actions
 
-    office, micro = _open(folder, command), _parse_number("--price", price)
+    runner = Runner(command, folder, passphrase_file)
+    office, micro = _require_contracts(runner.office), _parse_number("--price", price)
     row, day = _find_row(office, contract_id), first_day and first_day.date()
     step = partial(
         actions.change_price,
@@ -172,7 +177,7 @@ def change_price(
         first_day=day,
         reason=reason,
     )
-    _sign(office, row.seller, step, passphrase_file, row.contract)
+    _sign(runner, row.seller, step)
     _print(office, [_find_row(office, contract_id)], as_json)
 
 
@@ -199,10 +204,12 @@ def end(
     """
     from gridpact.community.contracts import actions
 
-    office = _open(folder, command)
-    before, day = _find_row(office, contract_id).contract, last_day and last_day.date()
+    runner = Runner(command, folder, passphrase_file)
+    office = _require_contracts(runner.office)
+    _find_row(office, contract_id)
+    day = last_day and last_day.date()
     step = partial(actions.end, contract_id=contract_id, last_day=day, by_agreement=by_agreement)
-    _sign(office, _find_member(office, member, "member"), step, passphrase_file, before)
+    _sign(runner, _find_member(office, member, "member"), step)
     _print(office, [_find_row(office, contract_id)], as_json)
 
 
@@ -219,7 +226,7 @@ def pdf(
     from gridpact.community.contracts.pdf import render_contract
     from gridpact.community.membership.directory import read_people
 
-    office = _open(folder)
+    office = _require_contracts(open_office(folder))
     record = _find_row(office, contract_id).contract
     _write(out or Path(f"{record.id}.pdf"), render_contract(office, record, read_people(folder)))
 
@@ -240,7 +247,7 @@ def export(
     from gridpact.community.membership.directory import read_people
     from gridpact.core.text.translation import Translator
 
-    office = _open(folder)
+    office = _require_contracts(open_office(folder))
     table = tabulate_shares(office, read_people(folder))
     translator = Translator(office.settings.language)
     if out is None:
@@ -253,30 +260,27 @@ def export(
         raise InputError([Problem("--out", f"{out} must end in .xlsx or .csv.")])
 
 
-def _sign(
-    office: Office,
-    person: Person,
-    step: Callable[..., SupplyContract],
-    passphrase_file: Path | None,
-    before: SupplyContract | None = None,
-) -> SupplyContract:
+def _sign(runner: Runner, person: Person, step: Callable[..., SupplyContract]) -> SupplyContract:
     """Sign a contract action in a member's name, and notify the other party by e-mail."""
-    from gridpact.community.contracts.notices import send_notices
-    from gridpact.community.mail_password import read_mail_password
+    from gridpact.community import mail_password
+    from gridpact.community.actions.contracts import SignContractStep
 
-    key = open_key(office, passphrase_file)
-    after = step(office, person, key, clock.today(office))
-    password = mail_password(None) or read_mail_password(office.folder, office.settings.mail, key)
-    for unreached in send_notices(office, before, after, password, clock.now(office)):
-        typer.echo(f"! No e-mail reached {unreached.member.name}; tell them yourself.", err=True)
-    return after
+    session, office = runner.session, runner.office
+    session.read_mail_password = lambda: (
+        read_mail_password(None)
+        or mail_password.read_mail_password(office.folder, office.settings.mail, session.key)
+    )
+    action = SignContractStep(lambda office, key: step(office, person, key, session.today))
+    outcome = runner.apply(action, runner.plan(action))
+    for finding in outcome.findings:
+        typer.echo(f"! {finding}", err=True)
+    return outcome.result.contract
 
 
-def _open(folder: Path, command: typer.Context | None = None) -> Office:
-    office = open_office(folder, command)
+def _require_contracts(office: Office) -> Office:
     if not office.settings.has_contracts:
         text = "is not an organiser's market; create one with `community init --market contracts`"
-        raise InputError([Problem(str(folder), text)])
+        raise InputError([Problem(str(office.folder), text)])
     return office
 
 

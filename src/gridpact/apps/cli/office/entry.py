@@ -11,8 +11,8 @@ import typer
 
 from gridpact.apps.cli.office.books import YearFilter, print_parts, print_records
 from gridpact.apps.cli.office.commands import Folder, open_office
+from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json
-from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
@@ -66,7 +66,7 @@ def add(
 
     Example: `gridpact community entry add sonnfeld Postage --cost 12.50 --text "Stamps"`
     """
-    from gridpact.community.books.entries import add_cash_entry
+    from gridpact.community.actions.entries import AddCashEntry
 
     if bool(income) == bool(cost):
         raise InputError([Problem("amount", "Give either --income or --cost.")])
@@ -75,12 +75,13 @@ def add(
     if not (cents := _parse_decimal(amount, digits=9, decimals=2)):
         message = f"{amount!r} is not a positive amount. Write it like 1250 or 12.50."
         raise InputError([Problem(option, message)])
-    office = open_office(folder, command)
-    booked = day.date() if day else clock.today(office)
-    if booked > clock.today(office):
-        raise InputError([Problem("--date", f"{booked} is in the future. Correct the date.")])
-    kind = _parse_category(category, vat, neutral)
-    _print_entries(office, as_json, add_cash_entry(office, booked, sign * cents, text, kind))
+    runner = Runner(command, folder, quiet=as_json)
+    booked, kind = (
+        day.date() if day else runner.session.today,
+        _parse_category(category, vat, neutral),
+    )
+    voucher = runner.run(AddCashEntry(booked, sign * cents, text, kind)).result
+    _print_entries(runner.office, as_json, voucher)
 
 
 @entry.command()
@@ -97,11 +98,11 @@ def categorize(
 
     Example: `gridpact community entry categorize sonnfeld E12 Grants`
     """
-    from gridpact.community.books.entries import categorize_entry
+    from gridpact.community.actions.entries import CategorizeEntry
 
-    office = open_office(folder, command)
-    categorize_entry(office, voucher, _parse_category(category, vat, neutral))
-    _print_entries(office, as_json, voucher)
+    runner = Runner(command, folder, quiet=as_json)
+    runner.run(CategorizeEntry(voucher, _parse_category(category, vat, neutral)))
+    _print_entries(runner.office, as_json, voucher)
 
 
 @entry.command()
@@ -112,11 +113,11 @@ def reverse(
 
     Example: `gridpact community entry reverse sonnfeld C3`
     """
-    from gridpact.community.books.entries import reverse_entry
+    from gridpact.community.actions.entries import ReverseEntry
 
-    office = open_office(folder, command)
-    reverse_entry(office, voucher)
-    _print_entries(office, as_json, voucher)
+    runner = Runner(command, folder, quiet=as_json)
+    runner.run(ReverseEntry(voucher))
+    _print_entries(runner.office, as_json, voucher)
 
 
 def _parse_decimal(text: str, digits: int, decimals: int) -> int | None:

@@ -12,31 +12,27 @@ from gridpact.apps.cli.interpretations import read_with_questions
 from gridpact.apps.cli.office.advance import advance
 from gridpact.apps.cli.office.amounts import print_amounts
 from gridpact.apps.cli.office.backup import backup, confirm_restore, rebuild
+from gridpact.apps.cli.office.billing import cancel, close
 from gridpact.apps.cli.office.books import account, books, invoices, sales
 from gridpact.apps.cli.office.candidacy import candidate, join
-from gridpact.apps.cli.office.commands import (
-    FileForm,
-    SharingKey,
-    cancel,
-    close,
-    forget,
-    import_,
-    members,
-    status,
-)
+from gridpact.apps.cli.office.commands import FileForm, SharingKey
 from gridpact.apps.cli.office.contract import contract
 from gridpact.apps.cli.office.entry import entry
+from gridpact.apps.cli.office.history import history
 from gridpact.apps.cli.office.inbox import formats, inbox
 from gridpact.apps.cli.office.init import init
 from gridpact.apps.cli.office.instruct import instruct
 from gridpact.apps.cli.office.invite import invite
 from gridpact.apps.cli.office.keys import approve, key
+from gridpact.apps.cli.office.members import forget, members
 from gridpact.apps.cli.office.meters import meter
 from gridpact.apps.cli.office.move import move
 from gridpact.apps.cli.office.pay import pay
+from gridpact.apps.cli.office.readings import import_
 from gridpact.apps.cli.office.remind import remind
 from gridpact.apps.cli.office.schedule import schedule
 from gridpact.apps.cli.office.send import send
+from gridpact.apps.cli.office.status import status
 from gridpact.apps.cli.office.terms import terms
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar, zone_from
@@ -69,6 +65,7 @@ community.command()(cancel)
 community.command()(send)
 community.command()(pay)
 community.command()(status)
+community.command()(history)
 community.command()(invoices)
 community.command()(remind)
 community.command()(account)

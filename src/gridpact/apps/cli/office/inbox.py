@@ -3,19 +3,14 @@
 from __future__ import annotations
 
 import time
-from contextlib import ExitStack
-from functools import cache
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
 from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import progress_bar
-
-if TYPE_CHECKING:
-    from gridpact.node.signer.keyfile import SigningKey
 
 
 def inbox(
@@ -36,24 +31,14 @@ def inbox(
 
     Example: `gridpact community inbox sonnfeld --passphrase-file office.pass`
     """
-    from gridpact.community.readings.inbox import describe_held, process_inbox
+    from gridpact.community.actions.readings import ProcessInbox
+    from gridpact.community.readings.inbox import describe_held
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)
-    office = open_office(folder, command)
-
-    display = ExitStack()
-
-    @cache
-    def unlock() -> SigningKey:
-        display.close()  # the bar would draw over the prompt
-        key = open_key(office, passphrase_file)
-        display.enter_context(progress_bar("importing", quiet=as_json))
-        return key
-
-    with display:
-        display.enter_context(progress_bar("reading files", quiet=as_json))
-        report = process_inbox(office, unlock, time.time(), min_age)
+    # There is no progress bar, because it would draw over the prompt for the passphrase.
+    runner = Runner(command, folder, passphrase_file, quiet=True)
+    office, report = runner.office, runner.run(ProcessInbox(time.time(), min_age)).result
     for name, result in report.imported.items():
         days = counted(len(result.days), "day")
         progress = "complete" if office.is_trading else "settled"
@@ -91,18 +76,14 @@ def formats(
 
     Example: `gridpact community formats sonnfeld --forget confirmed-1`
     """
-    from gridpact.community.readings.formats import (
-        FORMATS,
-        describe_columns,
-        forget_format,
-        load_formats,
-    )
+    from gridpact.community.actions.readings import ForgetFormat
+    from gridpact.community.readings.formats import FORMATS, describe_columns, load_formats
 
-    open_office(folder, command if forget else None)
     if forget:
-        forget_format(folder, forget)
+        Runner(command, folder).run(ForgetFormat(forget))
         typer.echo(f"deleted the format {forget}; readings that were imported with it stay")
         return
+    open_office(folder)
     profiles = load_formats(folder)
     for name, profile in profiles.items():
         typer.echo(f"{name}: {profile.sender}")

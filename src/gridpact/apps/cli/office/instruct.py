@@ -12,7 +12,8 @@ from gridpact.apps.cli.instructions import (
     apply_changes,
     print_instructions,
 )
-from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
+from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json
 
 
@@ -31,15 +32,16 @@ def instruct(
 
     Example: `gridpact community instruct sonnfeld "Ada Moser" --set sell_above=12`
     """
-    from gridpact.community.agents import read_instructions, replace_instructions
+    from gridpact.community.actions.member_devices import ReplaceInstructions
+    from gridpact.community.agents import read_instructions
     from gridpact.community.membership.directory import person_named, read_people
 
-    is_change = bool(changes or file)
-    office = open_office(folder, command if is_change else None)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json) if changes or file else None
+    office = runner.office if runner else open_office(folder)
     person = person_named(read_people(folder), member, "MEMBER")
     given = {} if file else read_instructions(office, person)
-    if is_change:
+    if runner:
         table = apply_changes(given, file, changes or ())
-        replace_instructions(office, person, table, open_key(office, passphrase_file))
+        runner.run(ReplaceInstructions(person, table))
         given = read_instructions(office, person)
     print_instructions(office.market.mechanism, given, as_json=as_json)

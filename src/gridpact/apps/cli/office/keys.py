@@ -12,10 +12,9 @@ from gridpact.apps.cli.office.commands import (
     Passphrase,
     ask,
     ask_twice,
-    open_key,
-    open_office,
     tell_code,
 )
+from gridpact.apps.cli.office.runner import Runner
 from gridpact.core.errors import InputError, Problem
 
 
@@ -45,7 +44,8 @@ def key(
 
     Example: `gridpact community key sonnfeld`
     """
-    from gridpact.community.membership.keys import is_key_pending, replace_member_key
+    from gridpact.community.actions.member_devices import ReplaceMemberKey
+    from gridpact.community.membership.keys import is_key_pending
     from gridpact.community.office import KEY, command_line
     from gridpact.community.office_key import recovered, replace_key
     from gridpact.ledger.days.member_keys import KEY_DELAY_DAYS
@@ -57,12 +57,13 @@ def key(
         text = "applies only to the office's key; run it without --member first"
         raise InputError([Problem("--recover", text)])
     member_key = None if public_key is None else _read_key(public_key, "--public-key")
-    office = open_office(folder, command)
+    runner = Runner(command, folder, passphrase_file)
+    office = runner.office
     if member is not None:
         from gridpact.community.office import LEDGER
         from gridpact.node.client.submission import runs_by_itself
 
-        person = replace_member_key(office, member, member_key, open_key(office, passphrase_file))
+        person = runner.run(ReplaceMemberKey(member, member_key)).result
         if is_key_pending(office, person):
             typer.echo(
                 f"{person.member.name} trades with a key of their own, which stays valid for now.\n"

@@ -8,7 +8,8 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.apps.cli.office.commands import Folder, Passphrase
+from gridpact.apps.cli.office.runner import Runner
 from gridpact.core.errors import InputError, Problem
 
 
@@ -33,22 +34,20 @@ def meter(
 
     Example: `gridpact community meter sonnfeld Ada --server https://energy.example.org`
     """
+    from gridpact.community.actions.member_devices import IssueMeterKey, RevokeMeterKey
     from gridpact.community.membership.directory import person_named, read_people
-    from gridpact.community.trading.meters import issue_device_key, revoke_device_key
 
     if revoke == (server is not None):
         raise InputError([Problem("meter", "give either --server or --revoke")])
     if server is not None and not re.fullmatch(r"https?://[!-.0-~][!-~]*", server):
         text = f"{server!r} is not a URL; write it like https://energy.example.org"
         raise InputError([Problem("--server", text)])
-    office = open_office(folder, command)
-    office.require_trading()
+    runner = Runner(command, folder, passphrase_file)
+    runner.office.require_trading()
     person = person_named(read_people(folder), member, member)
-    key = open_key(office, passphrase_file)
-    office.finish(key)
     if server is None:
-        revoke_device_key(office, person, key)
+        runner.run(RevokeMeterKey(person))
         typer.echo(f"the device of {person.member.name} can no longer report")
     else:
-        issue_device_key(office, person, server, output, key)
+        runner.run(IssueMeterKey(person, server, output))
         typer.echo(f"{output}: move it to the meter computer of {person.member.name}")

@@ -129,7 +129,7 @@ def _list_choices(command: typer.Context) -> list[str]:
 def _continue(
     command: typer.Context, folder: Path, passphrase_file: Path | None, *, dry_run: bool
 ) -> None:
-    from gridpact.community.office import alone, command_line
+    from gridpact.community.office import command_line, lock_folder
     from gridpact.community.succession.move import read_options, replace_validators
 
     begun, choices = read_options(folder), _list_choices(command)
@@ -158,7 +158,7 @@ def _continue(
     if dry_run:
         typer.echo(DRY_RUN)
         return
-    command.with_resource(alone(folder))
+    command.with_resource(lock_folder(folder))
     key = unlock_office_key(folder, passphrase_file)
     if consortium is not None:
         genesis = replace_validators(folder, consortium, begun)

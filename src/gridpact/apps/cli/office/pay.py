@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
+from gridpact.apps.cli.office.runner import Runner, Strict
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
-from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
@@ -79,6 +78,7 @@ def pay(
         bool, typer.Option("--unmatched", help="List the entries that wait for a decision.")
     ] = False,
     list_all: Annotated[bool, typer.Option("--list", help="List all bank entries.")] = False,
+    strict: Strict = False,
     as_json: Json = False,
     direction: Annotated[
         str | None, _answer("Direction of amounts that have no sign: in or out.")
@@ -103,7 +103,8 @@ def pay(
     Example: `gridpact community pay sonnfeld statement.xml`
     """
     from gridpact.apps.cli.office import pay_report as output
-    from gridpact.community.payments import balances, bookings
+    from gridpact.community.actions import payments
+    from gridpact.community.payments.balances import unconfirmed_refunds
 
     books = bool(files or meant or ignored or duplicates)
     if sum(map(bool, (books, undone, refunds, waived, missing, list_open, list_all))) > 1:
@@ -112,56 +113,59 @@ def pay(
             "--not-at-bank, --unmatched and --list."
         )
         raise InputError([Problem("pay", text)])
-    office = open_office(folder, None if list_open or list_all else command)
-    today = clock.today(office)
     data: dict[str, object]
-    if books:
-        references, paid = _split_assignments(meant or ())
-        report = bookings.book(
-            office,
-            files or (),
-            open_key(office, passphrase_file),
-            today,
-            references,
-            ignored or (),
-            paid,
-            duplicates=duplicates or (),
-            direction=direction,
-            debit_mark=debit_mark,
-            date_order=date_order,
-            decimal_mark=decimal_mark,
-            fees=fees,
-            account=account,
-        )
-        printer = _make_printer(office)
-        data = output.encode_report(report)
-        lines = [*printer.format_refunds(balances.unconfirmed_refunds(office))]
-        lines += printer.format_report(report)
-    elif undone:
-        entries = bookings.undo(office, undone, open_key(office, passphrase_file))
-        data, lines = _report_entries(office, entries, "undone: ", "Nothing was left to undo.")
-    elif waived:
-        entries = bookings.write_off(office, waived, open_key(office, passphrase_file), today)
-        data, lines = _report_entries(office, entries, "", "Nothing is open to write off.")
-    elif list_all:
-        entries = list(balances.entries_of(office).values())
-        data, lines = _report_entries(office, entries, "", "No statement has been read yet.")
-    elif list_open:
-        questions = bookings.list_unmatched(office)
-        data = {"unmatched": [output.encode_question(question) for question in questions]}
-        lines = [*_make_printer(office).format_questions(questions)] or ["No entry is unmatched."]
-    elif refunds:
-        items = bookings.confirm_refunds(office, refunds)
-        data = {"refunds": [output.encode_item(item) for item in items]}
-        lines = [*_make_printer(office).format_confirmations(items)]
-    elif missing:
-        data, lines = _withdraw_file(office, missing.name)
+    if list_all or list_open:
+        data, lines = _list_entries(open_office(folder), only_unmatched=list_open)
     else:
-        data, lines = _prepare(office)
+        runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+        office = runner.office
+        if books:
+            references, paid = _split_assignments(meant or ())
+            answers = {
+                "direction": direction,
+                "debit_mark": debit_mark,
+                "date_order": date_order,
+                "decimal_mark": decimal_mark,
+                "fees": fees,
+                "account": account,
+            }
+            decisions = paid, ignored or (), duplicates or (), references
+            report = runner.run(payments.BookPayments(files or (), *decisions, answers)).result
+            printer, data = _make_printer(office), output.encode_report(report)
+            lines = [*printer.format_refunds(unconfirmed_refunds(office))]
+            lines += printer.format_report(report)
+        elif undone:
+            entries = runner.run(payments.UndoBookings(undone)).result
+            data, lines = _report_entries(office, entries, "undone: ", "Nothing was left to undo.")
+        elif waived:
+            entries = runner.run(payments.WriteOff(waived)).result
+            data, lines = _report_entries(office, entries, "", "Nothing is open to write off.")
+        elif refunds:
+            items = runner.run(payments.ConfirmRefunds(refunds)).result
+            data = {"refunds": [output.encode_item(item) for item in items]}
+            lines = [*_make_printer(office).format_confirmations(items)]
+        elif missing:
+            data, lines = _withdraw_file(runner, missing.name)
+        else:
+            data, lines = _create_files(runner)
+        data["findings"] = runner.encode_findings()
     if as_json:
         print_json(data)
     else:
         typer.echo("\n".join(lines))
+
+
+def _list_entries(office: Office, *, only_unmatched: bool) -> Output:
+    from gridpact.apps.cli.office.pay_report import encode_question
+    from gridpact.community.payments.balances import entries_of
+    from gridpact.community.payments.bookings import list_unmatched
+
+    if not only_unmatched:
+        entries = list(entries_of(office).values())
+        return _report_entries(office, entries, "", "No statement has been read yet.")
+    questions = list_unmatched(office)
+    lines = [*_make_printer(office).format_questions(questions)] or ["No entry is unmatched."]
+    return {"unmatched": [encode_question(question) for question in questions]}, lines
 
 
 def _split_assignments(values: Iterable[str]) -> tuple[list[str], dict[str, str]]:
@@ -191,22 +195,15 @@ def _report_entries(office: Office, entries: Sequence[Entry], prefix: str, if_em
     return {"entries": [encode_entry(entry) for entry in entries]}, lines or [if_empty]
 
 
-def _prepare(office: Office) -> Output:
+def _create_files(runner: Runner) -> Output:
     """Write SEPA files for direct debits and payouts; report them and any omitted payments."""
-    from gridpact.community.database.bank import PENDING
-    from gridpact.community.payments.balances import entries_of, unconfirmed_refunds
-    from gridpact.community.payments.batches import prepare
-    from gridpact.core.text.amounts import counted
+    from gridpact.community.actions.payments import CreateBankFiles
+    from gridpact.community.payments.balances import unconfirmed_refunds
 
-    now = clock.now(office) if office.is_rehearsal else datetime.now().astimezone()
-    written, left_out = prepare(office, now)
-    printer, refunds = _make_printer(office), unconfirmed_refunds(office)
-    lines = [*(f"! {problem}" for problem in left_out), *printer.format_refunds(refunds)]
-    if unmatched := sum(entry.state in PENDING for entry in entries_of(office).values()):
-        lines.append(
-            f"! Members may have paid with {counted(unmatched, 'unmatched bank row')}. See"
-        )
-        lines.append(f"  {printer.command} --unmatched")
+    written, left_out = runner.run(CreateBankFiles()).result
+    refunds = unconfirmed_refunds(runner.office)
+    lines = [*_make_printer(runner.office).format_refunds(refunds)]
+    counts = (item.values["count"] for item in runner.findings if item.code == "unmatched_entries")
     lines += [f"send to the bank: {path}: {summary}" for path, summary in written.items()]
     if not written:
         lines.append(
@@ -218,17 +215,17 @@ def _prepare(office: Office) -> Output:
         "unconfirmed_refunds": [
             {"reference": name, "cents": cents} for name, cents in refunds.items()
         ],
-        "unmatched_count": unmatched,
+        "unmatched_count": next(counts, 0),
     }
     return data, lines
 
 
-def _withdraw_file(office: Office, file: str) -> Output:
+def _withdraw_file(runner: Runner, file: str) -> Output:
     """Withdraw a file that the bank did not execute, and name the next step."""
+    from gridpact.community.actions.payments import WithdrawBankFile
     from gridpact.community.office import command_line
-    from gridpact.community.payments.batches import take_back
 
-    payments, outdated = take_back(office, file)
+    office, (payments, outdated) = runner.office, runner.run(WithdrawBankFile(file)).result
     again = command_line("pay", office.folder)
     lines = [
         f"withdrawn: {file}: {payments}",

@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
 from gridpact.apps.cli.office.market_options import parse_assignments
+from gridpact.apps.cli.office.runner import Runner, Strict
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
@@ -38,6 +39,7 @@ def terms(
         ),
     ] = None,
     passphrase_file: Passphrase = None,
+    strict: Strict = False,
 ) -> None:
     """Show the market terms of a trading community, or change them from a future day.
 
@@ -46,7 +48,7 @@ def terms(
     Example: `gridpact community terms sonnfeld retail=29 --from 2027-01-01`
     """
     from gridpact.apps.cli.validators.proposals import print_proposals
-    from gridpact.community.governance.terms_change import TermsChange, needs_approval
+    from gridpact.community.actions.terms import ChangeTerms
     from gridpact.community.office import SETTINGS
     from gridpact.community.tariffs.prices import cents_text
     from gridpact.community.trading.terms import warn_of_low_prices
@@ -57,15 +59,13 @@ def terms(
     if not changes and has_duties(folder) and not (folder / SETTINGS).is_file():
         _print_terms(_read_validator_terms(folder))
         return
-    office = open_office(folder, command if changes else None)
+    runner = Runner(command, folder, passphrase_file, strict=strict) if changes else None
+    office = runner.office if runner else open_office(folder)
     office.require_trading()
-    change = TermsChange(parse_assignments(changes or []), first_day and first_day.date())
-    if changes and needs_approval(office):
-        print_proposals([change.propose(office)])
+    action = ChangeTerms(parse_assignments(changes or []), first_day and first_day.date())
+    if runner and (proposal := runner.run(action).result):
+        print_proposals([proposal])
         typer.echo("until it is enacted, the terms remain:")
-    elif changes:
-        for message in change.write(office, open_key(office, passphrase_file)):
-            typer.echo(f"! {message}", err=True)
     _print_terms(office.terms.terms)
     settings = office.settings
     today = datetime.fromtimestamp(office.now_s(), settings.zone).date()
@@ -76,7 +76,8 @@ def terms(
     current_s = office.terms.at(office.now_s()).start_s
     coming = (dated for dated in office.terms.terms if dated.start_s >= current_s)
     for warning in dict.fromkeys(text for dated in coming for text in warn_of_low_prices(dated)):
-        typer.echo(f"! {warning}")
+        if warning not in map(str, runner.findings if runner else ()):
+            typer.echo(f"! {warning}")
 
 
 def _print_terms(history: Sequence[MarketTerms]) -> None:

@@ -75,7 +75,9 @@ def _submit(request: WebRequest, sent: Sent) -> Contract:
             text = f"{contract_id} is neither yours nor open to you; fetch the contracts again"
             raise InputError([Problem("contract", text)])
     contract, _ = take_step(
-        request, lambda office, key: take_signed_step(office, reader.people, key, step)
+        request,
+        lambda office, key: take_signed_step(office, reader.people, key, step),
+        step.author.party,
     )
     return _describe(reader, contract)
 

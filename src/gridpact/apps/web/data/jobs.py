@@ -1,13 +1,15 @@
-"""Background jobs that modify a community, one at a time and with progress reporting."""
+"""The server's writes to a community: one at a time, at once or in a queue of background jobs."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
+from secrets import token_urlsafe
 from threading import Event, Lock, Thread
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
-from gridpact.community.office import Office, alone
+from gridpact.community.office import Office, lock_folder
 from gridpact.community.office_key import check_key
 from gridpact.core.errors import GridpactError, InputError, Problem, Translatable
 from gridpact.core.text.translation import Message
@@ -16,15 +18,10 @@ from gridpact.node.signer.keyfile import SigningKey
 if TYPE_CHECKING:
     from pathlib import Path
 
-Result = TypeVar("Result")
-Work = Callable[[Office, SigningKey, Callable[[int, int], None]], "JobResult"]
-"""Job function, which returns its result.
-
-It receives the community, opened under the write lock, the office key and a progress callback
-(done, total).
-"""
-ReadingWork = Callable[[Callable[[int, int], None]], "JobResult"]
-"""Job function that receives only the progress callback."""
+Work = Callable[[Callable[[int, int], None]], "JobResult"]
+"""The function of a job, which receives a progress callback (done, total)."""
+ENDED_MAX = 200
+"""The number of ended jobs whose results stay available."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,12 +44,20 @@ class Job:
     title: Message
     back: str
     """URL of the page to return to afterwards."""
+    owner: str
+    """The session that started the job."""
+    key: str = field(default_factory=lambda: token_urlsafe(12))
     done: int = 0
     total: int = 0
     """Total number of steps; 0 while unknown."""
     result: JobResult | None = None
     error: GridpactError | None = None
     ended: Event = field(default_factory=Event)
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the job has ended without a result."""
+        return self.ended.is_set() and self.result is None
 
     def report_progress(self, done: int, total: int) -> None:
         """Record progress."""
@@ -69,10 +74,9 @@ class Jobs:
             key: the office key; without it, the server is read-only.
         """
         self._folder, self._key = folder, key
-        self.latest: Job | None = None
-        self._starting = Lock()
-        # A job waits for background work, such as billing, instead of failing.
-        self._write_lock = Lock()
+        self._jobs: list[Job] = []
+        """The ended, running and waiting jobs in that order. It is replaced, and never changed."""
+        self._adding, self._writing = Lock(), Lock()
 
     @property
     def can_write(self) -> bool:
@@ -82,7 +86,12 @@ class Jobs:
     @property
     def running(self) -> Job | None:
         """The running job, or None."""
-        return None if self.latest is None or self.latest.ended.is_set() else self.latest
+        return next((job for job in self._jobs if not job.ended.is_set()), None)
+
+    def find(self, key: str, owner: str) -> Job | None:
+        """Return the job with a key, or without one the latest job of a session."""
+        jobs = reversed(self._jobs)
+        return next((job for job in jobs if (job.key == key if key else job.owner == owner)), None)
 
     def unlock(self, key: SigningKey) -> None:
         """Give the office key to a server that was started without it."""
@@ -97,53 +106,40 @@ class Jobs:
             raise InputError([Problem("", message)])
         return self._key
 
-    def begin(self, title: Message, back: str, work: Work) -> None:
-        """Start a job, unless the same job is already running.
-
-        Raises:
-            InputError: the server is read-only, or a different job is running.
-        """
-        self.require_key()
-        self.begin_reading(
-            title,
-            back,
-            lambda progress: self.run_now(lambda office, key: work(office, key, progress)),
-        )
-
-    def begin_reading(self, title: Message, back: str, work: ReadingWork) -> None:
-        """Start a job that needs neither the office key nor the write lock; see `begin`."""
-        with self._starting:
-            if (running := self.running) is not None:
-                if running.title == title:
-                    return
-                message = Message(
-                    "Another step is still running: {step}. Try again when it has finished.",
-                    step=running.title,
-                )
-                raise InputError([Problem("", message)])
-            job = self.latest = Job(title, back)
+    def enqueue(self, job: Job, work: Work) -> None:
+        """Run a job after all earlier ones."""
+        with self._adding:
+            previous = self._jobs[-1] if self._jobs else None
+            ended = sum(item.ended.is_set() for item in self._jobs)
+            self._jobs = [*self._jobs[max(0, ended - ENDED_MAX) :], job]
         # Not a daemon thread, so that shutdown waits until the job has finished writing.
-        Thread(target=self._run, args=(job, work), name=str(title)).start()
+        Thread(target=_run, args=(job, work, previous), name=str(job.title)).start()
 
-    def run_now(self, work: Callable[[Office, SigningKey], Result]) -> Result:
-        """Do work under the write lock, without a progress page. Any thread may call this.
+    @contextmanager
+    def open_locked(self) -> Iterator[Office]:
+        """Open the community under the write lock, waiting for other writers.
 
         Raises:
-            InputError: the server is read-only, or a command holds the lock.
+            InputError: the server is read-only, or a command holds the lock for too long.
         """
         key = self.require_key()
-        with self._write_lock, alone(self._folder):
+        with self._writing, lock_folder(self._folder):
             office = Office.open(self._folder)
             check_key(office.folder)
             if key.public != office.public_key:
-                text = "was replaced since this server was started; restart the server"
-                raise InputError([Problem("the office's key", text)])
-            return work(office, key)
+                text = Message(
+                    "The office's key was replaced since this server was started. Restart it."
+                )
+                raise InputError([Problem("", text)])
+            yield office
 
-    def _run(self, job: Job, work: ReadingWork) -> None:
-        try:
-            job.result = work(job.report_progress)
-        except GridpactError as error:
-            job.error = error
-        finally:  # after any other exception there is no result, and Python writes the trace
-            job.ended.set()
+
+def _run(job: Job, work: Work, previous: Job | None) -> None:
+    try:
+        if previous is not None:
+            previous.ended.wait()
+        job.result = work(job.report_progress)
+    except GridpactError as error:
+        job.error = error
+    finally:  # after any other exception there is no result, and Python writes the trace
+        job.ended.set()

@@ -8,10 +8,13 @@ from decimal import Decimal
 from threading import Lock
 from typing import Any, NamedTuple
 
+from gridpact.apps.web.actions import identify_request, open_session
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.member.access import find_last_day, find_person, require_person
-from gridpact.apps.web.request_context import RequestContext
-from gridpact.community.agents import may_sign_for, read_instructions, replace_instructions
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.actions.execution import perform
+from gridpact.community.actions.member_devices import ReplaceInstructions
+from gridpact.community.agents import may_sign_for, read_instructions
 from gridpact.community.membership.keys import holds_own_key
 from gridpact.community.office import Office
 from gridpact.core.errors import GridpactError, InputError
@@ -20,7 +23,6 @@ from gridpact.core.registry import MARKETS
 from gridpact.core.text.translation import Message, Translator
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.ledger.rules.terms import is_real_market
-from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.agents.instructions import (
     Instructions,
@@ -69,23 +71,25 @@ def read_agent(context: RequestContext) -> Agent | None:
     return Agent(instructions, None if can_sign else _READ_ONLY)
 
 
-def change_instructions(context: RequestContext, changes: Mapping[str, Any], form: Form) -> None:
+def change_instructions(request: WebRequest, changes: Mapping[str, Any], form: Form) -> None:
     """Update the member's standing instructions; None resets a key, and errors go to the form."""
+    context = get_context(request)
     person = require_person(context)
 
-    def replace(office: Office, key: SigningKey) -> None:
+    def replace(office: Office) -> None:
         table: dict[str, Any] = {}
         with suppress(InputError):  # Unreadable instructions must stay replaceable.
             stored = read_instructions(office, person)
             parse_instructions(load_agent(office.market.mechanism).instructions, stored)
             table = stored
         table = {name: value for name, value in {**table, **changes}.items() if value is not None}
-        replace_instructions(office, person, table, key)
+        session = open_session(request, office)
+        perform(ReplaceInstructions(person, table), session, identify_request(request))
 
     try:
         # Only the member's key signs, so this need not wait while the office closes a period.
         with _changing:
-            replace(Office.open(context.folder.path), context.community.jobs.require_key())
+            replace(Office.open(context.folder.path))
     except GridpactError as error:
         # The reason can name the server's files or other members, so only the log gets it.
         _log.error("cannot store a member's instructions", member=person.id, reason=str(error))

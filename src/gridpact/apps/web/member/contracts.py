@@ -39,7 +39,7 @@ def save_instructions(request: WebRequest) -> Response[Any]:
         members = {person.id for person in context.community.read().members}
         groups = _list_groups(context, agent)
         if changes := read_changes(form, agent.instructions, groups, context.translator, members):
-            change_instructions(context, changes, form)
+            change_instructions(request, changes, form)
     if not form.is_valid:
         return _render_page(request, agent, form)
     confirmation = Message("Your instructions are saved. They apply to orders from now on.")

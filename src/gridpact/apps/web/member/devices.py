@@ -77,9 +77,9 @@ def _connect(context: RequestContext) -> DeviceKey:
     if not context.folder.is_demo:
         raise NotFoundException
     person, seed = require_person(context), random(SEED_BYTES)
-    context.community.jobs.run_now(
-        lambda office, key: office.write([plan_meter_key(office, person, seed)], key)
-    )
+    jobs = context.community.jobs
+    with jobs.open_locked() as office:
+        office.write([plan_meter_key(office, person, seed)], jobs.require_key())
     return DeviceKey(person.id, name_meter(person.id), seed)
 
 

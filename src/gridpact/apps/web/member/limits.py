@@ -8,7 +8,7 @@ from typing import NamedTuple
 from gridpact.apps.web.data.history.types import Totals
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.member.agent import change_instructions, format_input, read_agent
-from gridpact.apps.web.request_context import RequestContext
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.core.model import FeePayer, Phase, Settlement, SlotState
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT
@@ -94,8 +94,9 @@ def build_form(context: RequestContext, limits: Limits) -> Form:
     return Form({name: format_input(context.translator, value) for name, value in cents.items()})
 
 
-def save_limits(context: RequestContext, limits: Limits, form: Form) -> None:
+def save_limits(request: WebRequest, limits: Limits, form: Form) -> None:
     """Store the limits of a submitted form, or record its errors."""
+    context = get_context(request)
     if limits.obstacle is not None:
         form.problems.append(limits.obstacle)
         return
@@ -108,7 +109,7 @@ def save_limits(context: RequestContext, limits: Limits, form: Form) -> None:
         return
     if (simulation := context.folder.simulation) is None:
         cents = {name: price and price / MICRO_PER_CENT for name, price in prices.items()}
-        change_instructions(context, cents, form)
+        change_instructions(request, cents, form)
         return
     own = StandingLimits(prices["sell_above"], prices["buy_below"])
     simulation.market.set_limits(context.member, None if own == StandingLimits(None, None) else own)

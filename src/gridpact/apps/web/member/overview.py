@@ -45,7 +45,7 @@ async def set_limits(request: WebRequest) -> Response[Any]:
     context, form = get_context(request), get_form(request)
     if (limits := await sync_to_thread(read_limits, context)) is None:
         raise NotFoundException
-    await call_market(context.folder, save_limits, context, limits, form)
+    await call_market(context.folder, save_limits, request, limits, form)
     if not form.is_valid:
         return await sync_to_thread(_render_page, request, "day", None, form)
     return redirect(request, "/me#limits", Message("Your price limits are saved."))

@@ -11,11 +11,13 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.web.actions import perform
 from gridpact.apps.web.errors import explain_rejection, render_error
 from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.actions.payments import MarkDirectInvoice
 from gridpact.community.books import sales_letter
 from gridpact.community.books.pdf import write_pdf
 from gridpact.community.books.sales import (
@@ -24,15 +26,13 @@ from gridpact.community.books.sales import (
     compute_sales_statements,
     group_by_seller,
 )
-from gridpact.community.payments.direct import mark_paid, read_direct_items, unmark_paid
+from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Party
-    from gridpact.community.office import Office
-    from gridpact.node.signer.keyfile import SigningKey
 
 PATH = "/me/sales"
 
@@ -121,18 +121,8 @@ def _change_mark(request: WebRequest, number: str, *, is_paid: bool) -> Response
     seller = require_person(context).id
     seen = form.read_text("cents")
     cents = int(seen) if re.fullmatch(r"-?[0-9]{1,15}", seen) else 0
-
-    def work(office: Office, _: SigningKey) -> None:
-        if is_paid:
-            mark_paid(office, seller, number, cents, context.today)
-        else:
-            unmark_paid(office, seller, number, cents)
-
-    message = Message("{number} is open again.", number=number)
-    if is_paid:
-        message = Message("{number} is marked as paid. The buyer sees that too.", number=number)
     try:
-        context.community.jobs.run_now(work)
+        message = perform(request, MarkDirectInvoice(seller, number, cents, is_paid)).summary
     except InputError as error:
         if all(problem.where == number for problem in error.problems):
             return explain_rejection(request, error)

@@ -6,15 +6,14 @@ from typing import Any
 
 from litestar import Response, get
 from litestar.params import FromQuery
-from litestar.response import Redirect
 
+from gridpact.apps.web.actions import JOB_PATH
 from gridpact.apps.web.errors import list_problems
 from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.request_context import SESSION, WebRequest, get_context
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
 
-PATH = "/office/job"
 FIRST_S, LATER_S = 1.0, 4.0
 """Seconds that the first and each later request wait for the job to finish.
 
@@ -24,15 +23,13 @@ do not keep interrupting screen readers.
 _BUG = Message("An unexpected error occurred. The server's log has the details.")
 
 
-def to_job() -> Redirect:
-    """Redirect to the progress page of the latest job."""
-    return Redirect(PATH, status_code=303)
-
-
 @get("/job", sync_to_thread=True)
-def show_job(request: WebRequest, later: FromQuery[bool] = False) -> Response[Any]:
-    """Show the progress of the latest job, then its warnings or errors, or return with a toast."""
-    job = get_context(request).community.jobs.latest
+def show_job(
+    request: WebRequest, key: FromQuery[str] = "", later: FromQuery[bool] = False
+) -> Response[Any]:
+    """Show a job's progress, then its warnings or errors, or return with a toast."""
+    jobs = get_context(request).community.jobs
+    job = jobs.find(key, request.cookies.get(SESSION, ""))
     if job is None:
         return redirect(request, "/office")
     has_ended, next_path = job.ended.wait(LATER_S if later else FIRST_S), job.back
@@ -46,9 +43,10 @@ def show_job(request: WebRequest, later: FromQuery[bool] = False) -> Response[An
         "office/job.html",
         job=job,
         has_ended=has_ended,
+        running=jobs.running,
         next_path=next_path,
         problems=problems,
     )
     if not has_ended:
-        response.headers["refresh"] = f"1; url={PATH}?later=true"
+        response.headers["refresh"] = f"1; url={JOB_PATH}?key={job.key}&later=true"
     return response

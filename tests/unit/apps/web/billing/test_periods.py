@@ -118,7 +118,7 @@ def test_documents_go_by_mail_once_and_the_rest_on_paper(own, mail, office):
     assert "To send ada@example.org" in words_of(page)
     assert "Without an e-mail address: Sun GmbH" in words_of(page)
     assert "1 e-mail sent" in press(office, page, "Send e-mails").text
-    assert "nothing to send" in press(office, page, "Send e-mails").text
+    assert "nothing to send" in press(office, page, "Send e-mails", request_id="new").text
     assert len(mail.taken) == 1
     assert b"2026-0001.pdf" in mail.taken[0]
     assert b"See you at the {party}." in mail.taken[0]

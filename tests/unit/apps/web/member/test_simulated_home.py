@@ -52,7 +52,8 @@ def test_an_impossible_limit_is_rejected(guest, price, message):
     assert (page.status_code, message in page.text) == (422, True)
     assert read_form(page, "limits")["sell_above"] == [price]
     # The page refreshes itself from the form's address.
-    assert read_form(guest.get(page.url), "limits") == before
+    after = read_form(guest.get(page.url), "limits")
+    assert after == before | {"request_id": after["request_id"]}
 
 
 def test_a_limit_trades(guest, clocks):

@@ -60,7 +60,8 @@ def test_a_member_is_added_after_a_preview_and_erased(own, office):
     assert f'value="{BEN}"' in submit(office, preview, "Back to the form").text
     assert read_people(own) == before
     assert "Ben was saved" in submit(office, preview, "Add member").text
-    assert submit(office, preview, "Add member").status_code == 422
+    assert "Ben was saved" in submit(office, preview, "Add member").text
+    assert submit(office, preview, "Add member", {"request_id": "new"}).status_code == 422
     assert len(read_people(own)) == 3
     assert "settled again" not in words_of(preview)
     assert not find_stale_days(Office.open(own), read_people(own))

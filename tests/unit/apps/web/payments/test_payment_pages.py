@@ -74,7 +74,7 @@ def test_a_statement_is_booked_once_after_its_preview_and_can_be_undone(office, 
     booked = press(office, preview, "Book the statement")
     assert "Bank statement imported. 2 payments need matching." in booked.text
     journal = read_journal(june)
-    assert "booked already" in press(office, preview, "Book the statement").text
+    assert "booked already" in press(office, preview, "Book the statement", request_id="new").text
     again = send_files(office, STATEMENTS, tmp_path / "bank.csv")
     assert "nothing new to book" in words_of(again)
     assert (read_journal(june), list_open(june)) == (journal, [0, -160, 96])
@@ -172,7 +172,7 @@ def test_cash_and_write_offs_settle_an_invoice_without_the_bank(office, june):
         assert f'value="{amount}"' in rejected.text
     paid = press(office, page, "Record cash payment", amount="0,40", day=TODAY)
     assert OUTDATED in words_of(
-        press(office, page, "Record cash payment", amount="0,40", day=TODAY)
+        press(office, page, "Record cash payment", amount="0,40", day=TODAY, request_id="new")
     )
     assert OUTDATED in words_of(press(office, page, "Write off"))
     assert (sum_account(june, Account.CASH), sum_account(june, Account.BANK)) == (40, 0)
@@ -201,7 +201,7 @@ def test_sepa_files_are_created_once_and_can_be_withdrawn(office, june):
     preview, cash = office.get(f"{PATH}/files"), open_item(office, june, "2026-0001")
     assert "To collect €0.96 1 direct debit To pay out €1.60 1 payout" in words_of(preview)
     assert "2 SEPA files were created" in press(office, preview, "Create SEPA files").text
-    assert OUTDATED in words_of(press(office, preview, "Create SEPA files"))
+    assert OUTDATED in words_of(press(office, preview, "Create SEPA files", request_id="new"))
     assert len(list(june.glob("payments/*"))) == 2
     rejected = press(office, cash, "Record cash payment", amount="0.96", day=TODAY)
     assert (rejected.status_code, sum_account(june, Account.CASH)) == (422, 0)

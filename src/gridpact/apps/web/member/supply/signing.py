@@ -7,15 +7,14 @@ from typing import Any
 
 from litestar import Response
 
+from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.member.access import require_person
 from gridpact.apps.web.member.supply.reader import PATH, ContractReader
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.actions.contracts import SignContractStep, SignedStep
 from gridpact.community.agents import may_sign_for
-from gridpact.community.contracts.notices import send_notices
-from gridpact.community.contracts.records import list_contracts
-from gridpact.community.membership.types import Person
 from gridpact.community.office import Office
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.log import get_logger
@@ -67,7 +66,7 @@ def find_obstacle(context: RequestContext, reader: ContractReader) -> Message | 
     return None if context.community.jobs.can_write else _LOCKED
 
 
-def take_step(request: WebRequest, action: Action) -> tuple[SupplyContract, list[Person]]:
+def take_step(request: WebRequest, action: Action, author: str = "") -> SignedStep:
     """Sign an action under the write lock; return the contract and the parties not notified.
 
     Raises:
@@ -76,17 +75,10 @@ def take_step(request: WebRequest, action: Action) -> tuple[SupplyContract, list
     context = get_context(request)
     if not context.community.jobs.can_write:
         raise InputError([Problem("request", _LOCKED)])
-
-    def work(
-        office: Office, key: SigningKey
-    ) -> tuple[Office, SupplyContract | None, SupplyContract]:
-        before = {contract.id: contract for contract in list_contracts(office)}
-        after = action(office, key)
-        return office, before.get(after.id), after
-
-    password = context.community.mail_password
+    # The request's Host header is no substitute for a configured address: its sender chooses it.
+    link = f"{address}{PATH}" if (address := request.app.state.address) else ""
     try:
-        office, before, after = context.community.jobs.run_now(work)
+        return perform(request, SignContractStep(action, link), author=author).result
     except GridpactError as error:
         places = {problem.where for problem in getattr(error, "problems", ())}
         if places and places <= {*FIELDS, "contract", "member", "signature"}:
@@ -94,9 +86,6 @@ def take_step(request: WebRequest, action: Action) -> tuple[SupplyContract, list
         # The office's own problems name its files and other members.
         _log.error("cannot take a step on a contract", reason=str(error))
         raise InputError([Problem("request", _UNAVAILABLE)]) from error
-    # The request's Host header is no substitute for a configured address: its sender chooses it.
-    link = f"{address}{PATH}" if (address := request.app.state.address) else ""
-    return after, send_notices(office, before, after, password, context.now, link=link)
 
 
 def submit(

@@ -9,11 +9,13 @@ from litestar import Response, get, post
 from litestar.concurrency import sync_to_thread
 from litestar.datastructures import UploadFile
 
+from gridpact.apps.web.actions import perform
 from gridpact.apps.web.data.uploads import FILE_BYTES_MAX
 from gridpact.apps.web.forms import Form, build_form
 from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.billing import SaveDesign
 from gridpact.community.invoicing import write_pdf
 from gridpact.community.invoicing.logo import BYTES_MAX, convert_logo
 from gridpact.community.invoicing.pdf import MissingFontError, draw_first_page
@@ -22,7 +24,6 @@ from gridpact.community.periods.design import (
     build_sample,
     read_design,
     read_logo,
-    save_design,
 )
 from gridpact.community.periods.mail import compose_body
 from gridpact.core.errors import InputError
@@ -85,12 +86,11 @@ def _save(request: WebRequest, form: Form, upload: bytes | None) -> Response[str
     try:
         logo = b"" if upload is None else convert_logo(upload)
         if form.is_valid:
-            context.community.jobs.run_now(lambda *_: save_design(folder, design, logo))
+            outcome = perform(request, SaveDesign(design, logo))
+            return redirect(request, f"{PATH}/design", outcome.summary)
     except InputError as error:
         form.add_problems(error, {"logo": "logo"})
-    if not form.is_valid:
-        return _render(request, form, is_logo_lost=bool(logo))
-    return redirect(request, f"{PATH}/design", Message("Saved. It applies to all new documents."))
+    return _render(request, form, is_logo_lost=bool(logo))
 
 
 def _read_printed_text(request: WebRequest, form: Form, name: str) -> str:

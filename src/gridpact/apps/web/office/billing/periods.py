@@ -6,7 +6,7 @@ from datetime import date, timedelta
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.contracts.records import list_contracts
+from gridpact.community.contracts.records import precedes_contracts
 from gridpact.community.periods.close import days_to_settle
 from gridpact.community.periods.issue_log import DOCUMENTS, exclude_forgotten, list_unreplaced
 from gridpact.community.periods.market_days import get_first_day, list_unbilled_days
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from gridpact.apps.web.data.snapshot import Snapshot
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.invoicing import Document
-    from gridpact.community.office import Office
 
 
 PATH = "/office/closing"
@@ -92,18 +91,6 @@ def list_open_days(snapshot: Snapshot, name: str) -> list[date]:
     return [
         day for day in days_to_settle(snapshot.office, snapshot.members, name) if day not in final
     ]
-
-
-def precedes_contracts(office: Office, name: str) -> bool:
-    """Return whether a month of an organiser's market ends before its first contract begins.
-
-    Such a month is best left open: once it is closed, the energy of a contract that is recorded
-    later can only be billed as corrections.
-    """
-    last_day = office.settings.days_of(name)[1].isoformat()
-    return office.settings.has_contracts and not any(
-        contract.accepted and contract.first_day <= last_day for contract in list_contracts(office)
-    )
 
 
 def _find_state(snapshot: Snapshot, name: str, bills: Sequence[ClosedBill], today: date) -> State:

@@ -10,11 +10,13 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.web.actions import perform
 from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.contracts.listing import PATH, STATES, find_row, read_rows
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.contracts import SignContractStep
 from gridpact.community.contracts import actions
 from gridpact.community.contracts.clauses import suggest_notice_days
 from gridpact.community.contracts.listing import (
@@ -22,7 +24,7 @@ from gridpact.community.contracts.listing import (
     describe_pending,
     list_warnings,
 )
-from gridpact.community.contracts.notices import describe_step, list_steps, send_notices
+from gridpact.community.contracts.notices import describe_step, list_steps
 from gridpact.community.contracts.records import find_holding
 from gridpact.community.membership.terms import point_id
 from gridpact.community.membership.types import Person
@@ -84,7 +86,7 @@ def record_step(
     if step not in _STEPS:
         raise NotFoundException
     signing = _STEPS[step](form, snapshot, row, get_context(request).today)
-    response = _record(request, form, signing, row.contract)
+    response = _record(request, form, signing)
     return response or _render_contract(request, contract_id, step, form)
 
 
@@ -143,27 +145,22 @@ _STEPS = {
 }
 
 
-def _record(
-    request: WebRequest, form: Form, step: _Step, before: SupplyContract | None = None
-) -> Response[Any] | None:
+def _record(request: WebRequest, form: Form, step: _Step) -> Response[Any] | None:
     """Record a contract action, e-mail the parties and redirect; None if it is rejected."""
     if form.is_valid and not form.read_flag("is_signed"):
         form.problems.append(Message("Confirm that you have the signed paper."))
     if not form.is_valid:
         return None
-    context = get_context(request)
-    community = context.community
     try:
-        after = community.jobs.run_now(step)
+        after, unreached = perform(request, SignContractStep(step)).result
     except InputError as error:
         form.add_problems(error, {name: name for name in form.values})
         return None
-    office = community.read().office
     text = Message("The step is recorded on the ledger.")
-    if unreached := send_notices(office, before, after, community.mail_password, context.now):
+    if unreached:
         names = ", ".join(person.member.name for person in unreached)
         text = Message("The step is recorded. No e-mail reached {names}; tell them.", names=names)
-    is_withdrawn = after == before and not after.accepted
+    is_withdrawn = all(row.contract.id != after.id for row in read_rows(request)[1])
     return redirect(request, PATH if is_withdrawn else f"{PATH}/{after.id}", text)
 
 

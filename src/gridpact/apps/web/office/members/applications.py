@@ -3,26 +3,25 @@
 from __future__ import annotations
 
 from datetime import date, timedelta
+from functools import partial
 from typing import Any
 
 from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.web.actions import perform, report
 from gridpact.apps.web.addresses import is_local
-from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.access import can_mail
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.members.member_form import MemberForm, render_form, submit_form
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.members import ApproveApplication, RejectApplication
 from gridpact.community.membership.admission import (
-    approve_application,
     compose_mandate,
-    plan_approval,
     propose_fields,
-    reject_application,
 )
 from gridpact.community.membership.applications import (
     Application,
@@ -31,10 +30,8 @@ from gridpact.community.membership.applications import (
     list_pending,
     set_accepting,
 )
-from gridpact.community.membership.fields import Fields, count_points
-from gridpact.community.office import Office
+from gridpact.community.membership.fields import count_points
 from gridpact.core.text.translation import Message
-from gridpact.node.signer.keyfile import SigningKey
 
 APPLICATIONS = f"{PATH}/applications"
 
@@ -98,10 +95,7 @@ def approve(request: WebRequest, number: FromPath[int]) -> Response[Any]:
 @post("/members/applications/{number:int}/reject", sync_to_thread=True)
 def reject(request: WebRequest, number: FromPath[int]) -> Response[Any]:
     """Delete an application."""
-    get_context(request).community.jobs.run_now(
-        lambda office, _: reject_application(office, number)
-    )
-    return redirect(request, APPLICATIONS, Message("The application was rejected and deleted."))
+    return redirect(request, APPLICATIONS, perform(request, RejectApplication(number)).summary)
 
 
 def _find_application(request: WebRequest, number: int) -> Application:
@@ -112,18 +106,13 @@ def _find_application(request: WebRequest, number: int) -> Application:
 
 def _describe_review(application: Application) -> MemberForm:
     path = f"{APPLICATIONS}/{application.number}"
-
-    def save(office: Office, fields: Fields, key: SigningKey) -> JobResult:
-        approve_application(office, application.number, fields, key)
-        return JobResult(Message("The application was approved."), path=path)
-
     return MemberForm(
         title=Message("Application of {name}", name=application.fields["name"]),
         path=path,
         back=APPLICATIONS,
         button=Message("Approve"),
-        plan=lambda office, fields: plan_approval(office, application, fields),
-        save=save,
+        build_action=partial(ApproveApplication, application.number),
+        present=partial(report, path=path),
         application=application,
     )
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -13,49 +12,26 @@ from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.members.member_form import MemberForm, render_form, submit_form
-from gridpact.apps.web.office.members.preview import build_preview, compute_version
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.editing import Edit, end_membership, plan_edit
-from gridpact.community.membership.fields import Fields, format_member, read_sites
-from gridpact.community.membership.registration import apply_update
+from gridpact.community.actions.members import EditMember, compute_version
+from gridpact.community.actions.types import Outcome
+from gridpact.community.membership.editing import end_membership
+from gridpact.community.membership.fields import format_member, read_sites
 from gridpact.community.membership.types import Person
 from gridpact.community.office import Office
-from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-from gridpact.node.signer.keyfile import SigningKey
 
 
-def _plan(office: Office, fields: Fields, member_id: str = "", version: str = "") -> Edit:
-    """Plan a member's edit; reject it if the member was changed since the form was opened."""
-    edit = plan_edit(office, fields, member_id)
-    if member_id:
-        stored = (person for person in read_people(office.folder) if person.id == member_id)
-        if (
-            compute_version(office, stored) != version
-            and build_preview(office, edit.update).changed
-        ):
-            text = Message(
-                "This member was changed after you opened the form. Open it again, and repeat "
-                "your change."
-            )
-            raise InputError([Problem("", text)])
-    return edit
-
-
-def _save(
-    office: Office, fields: Fields, key: SigningKey, member_id: str = "", version: str = ""
-) -> JobResult:
-    person, update = _plan(office, fields, member_id, version)
-    apply_update(office, update, key)
+def _present(outcome: Outcome[Person]) -> JobResult:
+    person = outcome.result
     return JobResult(
         Message("{name} was saved.", name=person.member.name), path=f"{PATH}/{person.id}"
     )
 
 
 _ADDING = MemberForm(
-    Message("Add member"), f"{PATH}/new", PATH, Message("Add member"), _plan, _save
+    Message("Add member"), f"{PATH}/new", PATH, Message("Add member"), EditMember, _present
 )
 
 
@@ -66,8 +42,8 @@ def _describe_editing(person: Person, form: Form) -> MemberForm:
         path=f"{PATH}/{member_id}/edit",
         back=f"{PATH}/{member_id}",
         button=Message("Save changes"),
-        plan=partial(_plan, member_id=member_id, version=version),
-        save=partial(_save, member_id=member_id, version=version),
+        build_action=partial(EditMember, member_id=member_id, version=version),
+        present=_present,
         stored_points=len(person.member.points),
     )
 
@@ -86,11 +62,7 @@ def show_new_member(request: WebRequest) -> Response[Any]:
 @post("/members/new", sync_to_thread=True)
 def add_member(request: WebRequest) -> Response[Any]:
     """Preview and register a new member."""
-    form = get_form(request)
-    # A job is skipped while one with the same title runs, so the title names the member.
-    title = Message("Add {name}", name=form.values.get("name", ""))
-    is_saving = form.values.get("step") == "confirm"
-    return submit_form(request, replace(_ADDING, title=title) if is_saving else _ADDING, form)
+    return submit_form(request, _ADDING, get_form(request))
 
 
 @get("/members/{member_id:str}/edit", sync_to_thread=True)

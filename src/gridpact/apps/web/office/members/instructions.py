@@ -13,11 +13,13 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.agents import read_instructions, replace_instructions
+from gridpact.apps.web.request_context import WebRequest
+from gridpact.community.actions.member_devices import ReplaceInstructions
+from gridpact.community.agents import read_instructions
 from gridpact.community.membership.types import Person
 from gridpact.community.office import Office
 from gridpact.core.errors import InputError
@@ -78,10 +80,8 @@ def save_instructions(request: WebRequest, member_id: FromPath[str]) -> Response
     table = _read_table(form, _list_defaults(office))
     if form.is_valid:
         try:
-            get_context(request).community.jobs.run_now(
-                lambda current, key: replace_instructions(current, person, table, key)
-            )
-            return redirect(request, f"{PATH}/{member_id}", Message("The instructions were saved."))
+            outcome = perform(request, ReplaceInstructions(person, table))
+            return redirect(request, f"{PATH}/{member_id}", outcome.summary)
         except InputError as error:
             form.add_problems(error, {key: key for key in _NUMBERS})
     return _render_instructions(request, office, person, form)

@@ -8,13 +8,14 @@ from typing import Any
 
 from litestar import Response
 
+from gridpact.apps.web.actions import perform, start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.office.members import labels
 from gridpact.apps.web.office.members.preview import build_preview
-from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.types import Action, Outcome
 from gridpact.community.membership.applications import Application
 from gridpact.community.membership.editing import Edit, list_buses
 from gridpact.community.membership.fields import (
@@ -26,10 +27,10 @@ from gridpact.community.membership.fields import (
     count_points,
 )
 from gridpact.community.membership.table_export import get_hints
+from gridpact.community.membership.types import Person
 from gridpact.community.office import Office
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
-from gridpact.node.signer.keyfile import SigningKey
 
 NEW_POINT = {"point": "", "direction": "consumption", "state": "active"}
 _RARE_KEYS = ("percent", "share", "tariff", "price")
@@ -45,9 +46,8 @@ class MemberForm:
     back: str
     button: Message
     """Label of the button that confirms the preview."""
-    plan: Callable[[Office, Fields], Edit]
-    save: Callable[[Office, Fields, SigningKey], JobResult]
-    """Saves the member. It plans again under the lock, in case the records have changed."""
+    build_action: Callable[[Fields], Action[Edit, Person]]
+    present: Callable[[Outcome[Person]], JobResult]
     stored_points: int = 0
     application: Application | None = None
 
@@ -97,27 +97,30 @@ def submit_form(request: WebRequest, use: MemberForm, form: Form) -> Response[An
         for holding in person.member.points
     )
     fields = _read_fields(form, use.stored_points, needs_points=not uses_names)
+    action = use.build_action(fields)
     try:
-        edit = use.plan(snapshot.office, fields)
+        plan = action.plan(snapshot.office, get_context(request).today)
     except InputError as error:
         form.add_problems(error, {name: name for name in fields})
         return render_form(request, use, form)
     if not form.is_valid:
         return render_form(request, use, form)
-    preview = build_preview(snapshot.office, edit.update)
+    preview = build_preview(snapshot.office, plan.preview.update)
     if preview.needs_confirmation and step != "confirm":
         hidden = fields | {"version": form.values.get("version", "")}
         return render(
-            request, "office/members/confirm.html", use=use, preview=preview, fields=hidden
+            request,
+            "office/members/confirm.html",
+            use=use,
+            preview=preview,
+            plan=plan,
+            fields=hidden,
         )
     if preview.needs_confirmation:
-        community.jobs.begin(
-            use.title, use.back, lambda office, key, _: use.save(office, fields, key)
-        )
-        return to_job()
+        return start(request, action, use.back, present=use.present)
     if preview.is_empty:
         return redirect(request, use.back, Message("Nothing has changed."))
-    result = community.jobs.run_now(lambda office, key: use.save(office, fields, key))
+    result = use.present(perform(request, action))
     return redirect(request, result.path, result.summary)
 
 

@@ -3,25 +3,25 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from litestar import Response, get, post
 from litestar.params import FromPath
 
+from gridpact.apps.web.actions import report, start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.erasure import remove_forgotten
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.lookup import PATH, find_member
-from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.membership.erasure import describe_erasures, forget, list_obstacles
+from gridpact.community.actions.members import EraseMember
+from gridpact.community.actions.types import Outcome
+from gridpact.community.membership.erasure import Erasure, list_obstacles
 from gridpact.community.membership.export import export_member
-from gridpact.community.office import Office
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.seats import get_seats
-from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.view import EntriesView
 
 
@@ -48,22 +48,12 @@ def erase_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]
         form.reject("number", Message("Enter {number} to confirm.", number=number))
         return _render_erasure(request, member_id, form)
 
-    def work(office: Office, key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
-        erasure = forget(office, member_id, key)
-        remove_forgotten(office.folder)
-        notes = [Message("Earlier backups and exported tables still contain the data.")]
-        if erasure.until is not None:
-            notes.append(
-                Message(
-                    "By law, the member's invoices must be kept until {day}.", day=erasure.until
-                )
-            )
-        notes.extend(describe_erasures(office, member_id))
-        return JobResult(Message("Member {number} was erased.", number=number), notes, PATH)
+    def present(outcome: Outcome[Erasure]) -> JobResult:
+        remove_forgotten(get_context(request).folder.path)
+        summary = Message("Member {number} was erased.", number=number)
+        return replace(report(outcome, PATH), summary=summary)
 
-    title = Message("Erase member {number}", number=number)
-    get_context(request).community.jobs.begin(title, f"{PATH}/{member_id}", work)
-    return to_job()
+    return start(request, EraseMember(member_id), f"{PATH}/{member_id}", present=present)
 
 
 def _render_erasure(request: WebRequest, member_id: str, form: Form) -> Response[str]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import zip_longest
 from typing import NamedTuple
@@ -14,15 +14,13 @@ from gridpact.community.membership.fields import (
     LABELS,
     Fields,
     format_details,
-    format_member,
     format_point,
     read_sites,
 )
 from gridpact.community.membership.registration import Update
 from gridpact.community.membership.sites import Site
-from gridpact.community.membership.types import Member, Person, key_of
+from gridpact.community.membership.types import Member, key_of
 from gridpact.community.office import Office
-from gridpact.core.codec import sha256
 from gridpact.core.text.translation import Message
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice
@@ -51,16 +49,6 @@ class Change(NamedTuple):
 
     member: Member
     differences: list[Difference]
-
-    @property
-    def is_renamed(self) -> bool:
-        """Whether the name changes."""
-        return any(item.key == "name" for item in self.differences)
-
-    @property
-    def has_other_iban(self) -> bool:
-        """Whether a bank account is added, replaced or removed."""
-        return any(item.key == "iban" for item in self.differences)
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,11 +130,3 @@ def _pair_points(old: Member | None, new: Member) -> Iterator[tuple[str, Fields,
     for olds, news in sides.values():
         for before, after in zip_longest(olds, news):
             yield (after or before)["point"], before or {}, after or {}
-
-
-def compute_version(office: Office, people: Iterable[Person]) -> str:
-    """Return a digest of members' data, by which a form notices that they changed meanwhile."""
-    members = list(people)
-    sites = read_sites(office, members)
-    fields = [format_member(person.member, sites[person.id]) for person in members]
-    return sha256(repr(fields).encode()).hex()

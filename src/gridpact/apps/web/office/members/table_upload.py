@@ -2,29 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from litestar import Response, get, post
 from litestar.params import FromPath
 from litestar.response import Redirect
 
+from gridpact.apps.web.actions import report, start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.lookup import PATH
-from gridpact.apps.web.office.members.preview import build_preview, compute_version
-from gridpact.apps.web.office.progress import to_job
+from gridpact.apps.web.office.members.preview import build_preview
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.registration import apply_update, update_of
+from gridpact.community.actions.members import ImportMembers
+from gridpact.community.actions.types import Outcome
 from gridpact.community.membership.table_export import tabulate_members, write_csv, write_workbook
 from gridpact.community.membership.types import Person
-from gridpact.community.office import Office
-from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message
-from gridpact.node.signer.keyfile import SigningKey
+from gridpact.core.errors import InputError
 
 _XLSX = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 
@@ -47,42 +44,29 @@ def preview_table(request: WebRequest, key: FromPath[str]) -> Response[Any]:
     """Show every change that a member table would make."""
     community = get_context(request).community
     snapshot, (path, *_) = community.read(), community.uploads.paths(key)
-    version = compute_version(snapshot.office, snapshot.people.values())
     try:
-        preview = build_preview(snapshot.office, update_of(snapshot.office, path))
+        plan = ImportMembers(path).plan(snapshot.office, get_context(request).today)
     except InputError as error:
         form = Form(problems=list(error.problems))
         return render(request, "office/members/table.html", status=422, form=form)
-    template = "office/members/table_preview.html"
-    return render(request, template, preview=preview, file=path.name, key=key, version=version)
+    template, preview = (
+        "office/members/table_preview.html",
+        build_preview(snapshot.office, plan.preview),
+    )
+    return render(request, template, preview=preview, file=path.name, key=key, plan=plan)
 
 
 @post("/members/table/{key:str}", sync_to_thread=True)
 def apply_table(request: WebRequest, key: FromPath[str]) -> Redirect:
     """Read a member table into the office's records and the ledger."""
-    community, version = get_context(request).community, get_form(request).values.get("version")
+    community, version = get_context(request).community, get_form(request).values.get("version", "")
     path, *_ = community.uploads.paths(key)
 
-    def work(office: Office, office_key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
-        if version and version != compute_version(office, read_people(office.folder)):
-            text = Message(
-                "Members were changed after the preview, and the table could undo that. "
-                "Check the preview again."
-            )
-            raise InputError([Problem("", text)])
-        update = update_of(office, path)
-        apply_update(office, update, office_key)
+    def present(outcome: Outcome[None]) -> JobResult:
         community.uploads.remove(key)
-        summary = Message(
-            "The member table was imported: {joined} new, {changed} changed.",
-            joined=len(update.joined),
-            changed=len(update.changed),
-        )
-        return JobResult(summary, path=PATH)
+        return report(outcome, PATH)
 
-    title = Message("Import {file}", file=path.name)
-    community.jobs.begin(title, f"{PATH}/table/{key}", work)
-    return to_job()
+    return start(request, ImportMembers(path), f"{PATH}/table/{key}", version, present)
 
 
 @get("/members/export.csv", sync_to_thread=True)

@@ -3,34 +3,31 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.payments.entry_rows import describe_entry
 from gridpact.apps.web.office.payments.finances import get_finances
 from gridpact.apps.web.office.payments.listing import build_listing, spell_amount
 from gridpact.apps.web.office.payments.open_amounts import PATH, OpenAmount
 from gridpact.apps.web.office.payments.other_entries import read_cents, read_past_day
-from gridpact.apps.web.office.payments.previews import digest, require_previewed
 from gridpact.apps.web.office.payments.tasks import list_tasks
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.payments import (
+    ConfirmRefunds,
+    RecordCashPayment,
+    WriteOff,
+    compute_item_digest,
+)
 from gridpact.community.books.cash_flow import summarize_month
-from gridpact.community.payments.bookings import confirm_refunds, write_off
-from gridpact.community.payments.cash import record_cash_payment
-from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
-
-if TYPE_CHECKING:
-    from gridpact.community.banking import OpenItem
-    from gridpact.community.database.bank import Entry
-    from gridpact.community.office import Office
-    from gridpact.node.signer.keyfile import SigningKey
 
 _FILTERS: dict[str, tuple[Message, Callable[[OpenAmount], bool]]] = {
     "overdue": (Message("Overdue"), lambda amount: amount.state == "overdue"),
@@ -72,52 +69,31 @@ def record_cash(request: WebRequest, reference: FromPath[str]) -> Response[Any]:
     """Book a cash payment."""
     context, form = get_context(request), get_form(request)
     cents, day = read_cents(form, "amount"), read_past_day(form, "day", context.today)
-    text = form.read_text("text")
-
-    def work(office: Office, key: SigningKey) -> Entry:
-        require_previewed(form, _read_item(office, reference).open_cents)
-        return record_cash_payment(office, reference, cents, day, text, key)
-
+    action = RecordCashPayment(reference, cents, day, form.read_text("text"))
     if form.is_valid:
         try:
-            entry = context.community.jobs.run_now(work)
+            outcome = perform(request, action, form.values.get("preview") or "none")
         except InputError as error:
             form.add_problems(error, {"amount": "amount"})
         else:
-            amount = get_finances(request).as_money(abs(entry.row.cents))
-            message = Message("A cash payment of {amount} was booked.", amount=amount)
-            return redirect(request, PATH, message, f"{PATH}/entries/{entry.label}/undo")
+            undo = f"{PATH}/entries/{outcome.result.label}/undo"
+            return redirect(request, PATH, outcome.summary, undo)
     return _render_item(request, reference, form)
 
 
 @post("/payments/items/{reference:str}/write-off", sync_to_thread=True)
 def write_off_item(request: WebRequest, reference: FromPath[str]) -> Response[Any]:
     """Write off the remainder of an invoice."""
-    context = get_context(request)
-
-    def work(office: Office, key: SigningKey) -> list[Entry]:
-        if open_cents := _read_item(office, reference).open_cents:
-            require_previewed(get_form(request), open_cents, optional=True)
-        return write_off(office, [reference], key, context.today)
-
-    entries = context.community.jobs.run_now(work)
-    if not entries:
-        return redirect(request, PATH, Message("Nothing is open on this invoice."))
-    amount = get_finances(request).as_money(abs(entries[0].row.cents))
-    message = Message("{amount} was written off.", amount=amount)
-    return redirect(request, PATH, message, f"{PATH}/entries/{entries[0].label}/undo")
+    outcome = perform(request, WriteOff([reference]), get_form(request).values.get("preview", ""))
+    undo = f"{PATH}/entries/{outcome.result[0].label}/undo" if outcome.result else ""
+    return redirect(request, PATH, outcome.summary, undo)
 
 
 @post("/payments/items/{reference:str}/refund", sync_to_thread=True)
 def confirm_refund(request: WebRequest, reference: FromPath[str]) -> Response[Any]:
     """Release an overpayment for the next payout."""
-
-    def work(office: Office, _: SigningKey) -> list[OpenItem]:
-        open_cents = _read_item(office, reference).open_cents
-        require_previewed(get_form(request), open_cents, optional=True)
-        return confirm_refunds(office, [reference])
-
-    (item,) = get_context(request).community.jobs.run_now(work)
+    seen = get_form(request).values.get("preview", "")
+    (item,) = perform(request, ConfirmRefunds([reference]), seen).result
     message = Message(
         "The next payout refunds {amount} to {member}.",
         amount=get_finances(request).as_money(-item.open_cents),
@@ -129,11 +105,6 @@ def confirm_refund(request: WebRequest, reference: FromPath[str]) -> Response[An
 def _list_texts(amount: OpenAmount) -> tuple[str, ...]:
     party, item = amount.party, amount.due.item
     return party.name, party.street, item.reference, *item.documents, spell_amount(amount.due.cents)
-
-
-def _read_item(office: Office, name: str) -> OpenItem:
-    books = Reconciliation(office)
-    return books.matcher.items[books.find_reference(name)]
 
 
 def _render_item(request: WebRequest, reference: str, form: Form | None = None) -> Response[str]:
@@ -160,6 +131,6 @@ def _render_item(request: WebRequest, reference: str, form: Form | None = None) 
         payable=amounts[0] if is_free else None,
         payments=payments,
         set_off_cents=item.paid_cents - sum(cents for _, cents in payments),
-        preview=digest(item.open_cents),
+        preview=compute_item_digest(item),
         form=form or Form({"amount": f"{whole}{point}{rest:02}", "day": str(finances.today)}),
     )

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.web.actions import perform
 from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.payments.entry_rows import (
@@ -27,15 +28,13 @@ from gridpact.apps.web.office.payments.other_entries import (
 )
 from gridpact.apps.web.office.payments.suggestions import search_items, suggest
 from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.books.entries import categorize_entry, reverse_entry
-from gridpact.community.payments.bookings import undo
+from gridpact.apps.web.request_context import WebRequest
+from gridpact.community.actions.entries import CategorizeEntry, ReverseEntry
+from gridpact.community.actions.payments import (
+    UndoBookings,
+)
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
-
-if TYPE_CHECKING:
-    from gridpact.community.office import Office
-    from gridpact.node.signer.keyfile import SigningKey
 
 _FILTERS: dict[str, tuple[Message, Callable[[ListedEntry], bool]]] = {
     "unmatched": (Message("Unmatched"), lambda entry: entry.group == "unmatched"),
@@ -68,18 +67,14 @@ def show_entry(request: WebRequest, label: FromPath[str]) -> Response[str]:
 @post("/payments/entries/{label:str}/undo", sync_to_thread=True)
 def undo_entry(request: WebRequest, label: FromPath[str]) -> Response[Any]:
     """Reverse a booking, a write-off or a cash entry."""
-
-    def work(office: Office, key: SigningKey) -> bool:
-        if label.startswith("C"):
-            reverse_entry(office, label)
-            return False
-        return any(entry.is_from_bank for entry in undo(office, [label], key))
-
-    message = Message("Entry {entry} was undone.", entry=label)
-    if get_context(request).community.jobs.run_now(work):
+    back = own_path(get_form(request).values.get("back", PATH))
+    if label.startswith("C"):
+        return redirect(request, back, perform(request, ReverseEntry(label)).summary)
+    outcome = perform(request, UndoBookings([label]))
+    if any(entry.is_from_bank for entry in outcome.result):
         message = Message("Entry {entry} was undone, and is unmatched now.", entry=label)
         return redirect(request, f"{PATH}/entries/{label}", message)
-    return redirect(request, own_path(get_form(request).values.get("back", PATH)), message)
+    return redirect(request, back, outcome.summary)
 
 
 @post("/payments/entries/{label:str}/category", sync_to_thread=True)
@@ -90,14 +85,10 @@ def save_category(request: WebRequest, label: FromPath[str]) -> Response[Any]:
     is_unmatched = any(entry.label == label for entry in finances.unmatched)
     if form.is_valid:
         try:
-            jobs = get_context(request).community.jobs
-            jobs.run_now(lambda office, _: categorize_entry(office, label, category))
+            message = perform(request, CategorizeEntry(label, category)).summary
         except InputError as error:
             form.add_problems(error)
         else:
-            message = Message(
-                "Entry {entry} was booked as {name}.", entry=label, name=category.name
-            )
             if is_unmatched:
                 return redirect(
                     request, f"{PATH}/unmatched", message, f"{PATH}/entries/{label}/undo"

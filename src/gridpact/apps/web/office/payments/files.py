@@ -8,25 +8,26 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.actions import perform, start
 from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.office.payments.finances import Finances, get_finances
 from gridpact.apps.web.office.payments.listing import build_listing
 from gridpact.apps.web.office.payments.open_amounts import PATH
-from gridpact.apps.web.office.payments.previews import digest, require_previewed
-from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.payments import (
+    CreateBankFiles,
+    WithdrawBankFile,
+)
+from gridpact.community.actions.types import compute_digest
 from gridpact.community.payments.balances import FOLDER, batches_of
-from gridpact.community.payments.batches import files_for_bank, find_batches, prepare, take_back
+from gridpact.community.payments.batches import find_batches
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from datetime import date
 
     from gridpact.community.banking import Batch
-    from gridpact.community.office import Office
-    from gridpact.node.signer.keyfile import SigningKey
 
 FILES = f"{PATH}/files"
 
@@ -84,30 +85,14 @@ def show_files(request: WebRequest) -> Response[str]:
         debits=[item.cents for *_, item in payments if item.cents > 0],
         payouts=[-item.cents for *_, item in payments if item.cents < 0],
         files=_list_files(finances),
-        preview=digest(batches),
+        preview=compute_digest(batches),
     )
 
 
 @post("/payments/files", sync_to_thread=True)
 def create_files(request: WebRequest) -> Response[Any]:
     """Write the previewed files."""
-    context, form = get_context(request), get_form(request)
-    now = context.now
-
-    def work(office: Office, _key: SigningKey, _progress: object) -> JobResult:
-        planned = files_for_bank(office, now)
-        require_previewed(form, planned.batches, optional=True)
-        written, left_out = prepare(office, now)
-        message = Message(
-            "{count} SEPA file was created. Download and upload it in your online banking.",
-            "{count} SEPA files were created. Download and upload them in your online banking.",
-            count=len(written),
-        )
-        warnings = [problem for problem in left_out if problem not in planned.left_out]
-        return JobResult(message if written else Message("Nothing to collect or pay out"), warnings)
-
-    context.community.jobs.begin(Message("Create SEPA files"), FILES, work)
-    return to_job()
+    return start(request, CreateBankFiles(), FILES, get_form(request).values.get("preview", ""))
 
 
 @get("/payments/files/{name:str}", sync_to_thread=True)
@@ -132,9 +117,8 @@ def confirm_withdrawal(request: WebRequest, name: FromPath[str]) -> Response[str
 @post("/payments/files/{name:str}/lost", sync_to_thread=True)
 def withdraw_file(request: WebRequest, name: FromPath[str]) -> Response[Any]:
     """Withdraw a file, so that its payments go into the next one."""
-    jobs = get_context(request).community.jobs
-    _, outdated = jobs.run_now(lambda office, _: take_back(office, name))
-    message = Message("{file} was withdrawn. Do not send it to the bank.", file=name)
+    outcome = perform(request, WithdrawBankFile(name))
+    message, outdated = outcome.summary, outcome.result.outdated
     if outdated:
         return render(request, "office/payments/outdated.html", message=message, documents=outdated)
     return redirect(request, FILES, message)

@@ -7,25 +7,24 @@ from typing import TYPE_CHECKING, Any
 from litestar import Response, get, post
 from litestar.params import FromPath
 
+from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.office.payments.entries import render_entry
 from gridpact.apps.web.office.payments.finances import get_finances
 from gridpact.apps.web.office.payments.listing import build_listing, spell_amount
 from gridpact.apps.web.office.payments.open_amounts import PATH
-from gridpact.apps.web.office.payments.previews import OUTDATED
 from gridpact.apps.web.office.payments.suggestions import suggest
 from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.database.bank import PENDING
-from gridpact.community.payments.bookings import Report, book, draft_booking
+from gridpact.apps.web.request_context import WebRequest
+from gridpact.community.actions.payments import (
+    BookPayments,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from gridpact.community.office import Office
-    from gridpact.node.signer.keyfile import SigningKey
 
 IGNORE, DUPLICATE = "-", "="
 """Form values that mark a bank entry as paying no invoice, or as a duplicate."""
@@ -54,20 +53,13 @@ def show_unmatched(request: WebRequest) -> Response[str]:
 @post("/payments/entries/{label:str}/assign", sync_to_thread=True)
 def assign_entry(request: WebRequest, label: FromPath[str]) -> Response[Any]:
     """Book an unmatched entry on invoices or a batch, or mark it as a duplicate."""
-    context, form = get_context(request), get_form(request)
+    form = get_form(request)
     target = ",".join(form.selections.get("target", ()))
-
-    def work(office: Office, key: SigningKey) -> None:
-        draft = draft_booking(office, [], context.today, **_sort_decisions({label: target}))
-        # The command would move a booked entry, but this form was shown for an unmatched one.
-        if any(old and old.state not in PENDING for old, _ in draft.preview().changes):
-            raise InputError([Problem("", OUTDATED)])
-        draft.commit(key)
-
     try:
         if not target:
             raise InputError([Problem("", Message("Select at least one invoice."))])
-        context.community.jobs.run_now(work)
+        # The command would move a booked entry, but this form was shown for an unmatched one.
+        perform(request, BookPayments(**_sort_decisions({label: target}), only_unmatched=True))
     except InputError as error:
         form.add_problems(error)
         return render_entry(request, label, form)
@@ -81,19 +73,14 @@ def assign_entry(request: WebRequest, label: FromPath[str]) -> Response[Any]:
 @post("/payments/statements/{key:str}", sync_to_thread=True)
 def decide_entries(request: WebRequest) -> Response[Any]:
     """Apply the form of earlier releases, which has a field with a target for each entry."""
-    context = get_context(request)
     decisions = _sort_decisions({name: v for name, v in get_form(request).values.items() if v})
-
-    def work(office: Office, key: SigningKey) -> Report:
-        return book(office, [], key, context.today, **decisions)
-
-    count = len(context.community.jobs.run_now(work).changes)
+    count = len(perform(request, BookPayments(**decisions)).result.changes)
     message = Message("{count} entry was matched.", "{count} entries were matched.", count=count)
     return redirect(request, UNMATCHED, message)
 
 
 def _sort_decisions(targets: Mapping[str, str]) -> dict[str, Any]:
-    """Group bank entries into the arguments of `book`: ignored, duplicates and paid."""
+    """Group bank entries into the fields of `BookPayments`: ignored, duplicates and paid."""
     return {
         "ignored": [label for label, target in targets.items() if target == IGNORE],
         "duplicates": [label for label, target in targets.items() if target == DUPLICATE],

@@ -7,12 +7,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from litestar import Response, get, post
 
+from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.payments.finances import Finances, get_finances
 from gridpact.apps.web.office.payments.open_amounts import PATH
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.books.entries import Category, EntryRow, add_cash_entry
+from gridpact.community.actions.entries import AddCashEntry
+from gridpact.community.books.entries import Category, EntryRow
 from gridpact.community.books.records import charges_vat
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
@@ -48,17 +50,13 @@ def add_entry(request: WebRequest) -> Response[Any]:
     category = read_category(form)
     if form.is_valid:
         try:
-            voucher = context.community.jobs.run_now(
-                lambda office, _: add_cash_entry(office, day, _SIGNS[kind] * cents, text, category)
-            )
+            outcome = perform(request, AddCashEntry(day, _SIGNS[kind] * cents, text, category))
         except InputError as error:
             form.add_problems(error)
         else:
-            message = Message(
-                "Entry {entry} was booked as {name}.", entry=voucher, name=category.name
-            )
             path = f"{PATH}/entries"
-            return redirect(request, f"{path}?filter=other", message, f"{path}/{voucher}/undo")
+            undo = f"{path}/{outcome.result}/undo"
+            return redirect(request, f"{path}?filter=other", outcome.summary, undo)
     return _render_form(request, form)
 
 

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import io
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from litestar import Response, get, post
@@ -12,25 +13,28 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath, FromQuery
 from pypdf import PdfWriter
 
+from gridpact.apps.web.actions import perform, start, start_job
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.payments.finances import Finances, get_finances
 from gridpact.apps.web.office.payments.listing import build_listing
 from gridpact.apps.web.office.payments.open_amounts import PATH
-from gridpact.apps.web.office.payments.previews import OUTDATED, digest
-from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.actions.reminders import (
+    REASONS,
+    Remind,
+    SendReminders,
+    identify_reminder,
+    list_likely_payers,
+)
+from gridpact.community.actions.types import Progress
 from gridpact.community.books.letters import compose_reminder, name_reminder
 from gridpact.community.books.pdf import write_pdf
-from gridpact.community.books.records import read_records
 from gridpact.community.books.reminders import (
     DAYS,
     DAYS_MAX,
-    issue_reminders,
     path_of,
-    plan_reminders,
-    send_reminders,
 )
 from gridpact.community.periods.mail import address_of
 from gridpact.core.errors import InputError, Problem
@@ -38,17 +42,9 @@ from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from gridpact.community.database.reminders import Reminder
-    from gridpact.community.office import Office
-    from gridpact.node.signer.keyfile import SigningKey
 
 REMINDERS = f"{PATH}/reminders"
 _PDF = "application/pdf"
-_REASONS = {
-    "direct_debit": Message("The next SEPA file collects it or sets it off."),
-    "unassigned_payment": Message("An unmatched payment has this amount. Match it first."),
-    "deadline_running": Message("The deadline of its last reminder has not passed."),
-    "last_level": Message("It has had its final reminder."),
-}
 
 
 @get("/payments/reminders", sync_to_thread=True)
@@ -56,8 +52,12 @@ def show_reminders(request: WebRequest, member: FromQuery[str] = "") -> Response
     """Show the reminders that are due, with all or one member's selected, and the earlier ones."""
     finances = get_finances(request)
     due = finances.reminder_plan.reminders
-    members = {member} if member else {item.member for item in due} - _list_likely_payers(finances)
-    selected = [_identify(reminder) for reminder in due if reminder.member in members]
+    members = (
+        {member}
+        if member
+        else {item.member for item in due} - list_likely_payers(finances.books, finances.records)
+    )
+    selected = [identify_reminder(reminder) for reminder in due if reminder.member in members]
     return _render(request, Form({"days": str(DAYS)}, selections={"letter": selected}))
 
 
@@ -72,27 +72,14 @@ def create_reminders(request: WebRequest) -> Response[Any]:
         form.problems.append(Message("Select at least one member."))
     if not form.is_valid:
         return _render(request, form)
-    today, is_mailed = context.today, form.read_flag("send") and _can_mail(context)
+    action = Remind(days, selected)
+    if not (form.read_flag("send") and _can_mail(context)):
+        return start(request, action, REMINDERS)
 
-    def work(office: Office, _: SigningKey, progress: Callable[[int, int], None]) -> JobResult:
-        records = read_records(office)
-        due = plan_reminders(office, records, today, days).reminders
-        chosen = [reminder for reminder in due if _identify(reminder) in selected]
-        if len(chosen) != len(selected):
-            raise InputError([Problem("", OUTDATED)])
-        reminders = [replace(item, id=number) for number, item in enumerate(chosen, due[0].id)]
-        issue_reminders(office, records, reminders)
-        if is_mailed:
-            return _send(context, office, reminders, progress)
-        message = Message(
-            "{count} reminder is ready to print.",
-            "{count} reminders are ready to print.",
-            count=len(reminders),
-        )
-        return JobResult(message)
+    def work(progress: Progress) -> JobResult:
+        return _send(request, perform(request, action).result, progress)
 
-    context.community.jobs.begin(Message("Send reminders"), REMINDERS, work)
-    return to_job()
+    return start_job(request, SendReminders.title, REMINDERS, work)
 
 
 @post("/payments/reminders/send", sync_to_thread=True)
@@ -102,12 +89,7 @@ def send_earlier(request: WebRequest) -> Response[Any]:
     reminders = [item for item in get_finances(request).reminders if str(item.id) in ids]
     if not reminders or not _can_mail(context):
         raise NotFoundException
-    context.community.jobs.begin(
-        Message("Send reminders"),
-        REMINDERS,
-        lambda office, _, progress: _send(context, office, reminders, progress),
-    )
-    return to_job()
+    return start_job(request, SendReminders.title, REMINDERS, partial(_send, request, reminders))
 
 
 @get("/payments/reminders/drafts/{member:str}", sync_to_thread=True)
@@ -146,18 +128,6 @@ def download_unsent(request: WebRequest) -> Response[bytes]:
     return download(content.getvalue(), "reminders.pdf", _PDF)
 
 
-def _identify(reminder: Reminder) -> str:
-    """Return a digest of a reminder's invoices, levels and amounts, as its checkbox's value."""
-    return digest((reminder.member, reminder.items))
-
-
-def _list_likely_payers(finances: Finances) -> set[str]:
-    """Return the members whose invoice is the best suggestion for an unmatched payment."""
-    rows = (entry.row for entry in finances.unmatched if entry.row.cents > 0)
-    items = (item for row in rows for item in finances.books.matcher.suggest(row)[:1])
-    return {finances.subjects[item.reference].member for item in items}
-
-
 def _can_mail(context: RequestContext) -> bool:
     return not context.folder.is_demo and bool(context.community.read().office.settings.mail.server)
 
@@ -174,27 +144,17 @@ def _list_unsent(finances: Finances) -> list[Reminder]:
     ]
 
 
-def _send(
-    context: RequestContext,
-    office: Office,
-    reminders: Sequence[Reminder],
-    progress: Callable[[int, int], None],
-) -> JobResult:
-    records, ids = read_records(office), {reminder.id for reminder in reminders}
-    password, sent_count = context.community.mail_password, 0
+def _send(request: WebRequest, reminders: Sequence[Reminder], progress: Progress) -> JobResult:
+    ids = {reminder.id for reminder in reminders}
     warnings: list[Problem | Message] = []
     try:
-        for reminder, error in send_reminders(office, records, password, context.today, ids):
-            if error:
-                text = Message(
-                    "The mail server did not confirm this reminder: {error}", error=error
-                )
-                warnings.append(Problem(records.parties[reminder.member].name, text))
-            else:
-                sent_count += 1
-            progress(sent_count, len(ids))
+        outcome = perform(request, SendReminders(ids), progress=progress)
+        warnings += (finding.message for finding in outcome.findings)
     except InputError as rejection:  # The reminders are recorded, so this is only a warning.
         warnings += rejection.problems
+    sent_count = sum(
+        item.id in ids and item.mail == "sent" for item in get_finances(request).reminders
+    )
     if rest := len(ids) - sent_count:
         message = Message(
             "{count} reminder was not e-mailed. You can download and print it.",
@@ -222,9 +182,9 @@ def _render(request: WebRequest, form: Form) -> Response[str]:
         status=200 if form.is_valid else 422,
         finances=finances,
         form=form,
-        due=[(reminder, _identify(reminder)) for reminder in plan.reminders],
-        skipped=[(row, _REASONS[reason]) for row, reason in plan.skipped],
-        likely_payers=_list_likely_payers(finances),
+        due=[(reminder, identify_reminder(reminder)) for reminder in plan.reminders],
+        skipped=[(row, REASONS[reason]) for row, reason in plan.skipped],
+        likely_payers=list_likely_payers(finances.books, finances.records),
         unsent=unsent,
         mailable=[r.id for r in unsent if r.mail == "unsent" and address_of(parties[r.member])],
         history=history,

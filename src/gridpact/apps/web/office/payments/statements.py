@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import Annotated, Any
 from urllib.parse import urlencode
 
 from litestar import Response, get, post
@@ -10,6 +10,7 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath, FromQuery, QueryParameter
 
+from gridpact.apps.web.actions import perform, start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.forms import Form, build_form, get_form
@@ -17,19 +18,17 @@ from gridpact.apps.web.office.payments.entry_rows import describe_entry
 from gridpact.apps.web.office.payments.finances import get_finances
 from gridpact.apps.web.office.payments.matching import UNMATCHED
 from gridpact.apps.web.office.payments.open_amounts import PATH
-from gridpact.apps.web.office.payments.previews import digest, require_previewed
 from gridpact.apps.web.office.payments.questions import list_options, list_questions, read_answers
-from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.payments.bookings import Draft, Outcome, Report, draft_booking
-from gridpact.community.payments.imports import undo_import
+from gridpact.community.actions.payments import (
+    BookPayments,
+    UndoImport,
+)
+from gridpact.community.actions.types import Outcome as ActionOutcome
+from gridpact.community.payments.bookings import Outcome, Report
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
-
-if TYPE_CHECKING:
-    from gridpact.community.office import Office
-    from gridpact.node.signer.keyfile import SigningKey
 
 STATEMENTS = f"{PATH}/statements"
 
@@ -63,9 +62,12 @@ def preview_statements(request: WebRequest, upload: FromPath[str]) -> Response[A
         return redirect(request, UNMATCHED)
     answers: dict[str, Any] = read_answers(request.query_params)
     try:
-        draft = draft_booking(context.community.read().office, paths, context.today, **answers)
+        plan = BookPayments(paths, answers=answers).plan(
+            context.community.read().office, context.today
+        )
     except InputError as error:
         return _render_rejection(request, Form(answers), error)
+    draft = plan.preview
     report = draft.preview()
     booked = [describe_entry(finances, entry) for _, entry in report.changes]
     unmatched = [describe_entry(finances, question.entry) for question in report.unmatched]
@@ -80,7 +82,7 @@ def preview_statements(request: WebRequest, upload: FromPath[str]) -> Response[A
         unmatched=unmatched,
         skipped=[row for statement in report.statements for row in statement.skipped],
         has_news=draft.books.entries != draft.books.stored,
-        preview=digest(_list_decisions(report)),
+        preview=plan.digest,
     )
 
 
@@ -88,24 +90,26 @@ def preview_statements(request: WebRequest, upload: FromPath[str]) -> Response[A
 def book_statements(request: WebRequest, upload: FromPath[str]) -> Response[Any]:
     """Book the previewed files."""
     context, form = get_context(request), get_form(request)
-    community, today = context.community, context.today
+    community = context.community
     answers: dict[str, Any] = read_answers(form.values)
-    title = Message("Import bank statement")
     try:
         paths = community.uploads.paths(upload)
     except NotFoundException:
         text = Message("This upload is booked already, or has expired. Nothing was changed.")
         return redirect(request, PATH, text)
 
-    def work(office: Office, key: SigningKey, _: object) -> JobResult:
-        draft = draft_booking(office, paths, today, **answers)
-        require_previewed(form, _list_decisions(draft.preview()))
-        report = draft.commit(key)
+    def present(outcome: ActionOutcome[Report]) -> JobResult:
         community.uploads.remove(upload)
-        return _summarize(draft, report)
+        added, changes = outcome.result.added, outcome.result.changes
+        matched = [old.id for old, _ in changes if old]
+        query = urlencode(
+            {"first": added.start, "last": added.stop - 1, "matched": matched}, doseq=True
+        )
+        path = UNMATCHED if outcome.result.unmatched else PATH
+        return JobResult(outcome.summary, (), path, f"{PATH}/imports/undo?{query}" if added else "")
 
-    community.jobs.begin(title, f"{STATEMENTS}/{upload}?{urlencode(answers)}", work)
-    return to_job()
+    back, seen = f"{STATEMENTS}/{upload}?{urlencode(answers)}", form.values.get("preview") or "none"
+    return start(request, BookPayments(paths, answers=answers), back, seen, present)
 
 
 @post("/payments/imports/undo", sync_to_thread=True)
@@ -116,34 +120,8 @@ def undo_statements(
     matched: Annotated[list[int] | None, QueryParameter()] = None,
 ) -> Response[Any]:
     """Take the latest import out of the books."""
-    count = get_context(request).community.jobs.run_now(
-        lambda office, key: undo_import(office, range(first, last + 1), matched or (), key)
-    )
-    message = Message(
-        "The import was undone: {count} row is no longer in the books.",
-        "The import was undone: {count} rows are no longer in the books.",
-        count=count,
-    )
-    return redirect(request, PATH, message if count else Message("The import was already undone."))
-
-
-def _list_decisions(report: Report) -> object:
-    return [entry for _, entry in report.changes], [question.entry for question in report.unmatched]
-
-
-def _summarize(draft: Draft, report: Report) -> JobResult:
-    first, last = len(draft.books.stored) + 1, len(draft.books.entries)
-    matched = [old.id for old, _ in report.changes if old]
-    query = urlencode({"first": first, "last": last, "matched": matched}, doseq=True)
-    undo = f"{PATH}/imports/undo?{query}" if first <= last else ""
-    if not report.unmatched:
-        return JobResult(Message("Bank statement imported."), path=PATH, undo=undo)
-    message = Message(
-        "Bank statement imported. {count} payment needs matching.",
-        "Bank statement imported. {count} payments need matching.",
-        count=len(report.unmatched),
-    )
-    return JobResult(message, path=UNMATCHED, undo=undo)
+    outcome = perform(request, UndoImport(range(first, last + 1), matched or ()))
+    return redirect(request, PATH, outcome.summary)
 
 
 def _render_upload(request: WebRequest, form: Form) -> Response[str]:

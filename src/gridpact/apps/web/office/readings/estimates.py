@@ -3,29 +3,22 @@
 from __future__ import annotations
 
 from datetime import date, timedelta
-from typing import TYPE_CHECKING
 from urllib.parse import urlencode
 
 from litestar import Response, get, post
 from litestar.response import Redirect
 
-from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.actions import start
 from gridpact.apps.web.forms import PREVIEW_UPDATED, Form, build_form, get_form
-from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.office.readings.upload import list_ranges, summarize_totals
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.readings import FillGaps
 from gridpact.community.readings.completeness import assess_days
-from gridpact.community.readings.gap_filling import GapFilling, plan_gap_filling
+from gridpact.community.readings.gap_filling import GapFilling
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from gridpact.community.office import Office
-    from gridpact.node.signer.keyfile import SigningKey
 
 
 @get("/readings/estimates", sync_to_thread=True)
@@ -49,7 +42,7 @@ def preview_estimates(request: WebRequest) -> Response[str]:
     days_range = _read_range(form, yesterday)
     plan = GapFilling({}, [], {}, [], [])
     if days_range:
-        plan = plan_gap_filling(snapshot.office, *days_range)
+        plan = FillGaps(*days_range).plan(snapshot.office, context.today).preview
     return render(
         request,
         "office/readings/estimates.html",
@@ -71,20 +64,7 @@ def store_estimates(request: WebRequest) -> Redirect:
     days_range = _read_range(form, context.today - timedelta(1))
     if days_range is None:
         raise InputError([Problem("", Message("Choose days that are over."))])
-
-    def work(office: Office, key: SigningKey, report: Callable[[int, int], None]) -> JobResult:
-        plan = plan_gap_filling(office, *days_range)
-        office.write(plan.tasks, key, report)
-        summary = Message(
-            "Gaps filled. {count} day is complete.",
-            "Gaps filled. {count} days are complete.",
-            count=len(plan.settled),
-        )
-        return JobResult(summary)
-
-    back = f"{PATH}?month={days_range[1]:%Y-%m}"
-    context.community.jobs.begin(Message("Filling gaps"), back, work)
-    return to_job()
+    return start(request, FillGaps(*days_range), f"{PATH}?month={days_range[1]:%Y-%m}")
 
 
 def _read_range(form: Form, yesterday: date) -> tuple[date, date] | None:

@@ -10,24 +10,21 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.office.progress import to_job
+from gridpact.apps.web.actions import perform, start
 from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.readings.formats import forget_format, list_format_files
-from gridpact.community.readings.inbox import INBOX, list_held, process_inbox, reject_file
+from gridpact.community.actions.readings import ForgetFormat, ProcessInbox, RejectInboxFile
+from gridpact.community.readings.formats import list_format_files
+from gridpact.community.readings.inbox import INBOX, list_held
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import load_profile
 from gridpact.energy.metering.profile import ColumnRule, Role
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
-
-    from gridpact.community.office import Office
-    from gridpact.node.signer.keyfile import SigningKey
 
 
 class StoredFormat(NamedTuple):
@@ -54,19 +51,7 @@ def list_formats(folder: Path) -> Iterator[StoredFormat]:
 @post("/inbox", sync_to_thread=True)
 def check_inbox(request: WebRequest) -> Redirect:
     """Process the inbox now."""
-
-    def work(office: Office, key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
-        report = process_inbox(office, lambda: key, time.time())
-        summary = Message(
-            "Inbox checked. Imported: {imported}. Waiting for you: {held}. Still arriving: {new}.",
-            imported=len(report.imported),
-            held=len(report.held),
-            new=len(report.arriving),
-        )
-        return JobResult(summary)
-
-    get_context(request).community.jobs.begin(Message("Checking the inbox"), PATH, work)
-    return to_job()
+    return start(request, ProcessInbox(time.time()), PATH)
 
 
 @post("/inbox/{digest:str}", sync_to_thread=True)
@@ -83,16 +68,14 @@ def reject_held_file(request: WebRequest, digest: FromPath[str]) -> Redirect:
     """Move a held file out of the inbox."""
     community = get_context(request).community
     name = _find_held_name(community.source.folder, digest)
-    community.jobs.run_now(lambda office, _: reject_file(office.folder, name))
+    perform(request, RejectInboxFile(name))
     return redirect(request, PATH, Message("{name} was moved to inbox/rejected.", name=name))
 
 
 @post("/formats/{name:str}/forget", sync_to_thread=True)
 def forget_file_format(request: WebRequest, name: FromPath[str]) -> Redirect:
     """Delete one of the community's formats."""
-    jobs = get_context(request).community.jobs
-    jobs.run_now(lambda office, _: forget_format(office.folder, name))
-    return redirect(request, PATH, Message("The format was deleted. Imported readings are kept."))
+    return redirect(request, PATH, perform(request, ForgetFormat(name)).summary)
 
 
 def _find_held_name(folder: Path, digest: str) -> str:

@@ -11,10 +11,15 @@ from litestar.concurrency import sync_to_thread
 from litestar.params import FromPath
 from litestar.response import Redirect
 
+from gridpact.apps.web.actions import (
+    identify_request,
+    open_session,
+    report,
+    start_job,
+)
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
-from gridpact.apps.web.forms import Form, build_form
-from gridpact.apps.web.office.progress import to_job
+from gridpact.apps.web.forms import Form, build_form, get_form
 from gridpact.apps.web.office.readings.mapping import load_mappings
 from gridpact.apps.web.office.readings.options import CODE_FIELDS, list_options, read_settings
 from gridpact.apps.web.office.readings.overview import render_readings
@@ -22,21 +27,23 @@ from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.execution import apply_plan, require_seen
+from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.types import Plan, Progress
 from gridpact.community.readings.amounts import DayTotals, compare_meters, sum_ledger
 from gridpact.community.readings.gaps import spans_of
-from gridpact.community.readings.importer import Import, import_of, keep_findings, require_past
+from gridpact.community.readings.importer import Import
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message
 from gridpact.energy.metering.types import AmbiguousFormatError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Mapping
     from datetime import date
     from pathlib import Path
 
     from gridpact.apps.web.data.snapshot import Snapshot
     from gridpact.community.office import Office
-    from gridpact.node.signer.keyfile import SigningKey
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,25 +65,21 @@ class _Upload:
         kept = [(name, text) for name, text in pairs if text and name not in {"q", "page"}]
         return f"{PATH}/{self.key}?{urlencode([*kept, *added.items()])}".rstrip("?")
 
-    def plan(self, office: Office) -> Import:
+    def plan(self, office: Office) -> tuple[ImportReadings, Plan[Import]]:
         """Plan the import. Each `choice` selects one interpretation of an ambiguous file."""
         settings, choices = read_settings(self.form), iter(self.form.selections.get("choice", ()))
         if not self.form.is_valid:
             raise InputError([Problem("", Message("Correct the marked reading options."))])
         mapped = load_mappings(self.paths)
         while True:
+            action = ImportReadings(self.paths, self.estimates, dict(settings), mapped)
             try:
-                plan = import_of(
-                    office, self.paths, settings, estimates=self.estimates, mapped=mapped
-                )
+                return action, action.plan(office, self.today)
             except AmbiguousFormatError as error:
                 answers = {str(index): item for index, item in enumerate(error.interpretations)}
                 if (answer := answers.get(next(choices, ""))) is None:
                     raise
                 settings.update(answer.settings)
-            else:
-                require_past(plan, self.today, self.paths)
-                return plan
 
 
 def _find_upload(request: WebRequest, key: str) -> _Upload:
@@ -103,7 +106,7 @@ def preview_import(request: WebRequest, key: FromPath[str]) -> Response[str]:
     upload, snapshot = _find_upload(request, key), get_context(request).community.read()
     values = {"upload": upload, "options": list_options(), "code_fields": CODE_FIELDS}
     try:
-        plan = upload.plan(snapshot.office)
+        _, planned = upload.plan(snapshot.office)
     except InputError as error:
         answers = error.interpretations if isinstance(error, AmbiguousFormatError) else []
         return render(
@@ -114,11 +117,13 @@ def preview_import(request: WebRequest, key: FromPath[str]) -> Response[str]:
             answers=answers,
             **values,
         )
+    plan = planned.preview
     return render(
         request,
         "office/readings/preview.html",
         status=200,
         plan=plan,
+        planned=planned,
         gaps=list_ranges(plan.gaps),
         estimated=list_ranges(plan.estimated),
         waiting=list_ranges(plan.waiting),
@@ -131,21 +136,21 @@ def preview_import(request: WebRequest, key: FromPath[str]) -> Response[str]:
 def import_readings(request: WebRequest, key: FromPath[str]) -> Redirect:
     """Import uploaded files."""
     upload, community = _find_upload(request, key), get_context(request).community
+    seen = get_form(request).values.get("seen", "")
+    community.jobs.require_key()
 
-    def work(office: Office, own_key: SigningKey, report: Callable[[int, int], None]) -> JobResult:
-        plan = upload.plan(office)
-        office.write(plan.tasks, own_key, report)
-        keep_findings(office, plan)
+    def work(progress: Progress) -> JobResult:
+        # Planning also resolves the user's choices, so `perform` would read the files twice.
+        with community.jobs.open_locked() as office:
+            action, plan = upload.plan(office)
+            require_seen(action, plan, seen)
+            session = open_session(request, office, progress)
+            outcome = apply_plan(action, plan, session, identify_request(request))
         community.uploads.remove(key)
-        summary = Message(
-            "Readings imported. {count} day is complete.",
-            "Readings imported. {count} days are complete.",
-            count=len(plan.settled),
-        )
-        return JobResult(summary, path=f"{PATH}?month={plan.days[-1]:%Y-%m}" if plan.days else "")
+        days = plan.preview.days
+        return report(outcome, f"{PATH}?month={days[-1]:%Y-%m}" if days else PATH)
 
-    community.jobs.begin(Message("Importing {name}", name=upload.paths[0].name), PATH, work)
-    return to_job()
+    return start_job(request, ImportReadings.title, upload.link(), work)
 
 
 def list_ranges(names_by_day: Mapping[date, list[str]]) -> list[tuple[DayRange, list[str]]]:

@@ -10,9 +10,12 @@ from typing import TYPE_CHECKING
 from litestar.concurrency import sync_to_thread
 
 from gridpact.community import clock
+from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.readings import ProcessInbox
+from gridpact.community.actions.types import Session
 from gridpact.community.periods.market_days import list_unbilled_days, plan_day_billing
 from gridpact.community.readings.formats import list_format_files
-from gridpact.community.readings.inbox import is_complete, list_held, process_inbox, scan_inbox
+from gridpact.community.readings.inbox import is_complete, list_held, scan_inbox
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 
@@ -64,10 +67,11 @@ class InboxWatcher:
         if self._jobs.running is None and list_unbilled_days(
             (await sync_to_thread(self._source.read)).office
         ):
-            await sync_to_thread(
-                self._jobs.run_now,
-                lambda office, key: office.write(plan_day_billing(office), key),
-            )
+            await sync_to_thread(self._bill_days)
+
+    def _bill_days(self) -> None:
+        with self._jobs.open_locked() as office:
+            office.write(plan_day_billing(office), self._jobs.require_key())
 
     async def poll(self, now_s: float) -> None:
         """Process the inbox, unless nothing has changed since the last pass."""
@@ -82,7 +86,11 @@ class InboxWatcher:
         today = clock.today(snapshot.office, now_s)
         inputs = files, formats, snapshot.office_marks, today, list_held(folder)
         if inputs != self._processed:
-            await sync_to_thread(
-                self._jobs.run_now, lambda office, key: process_inbox(office, lambda: key, now_s)
-            )
+            await sync_to_thread(self._process, now_s)
             self._processed = inputs
+
+    def _process(self, now_s: float) -> None:
+        with self._jobs.open_locked() as office:
+            now = clock.now(office, now_s)
+            session = Session(office, now.date(), now, self._jobs.require_key)
+            perform(ProcessInbox(now_s), session, Request("inbox", "server"))

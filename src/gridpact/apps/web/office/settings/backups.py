@@ -19,9 +19,9 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from litestar.response import Stream
 
+from gridpact.apps.web.actions import start_job
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.office.settings.editing import PATH, render_tab
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
@@ -80,8 +80,7 @@ def back_up_now(request: WebRequest) -> Response[Any]:
         schedules.run_backup(folder, schedule, _read_time(context.site))
         return JobResult(Message("The backup was created and verified."))
 
-    context.community.jobs.begin_reading(Message("Making a backup"), BACKUPS, work)
-    return to_job()
+    return start_job(request, Message("Making a backup"), BACKUPS, work)
 
 
 @get("/settings/backups/stored/{name:str}", sync_to_thread=True)
@@ -101,14 +100,13 @@ def check_stored_backup(request: WebRequest, name: FromPath[str]) -> Response[An
         return _confirm(check_backup(context.folder.path, backup, progress))
 
     title = Message("Checking {name}", name=name)
-    context.community.jobs.begin_reading(title, BACKUPS, work)
-    return to_job()
+    return start_job(request, title, BACKUPS, work)
 
 
 @post("/settings/backups/upload", request_max_body_size=UPLOAD_BYTES_MAX)
 async def check_uploaded_backup(request: WebRequest) -> Response[Any]:
     """Check an archive that was downloaded earlier. It is not stored."""
-    context, folder = get_context(request), _get_real_folder(request)
+    folder = _get_real_folder(request)
     upload = (await request.form()).get("archive")
     if not isinstance(upload, UploadFile):
         raise InputError([Problem("", Message("Choose a file first."))])
@@ -121,8 +119,7 @@ async def check_uploaded_backup(request: WebRequest) -> Response[Any]:
             return _confirm(check_archive(folder, file, progress))
 
     title = Message("Checking {name}", name=upload.filename)
-    context.community.jobs.begin_reading(title, BACKUPS, work)
-    return to_job()
+    return start_job(request, title, BACKUPS, work)
 
 
 def run_due_backup(site: Site) -> None:

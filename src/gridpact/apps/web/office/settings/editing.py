@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 from typing import Any
 
 from litestar import Response
 
-from gridpact.apps.web.data.jobs import JobResult, Work
+from gridpact.apps.web.actions import start
+from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form
-from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.office.settings.fields import (
     SINCE,
     Group,
@@ -22,6 +22,8 @@ from gridpact.apps.web.office.settings.fields import (
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.words import language_for
+from gridpact.community.actions.settings import SaveSettings
+from gridpact.community.actions.types import Outcome
 from gridpact.community.office import Office
 from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.readings.settlement import first_unbilled_day
@@ -31,18 +33,15 @@ from gridpact.community.settings_file import (
     check_settings,
     edit_settings,
     read_settings_text,
-    save_settings,
 )
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE
-from gridpact.node.signer.keyfile import SigningKey
 
 PATH = "/office/settings"
 VERSION = "before"
 """Name of the hidden field with the version of the settings that a form was filled from."""
 SAVED = Message("The settings are saved.")
-SAVING = Message("Saving the settings")
 
 
 def read_timeline(office: Office) -> Timeline:
@@ -120,12 +119,14 @@ def check_text(
     return new
 
 
-def begin_saving(request: WebRequest, new: SettingsText, back: str) -> Response[Any]:
+def begin_saving(
+    request: WebRequest, new: SettingsText, back: str, mail_password: str = ""
+) -> Response[Any]:
     """Save validated settings in a background job, since new prices may re-settle many days."""
 
-    def work(office: Office, key: SigningKey, progress: Callable[[int, int], None]) -> JobResult:
-        days = save_settings(office, new, key, progress)
-        settings, state = office.settings, request.app.state
+    def present(outcome: Outcome[int]) -> JobResult:
+        days, state = outcome.result, request.app.state
+        settings = get_context(request).community.read().office.settings
         state.site = replace(
             state.site,
             name=settings.name,
@@ -139,14 +140,4 @@ def begin_saving(request: WebRequest, new: SettingsText, back: str) -> Response[
         )
         return JobResult(repriced if days else SAVED)
 
-    begin_job(request, back, work)
-    return to_job()
-
-
-def begin_job(request: WebRequest, back: str, work: Work) -> None:
-    """Start a job that saves settings."""
-    jobs = get_context(request).community.jobs
-    # `begin` treats a second job with the same title as a double click, and would drop it.
-    if (running := jobs.running) is not None and running.title == SAVING:
-        running.ended.wait()
-    jobs.begin(SAVING, back, work)
+    return start(request, SaveSettings(new, mail_password), back, present=present)

@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
 from litestar import Response, get, post
 
-from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.office.settings.community_fields import ADDRESS, MAIL
 from gridpact.apps.web.office.settings.editing import (
     PATH,
-    SAVED,
-    begin_job,
+    begin_saving,
     check_changes,
     fill_form,
     render_tab,
@@ -26,13 +22,9 @@ from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.demo_guard import require_real
 from gridpact.community.invoicing import Party
-from gridpact.community.mail_password import store_mail_password
-from gridpact.community.office import Office
 from gridpact.community.periods.mail import send_text
-from gridpact.community.settings_file import save_settings
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
-from gridpact.node.signer.keyfile import SigningKey
 
 GROUP = Group(
     Message("E-mail account"),
@@ -62,15 +54,7 @@ def save_mail(request: WebRequest) -> Response[Any]:
         form.reject("password", Message("Enter the password of this account."))
     if (new := check_changes(request, form, changes)) is None:
         return _render(request, form)
-
-    def work(office: Office, key: SigningKey, progress: Callable[[int, int], None]) -> JobResult:
-        save_settings(office, new, key, progress)
-        if password:
-            store_mail_password(office.folder, office.settings.mail, password, key.public)
-        return JobResult(SAVED)
-
-    begin_job(request, f"{PATH}/mail", work)
-    return to_job()
+    return begin_saving(request, new, f"{PATH}/mail", password)
 
 
 @post("/settings/mail/test", sync_to_thread=True)

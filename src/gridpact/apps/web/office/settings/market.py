@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from datetime import date
-from typing import Any, NamedTuple
+from functools import partial
+from typing import Any
 
 from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 
+from gridpact.apps.web.actions import start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.office.settings.controls import Day
-from gridpact.apps.web.office.settings.editing import PATH, VERSION, begin_job, render_tab
+from gridpact.apps.web.office.settings.editing import PATH, VERSION, render_tab
 from gridpact.apps.web.office.settings.fields import SINCE, Group, list_fields
 from gridpact.apps.web.office.settings.market_fields import (
     TIMETABLE,
@@ -22,51 +22,19 @@ from gridpact.apps.web.office.settings.market_fields import (
     reject_terms,
 )
 from gridpact.apps.web.office.settings.steps import StepRow, format_value
+from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.governance.terms_change import TermsChange, needs_approval
+from gridpact.community.actions.terms import ChangeTerms, needs_approval
+from gridpact.community.actions.types import Outcome, Plan
+from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.office import Office
 from gridpact.community.settings_file import CONFLICT
-from gridpact.community.trading.terms import format_terms, warn_of_low_prices
+from gridpact.community.trading.terms import format_terms
 from gridpact.community.trading.terms_update import find_first_unopened_day
 from gridpact.core.codec import sha256
-from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message, Translator, select_browser_variant
-from gridpact.node.signer.keyfile import SigningKey
-
-
-class _Change(NamedTuple):
-    """Submitted terms, with the version of the terms from which the form was filled."""
-
-    values: dict[str, str]
-    first_day: date | None
-    version: str
-
-    def read(self, office: Office) -> TermsChange:
-        if self.version != _get_version(office):
-            raise InputError([Problem("", CONFLICT)])
-        shown = format_terms(office.terms.terms[-1])
-        changes = {key: text for key, text in self.values.items() if text != shown[key]}
-        return TermsChange(changes, self.first_day)
-
-    def propose(self, office: Office, _key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
-        if not (change := self.read(office)).values:
-            return JobResult(Message("Nothing was changed."))
-        text = Message(
-            "The validators must now approve proposal {number} on the Network page.",
-            number=change.propose(office).number,
-        )
-        return JobResult(text)
-
-    def write(self, office: Office, key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
-        if not (change := self.read(office)).values:
-            return JobResult(Message("Nothing was changed."))
-        warnings: list[Message | str] = [*map(select_browser_variant, change.write(office, key))]
-        latest = office.terms.terms[-1]
-        warnings += warn_of_low_prices(latest)
-        if self.first_day and self.first_day < (planned := date.fromisoformat(latest.first_day)):
-            text = Message("Changes that were planned for {day} still apply.", day=planned)
-            warnings.append(text)
-        return JobResult(Message("The terms are saved."), warnings)
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message, Translator
+from gridpact.ledger.rules.terms import MarketTerms
 
 
 @get("/settings/market", sync_to_thread=True)
@@ -83,7 +51,9 @@ def save_terms(request: WebRequest) -> Response[Any]:
     """Change the terms from a day on which nobody has traded yet."""
     office, form = _open_office(request), get_form(request)
     values, earliest = read_terms(_build_groups(office), form), find_first_unopened_day(office)
-    change = _Change(values, Day().read(form, SINCE), form.values.get(VERSION, ""))
+    shown = format_terms(office.terms.terms[-1])
+    changes = {key: text for key, text in values.items() if text != shown[key]}
+    change = ChangeTerms(changes, Day().read(form, SINCE))
     if (change.first_day or earliest) < earliest:
         form.reject(SINCE, Message("Choose {day} or a later day.", day=earliest))
     needs_proposal = needs_approval(office)
@@ -91,12 +61,27 @@ def save_terms(request: WebRequest) -> Response[Any]:
         form.reject(SINCE, Message("Choose a day that leaves the validators time to approve."))
     if form.is_valid:
         try:
-            change.read(office).revise(office)
-            begin_job(request, f"{PATH}/market", change.propose if needs_proposal else change.write)
-            return to_job()
+            if form.values.get(VERSION, "") != _get_version(office):
+                form.problems.append(CONFLICT)
+            elif not changes:
+                return redirect(request, f"{PATH}/market", Message("Nothing was changed."))
+            else:
+                plan = change.plan(office, get_context(request).today)
+                present = partial(_present, plan)
+                return start(request, change, f"{PATH}/market", plan.digest, present)
         except InputError as error:
             reject_terms(form, error)
     return _render(request, form)
+
+
+def _present(plan: Plan[list[MarketTerms]], outcome: Outcome[ProposalSummary | None]) -> JobResult:
+    warnings = [finding.message for finding in plan.findings]
+    if plan.preview[1:]:
+        day = date.fromisoformat(plan.preview[-1].first_day)
+        warnings.append(Message("Changes that were planned for {day} still apply.", day=day))
+    return JobResult(
+        outcome.summary if outcome.result else Message("The terms are saved."), warnings
+    )
 
 
 def _open_office(request: WebRequest) -> Office:

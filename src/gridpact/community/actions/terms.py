@@ -6,16 +6,20 @@ from dataclasses import dataclass
 from datetime import date, datetime, time
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.findings import Level, list_findings
 from gridpact.community.governance.drafts import ProposalDraft
+from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.governance.voting import enact_due_proposals, submit_proposal
 from gridpact.community.office import Task
 from gridpact.community.office_key import unseal_duty_key
-from gridpact.community.trading.terms import format_terms
+from gridpact.community.trading.terms import format_terms, warn_of_low_prices
 from gridpact.community.trading.terms_update import revise_terms
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.governance.types import list_proposals
 from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.terms import MarketTerms
 from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.duty_key import DUTY_KEY
@@ -25,9 +29,7 @@ from gridpact.operations.view import EntriesView
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from gridpact.community.governance.summaries import ProposalSummary
     from gridpact.community.office import Office
-    from gridpact.ledger.rules.terms import MarketTerms
     from gridpact.node.signer.keyfile import SigningKey
 
 
@@ -36,43 +38,68 @@ def needs_approval(office: Office) -> bool:
     return len(get_seats(office.genesis, EntriesView(office.genesis, office.entries)).active) > 1
 
 
-@dataclass(frozen=True, slots=True)
-class TermsChange:
-    """New values, by the names in `trading.terms.KEYS`, and the day from which they hold."""
+@dataclass(frozen=True)
+class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
+    """Change the market terms from a day on. The result is a proposal that awaits approval."""
 
     values: Mapping[str, str]
-    first_day: date | None
+    """New values by the names in `trading.terms.KEYS`, such as `{"retail": "29"}`."""
+    first_day: date | None = None
     """None means the first day that has not opened."""
+    name = "terms"
+    title = Message("Changing the market terms")
 
-    def revise(self, office: Office) -> list[MarketTerms]:
-        """Return the terms from the first day on; raise InputError if a value or day is wrong."""
+    def plan(self, office: Office, today: date) -> Plan[list[MarketTerms]]:
+        """Revise the terms from the first day on."""
+        office.require_trading()
+        revised = self._revise(office)
+        later = _warn_of_later_changes(office.terms.terms, revised[1:])
+        low = dict.fromkeys(text for terms in revised for text in warn_of_low_prices(terms))
+        findings = [
+            *list_findings("later_terms_changed", Level.WARNING, later),
+            *list_findings("low_price", Level.WARNING, low),
+        ]
+        digest = compute_digest(revised)
+        return Plan(revised, findings, digest, needs_key=not needs_approval(office))
+
+    def apply(
+        self,
+        session: Session,
+        preview: list[MarketTerms],
+    ) -> Outcome[ProposalSummary | None]:
+        """Send the change in one transaction, so that a crash applies all of it or nothing."""
+        office = session.office
+        if needs_approval(office):
+            proposal = self._propose(office)
+            text = Message(
+                "The validators must now approve proposal {number} on the Network page.",
+                number=proposal.number,
+            )
+            return Outcome(proposal, text)
+        _finish_interrupted_change(office, session.key)
+        first, *later = self._revise(office)  # The interrupted change may have altered the plan.
+        if not later:
+            what = f"terms from {first.first_day}"
+            office.write([Task(Kind.MARKET_TERMS, SetTerms(first, 0), None, what)], session.key)
+        elif format_terms(first) != format_terms(office.terms.at(first.start_s)):
+            # `SetTerms` drops all later terms, and only a proposal replaces several at once.
+            if self._propose(office).state != "enacted":
+                text = Message("The day has just opened for trading. Choose a later one.")
+                raise InputError([Problem("--from", text)])
+            office.read()
+        values = " ".join(f"{name}={text}" for name, text in self.values.items())
+        day = date.fromisoformat(first.first_day)
+        return Outcome(None, Message("From {day}: {note}", day=day, note=values))
+
+    def _revise(self, office: Office) -> list[MarketTerms]:
         view, limit = EntriesView(office.genesis, office.entries), office.settings.general_profile
         return revise_terms(view, office.market, self.values, self.first_day, limit.max_price)
 
-    def propose(self, office: Office) -> ProposalSummary:
-        """Open a proposal for the change, which is enacted at once if no other vote is needed."""
+    def _propose(self, office: Office) -> ProposalSummary:
         start = datetime.combine(self.first_day, time()) if self.first_day else None
         limit = office.settings.general_profile.max_price
         draft = ProposalDraft(terms=self.values, start=start, max_price_cents=limit)
         return submit_proposal(office.folder, unlock_with(office.folder / DUTY_KEY), draft)
-
-    def write(self, office: Office, key: SigningKey) -> list[Message]:
-        """Change the terms on a ledger with one validator, and return warnings about later terms.
-
-        The change is one transaction, so a crash applies it either completely or not at all.
-        """
-        _finish_interrupted_change(office, key)
-        history, (first, *later) = office.terms, self.revise(office)
-        if not later:
-            what = f"terms from {first.first_day}"
-            office.write([Task(Kind.MARKET_TERMS, SetTerms(first, 0), None, what)], key)
-        elif format_terms(first) != format_terms(history.at(first.start_s)):
-            # `SetTerms` drops all later terms, and only a proposal replaces several at once.
-            if self.propose(office).state != "enacted":
-                text = Message("The day has just opened for trading. Choose a later one.")
-                raise InputError([Problem("--from", text)])
-            office.read()
-        return list(_warn_of_later_changes(history.terms, later))
 
 
 def _finish_interrupted_change(office: Office, key: SigningKey) -> None:

@@ -1,0 +1,141 @@
+"""A community's office from Python, with the same actions as the commands and the web app."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from secrets import token_hex
+from typing import TYPE_CHECKING, Generic
+
+from gridpact.community import clock
+from gridpact.community.actions import execution
+from gridpact.community.actions.types import Action, Plan, Preview, Result, Session
+from gridpact.community.books.invoice_list import InvoiceRow, list_invoices
+from gridpact.community.books.records import read_records
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import KEY, Office, lock_folder
+from gridpact.community.office_key import check_key
+from gridpact.community.payments.bookings import Question, list_unmatched
+from gridpact.community.restore import is_restored
+from gridpact.community.views.history import LoggedRequest, list_requests
+from gridpact.node.signer.keyfile import SigningKey, unlock, unlock_with
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.community.findings import Finding
+    from gridpact.community.membership.types import Person
+
+
+@dataclass(frozen=True)
+class Receipt(Generic[Result]):
+    """The outcome of a request."""
+
+    summary: str
+    findings: Sequence[Finding]
+    result: Result | None
+    """The action's result; None for a repeated request."""
+    is_repeated: bool = False
+
+
+class Community:
+    """A community's folder. Commands and the web app may use it at the same time.
+
+    Args:
+        passphrase: of the office's key. Default: `GRIDPACT_PASSPHRASE`.
+        author: the name in the history. Default: the user of the operating system.
+        mail_password: of the community's e-mail account. Default: `GRIDPACT_MAIL_PASSWORD`.
+    Raises:
+        InputError: the folder has no community, or its settings are invalid.
+    """
+
+    def __init__(
+        self,
+        folder: str | os.PathLike[str],
+        passphrase: str | None = None,
+        *,
+        author: str = "",
+        mail_password: str = "",
+    ) -> None:
+        self.folder, self._passphrase = Path(folder), passphrase
+        self._author = author or execution.get_system_user()
+        self._mail_password = mail_password or os.environ.get("GRIDPACT_MAIL_PASSWORD", "")
+        Office.open(self.folder, may_lack_members=is_restored(self.folder))
+
+    def plan(self, action: Action[Preview, Result]) -> Plan[Preview]:
+        """Return what an action would change and its findings, without changing anything.
+
+        Raises:
+            InputError: the action is not possible.
+        """
+        office = self._open(action)
+        return action.plan(office, clock.today(office))
+
+    def apply(
+        self,
+        action: Action[Preview, Result],
+        plan: Plan[Preview] | None = None,
+        *,
+        request_id: str = "",
+        strict: bool = False,
+    ) -> Receipt[Result]:
+        """Carry out an action, after any other writer has finished.
+
+        Args:
+            plan: an earlier plan of this action. Nothing is changed if the result would differ.
+            request_id: if the same action was applied with this id, its outcome is returned.
+            strict: whether a warning stops the action.
+        Raises:
+            InputError: the action is not possible.
+            StoreError: the disk failed, or the ledger is damaged.
+        """
+        request = execution.Request("python", self._author, request_id or token_hex(), repr(action))
+        with lock_folder(self.folder):
+            if stored := execution.find_outcome(self.folder, request):
+                return Receipt(str(stored.summary), stored.findings, None, is_repeated=True)
+            office = self._open(action)
+            session = Session(
+                *(office, clock.today(office), clock.now(office), lambda: self._get_key(office)),
+                read_mail_password=lambda: self._mail_password,
+            )
+            current = execution.make_plan(action, session, plan.digest if plan else "")
+            if strict:
+                execution.require_no_warnings(current, "strict")
+            outcome = execution.apply_plan(action, current, session, request)
+        return Receipt(str(outcome.summary), [*current.findings, *outcome.findings], outcome.result)
+
+    def list_members(self) -> list[Person]:
+        """Return the members that have not been erased."""
+        return [person for person in read_people(self.folder) if not person.is_forgotten]
+
+    def list_invoices(self) -> list[InvoiceRow]:
+        """Return the documents in the books with their payment state, in the order of issue."""
+        office = Office.open(self.folder)
+        return list_invoices(office, read_records(office), clock.today(office))
+
+    def list_unmatched(self) -> list[Question]:
+        """Return the bank entries that wait for a decision, with their suggestions."""
+        return list(list_unmatched(Office.open(self.folder)))
+
+    def list_history(self, member: str = "") -> list[LoggedRequest]:
+        """Return all requests, or those by or about one member, the latest first."""
+        return list_requests(Office.open(self.folder), member)
+
+    def _open(self, action: Action[Preview, Result]) -> Office:
+        # The member table is how a restored backup gets its later members back.
+        may_lack_members = action.name == "members" and is_restored(self.folder)
+        return Office.open(self.folder, may_lack_members=may_lack_members)
+
+    def _get_key(self, office: Office) -> SigningKey:
+        check_key(self.folder)
+        if self._key.public != office.public_key:  # It was replaced since it was unlocked.
+            del self._key
+        return self._key
+
+    @cached_property
+    def _key(self) -> SigningKey:
+        if self._passphrase is None:
+            return unlock_with(self.folder / KEY)
+        return unlock(self.folder / KEY, self._passphrase.encode())

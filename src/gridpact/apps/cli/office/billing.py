@@ -1,0 +1,104 @@
+"""`community close` and `cancel`: issuing and cancelling documents."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import (
+    DRY_RUN,
+    DryRun,
+    Folder,
+    Passphrase,
+)
+from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.options import Json
+
+
+def close(
+    command: typer.Context,
+    folder: Folder,
+    period: Annotated[str, typer.Argument(help="Billing period, such as 2026-11.")],
+    day: Annotated[
+        datetime | None,
+        typer.Option("--date", formats=["%Y-%m-%d"], help="Date of the documents. Default: today."),
+    ] = None,
+    passphrase_file: Passphrase = None,
+    dry_run: DryRun = False,
+    strict: Strict = False,
+    as_json: Json = False,
+) -> None:
+    """Close a billing period, and issue its invoices and credit notes as numbered PDFs.
+
+    Run it again to replace cancelled documents or to write missing files.
+
+    Example: `gridpact community close sonnfeld 2026-11`
+    """
+    from gridpact.community.actions.billing import ClosePeriod
+    from gridpact.core.text.amounts import counted
+
+    output = JsonOutput(command, as_json)
+    runner = Runner(command, folder, passphrase_file, strict=strict)
+    office, action = runner.office, ClosePeriod(period, day and day.date())
+    # A dry run must not even complete an interrupted command.
+    plan = action.plan(office, runner.session.today) if dry_run else runner.plan(action)
+    runner.report(plan.findings)
+    if dry_run:
+        drafts = [
+            {"number": item.number, "member": bill.member, "owed_cents": item.owed_cents}
+            for bill in plan.preview
+            for item in bill.documents
+        ]
+        for document in (document for bill in plan.preview for document in bill.documents):
+            kind = "invoice" if document.kind == "invoice" else "credit note"
+            amount = f"{document.total_cents / 100:,.2f} {office.settings.currency}"
+            typer.echo(f"{document.number}: {kind} for {document.member.name}, {amount}")
+        typer.echo(DRY_RUN)
+        output.print(dry_run=True, period=period, drafts=drafts, findings=runner.encode_findings())
+        return
+    outcome = runner.apply(action, plan)
+    runner.report(outcome.findings)
+    pages, new = outcome.result
+    where = f" in {pages[0].parent}" if pages else ""
+    listed = f"; new: {', '.join(new) or 'none'}" if len(new) < len(pages) else ""
+    typer.echo(f"{counted(len(pages), 'document')}{where}{listed}")
+    if not pages and period in office.issued_periods():
+        typer.echo(f"{period} is closed; later changes to its days go on the next documents")
+    codes = ("marked_values", "energy_without_contract")
+    output.print_documents(
+        office,
+        {page.stem for page in pages},
+        period=period,
+        files=pages,
+        new=new,
+        quality=[str(item) for code in codes for item in plan.findings if item.code == code],
+        findings=runner.encode_findings(),
+    )
+
+
+def cancel(
+    command: typer.Context,
+    folder: Folder,
+    number: Annotated[str, typer.Argument(help="Number of an invoice or a credit note.")],
+    passphrase_file: Passphrase = None,
+    strict: Strict = False,
+    as_json: Json = False,
+) -> None:
+    """Cancel an invoice or credit note with a numbered cancellation that reverses its amount.
+
+    Example: `gridpact community cancel sonnfeld 2026-0017`
+    """
+    from gridpact.community.actions.billing import CancelDocument
+    from gridpact.community.office import command_line
+
+    output = JsonOutput(command, as_json)
+    runner = Runner(command, folder, passphrase_file, strict=strict)
+    page, period = runner.run(CancelDocument(number)).result
+    typer.echo(f"{number} is cancelled by {page}")
+    again = command_line("close", folder, period)
+    typer.echo(f"correct the data, then `{again}` issues a replacement")
+    numbers, findings = {number, page.stem}, runner.encode_findings()
+    output.print_documents(runner.office, numbers, period=period, file=page, findings=findings)

@@ -1,0 +1,103 @@
+"""`community members` and `forget`: the member table, and the erasure of a member."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import (
+    DRY_RUN,
+    DryRun,
+    Folder,
+    Passphrase,
+)
+from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.options import Json
+
+
+def members(
+    command: typer.Context,
+    folder: Folder,
+    table: Annotated[
+        Path,
+        typer.Argument(help="Member table (XLSX, ODS or CSV) with one row per metering point."),
+    ],
+    passphrase_file: Passphrase = None,
+    dry_run: DryRun = False,
+    strict: Strict = False,
+    as_json: Json = False,
+) -> None:
+    """Import the member table: register new members, update others, and re-settle affected days.
+
+    Example: `gridpact community members sonnfeld members.xlsx`
+    """
+    from gridpact.community.actions.members import ImportMembers
+    from gridpact.community.restore import is_restored
+    from gridpact.core.text.amounts import counted
+
+    output = JsonOutput(command, as_json)
+    runner = Runner(
+        command, folder, passphrase_file, strict=strict, may_lack_members=is_restored(folder)
+    )
+    plan = runner.plan(action := ImportMembers(table))
+    update = plan.preview
+    for word, names in (("joins", update.joined), ("changes", update.changed)):
+        for name in names:
+            typer.echo(f"{word}: {name}")
+    runner.report(plan.findings)
+    if not (update.joined or update.changed):
+        if update.settled_days:
+            typer.echo(f"settles {counted(update.settled_days, 'day')} again")
+        elif update.tasks:
+            typer.echo(f"updates: {', '.join(dict.fromkeys(task.what for task in update.tasks))}")
+        else:
+            typer.echo("nothing has changed")
+    if dry_run:
+        typer.echo(DRY_RUN)
+    duties = () if dry_run else runner.apply(action, plan).findings
+    runner.report(duties)
+    output.print(
+        dry_run=dry_run,
+        joined=update.joined,
+        changed=update.changed,
+        warnings=[str(remark) for remark in (*update.remarks, *duties)],
+        corrections=update.corrections,
+        findings=runner.encode_findings(),
+    )
+
+
+def forget(
+    command: typer.Context,
+    folder: Folder,
+    name: Annotated[str, typer.Argument(help="Name or number of the member.")],
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Erase a former member's personal data: readings, bill lines, address and keys.
+
+    The member must have left and paid. Erasure is possible after the first `close` once
+    `correction_days` have passed since the member's last day.
+
+    Example: `gridpact community forget sonnfeld "Ben Kern"`
+    """
+    from gridpact.apps.web.erasure import remove_forgotten
+    from gridpact.community.actions.members import EraseMember
+    from gridpact.community.office import command_line
+
+    runner, action = Runner(command, folder, passphrase_file), EraseMember(name)
+    outcome = runner.apply(action, runner.plan(action))
+    remove_forgotten(folder)
+    if (removed := outcome.result.removed) is not None:
+        typer.echo(f"forgot {name}: {removed.documents} bill lines, {removed.payloads} records")
+    else:
+        typer.echo(f"forgot {name} in the office's records, and closed the account")
+        typer.echo("each validator now erases its copy; `community status` shows the progress")
+        again = command_line("forget", folder, outcome.result.member)
+        typer.echo(f"`{again}` lists the validators that have confirmed the erasure")
+    runner.report(outcome.findings)
+    typer.echo(
+        "Delete the member's rows from the member table: `members` rejects them, or without a "
+        "member number registers the member again."
+    )

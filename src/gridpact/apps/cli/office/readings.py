@@ -1,0 +1,95 @@
+"""`community import`: meter files and the grid operator's reports."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.interpretations import read_with_questions
+from gridpact.apps.cli.office.commands import (
+    DRY_RUN,
+    DryRun,
+    FileForm,
+    Folder,
+    Passphrase,
+)
+from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.options import Json
+
+
+def import_(
+    command: typer.Context,
+    folder: Folder,
+    files: Annotated[list[Path], typer.Argument(help="Meter files, or their folder.")],
+    estimate: Annotated[
+        bool,
+        typer.Option("--estimate", help="Fill gaps and missing days from the week before."),
+    ] = False,
+    settings: FileForm = None,
+    passphrase_file: Passphrase = None,
+    dry_run: DryRun = False,
+    strict: Strict = False,
+    as_json: Json = False,
+) -> None:
+    """Read meter files or the grid operator's reports, and settle the days that are complete.
+
+    It first shows each member's energy beside the usual amount, and on a terminal asks about
+    outliers. The same file twice changes nothing. A corrected file changes the days that differ.
+
+    Example: `gridpact community import sonnfeld 2026-11-03.csv`
+    """
+    from gridpact.apps.cli.office.amounts import print_amounts
+    from gridpact.apps.cli.simulation.init import profile_keys
+    from gridpact.community.actions.readings import ImportReadings
+    from gridpact.community.office import command_line
+    from gridpact.core.text.amounts import counted, energy_text
+
+    output = JsonOutput(command, as_json)
+    runner = Runner(command, folder, passphrase_file, strict=strict)
+    office, today = runner.office, runner.session.today
+    action, planned = read_with_questions(
+        lambda keys: (item := ImportReadings(files, estimate, keys), item.plan(office, today)),
+        profile_keys(settings or []),
+    )
+    plan = planned.preview
+    for line in plan.about_files:
+        typer.echo(line)
+    print_amounts(plan.comparison)
+    runner.report(planned.findings)
+    if plan.waits and not estimate:
+        typer.echo(
+            "import the missing readings, or add --estimate to estimate them from the previous week"
+        )
+    if not plan.tasks:
+        typer.echo("nothing new")
+    for path in () if dry_run else runner.apply(action, planned).result:
+        undo = command_line("formats", folder, "--forget", path.stem)
+        typer.echo(f"this format is now confirmed for later files; to undo that: `{undo}`")
+    if plan.days:
+        sums = energy_text(plan.taken_wh), energy_text(plan.fed_in_wh)
+        typer.echo("members consumed {} and fed in {}".format(*sums))
+    span = f", {plan.days[0]} to {plan.days[-1]}" if plan.days else ""
+    days = counted(len(plan.days), "day")
+    progress = "complete" if office.is_trading else "settled"
+    typer.echo(f"{days} with new readings{span}; {len(plan.settled)} {progress}")
+    if dry_run:
+        typer.echo(DRY_RUN)
+    output.print(
+        dry_run=dry_run,
+        days=plan.days,
+        settled=plan.settled,
+        consumption_wh=plan.taken_wh,
+        feed_in_wh=plan.fed_in_wh,
+        differences=len(plan.differences),
+        warnings=plan.left_out,
+        corrections=plan.corrections,
+        estimates=plan.estimates,
+        waiting=plan.waits,
+        quality=list(map(str, plan.quality)),
+        amounts=[amount._asdict() for amount in plan.comparison.amounts],
+        outliers=list(map(str, plan.comparison.outliers)),
+        findings=runner.encode_findings(),
+    )

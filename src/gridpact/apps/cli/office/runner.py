@@ -1,0 +1,115 @@
+"""The terminal's side of an action: its lock, progress bar, findings and confirmation."""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import open_key, open_office
+from gridpact.apps.cli.output import progress_bar
+from gridpact.community import clock
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from gridpact.community.actions.types import Action, Outcome, Plan, Preview, Result
+    from gridpact.community.findings import Finding
+
+MAIL_PASSWORD = "GRIDPACT_MAIL_PASSWORD"  # noqa: S105 (the name of a variable)
+PasswordFile = Annotated[
+    Path | None,
+    typer.Option(help=f"File with the password of the e-mail account. Default: {MAIL_PASSWORD}."),
+]
+Strict = Annotated[
+    bool, typer.Option("--strict", help="Change nothing, and fail, if there is a warning.")
+]
+
+
+class Runner:
+    """Runs actions on a community, which stays locked until the command ends.
+
+    Args:
+        quiet: whether the command prints only JSON, without progress bars and findings.
+    """
+
+    def __init__(
+        self,
+        command: typer.Context,
+        folder: Path,
+        passphrase_file: Path | None = None,
+        *,
+        quiet: bool = False,
+        strict: bool = False,
+        may_lack_members: bool = False,
+    ) -> None:
+        from gridpact.community.actions.types import Session
+
+        office = self.office = open_office(folder, command, may_lack_members=may_lack_members)
+        self.session = Session(
+            office,
+            clock.today(office),
+            clock.now(office),
+            lambda: open_key(office, passphrase_file),
+            read_mail_password=lambda: read_mail_password(None),
+        )
+        self.findings: list[Finding] = []
+        self._name, self._quiet, self._strict = command.info_name or "", quiet, strict
+
+    def plan(self, action: Action[Preview, Result]) -> Plan[Preview]:
+        """Plan an action."""
+        from gridpact.community.actions.execution import make_plan
+
+        if action.finishes_first and self.office.has_pending:
+            _ = self.session.key  # The bar would draw over the prompt.
+        with progress_bar("checking", quiet=self._quiet):
+            return make_plan(action, self.session)
+
+    def report(self, findings: Iterable[Finding]) -> None:
+        """Print findings, and keep them for `--json`."""
+        for finding in findings:
+            self.findings.append(finding)
+            if not self._quiet:
+                typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
+
+    def apply(self, action: Action[Preview, Result], plan: Plan[Preview]) -> Outcome[Result]:
+        """Apply a plan whose findings have been shown, after asking if they need that."""
+        from gridpact.community.actions import execution
+
+        if self._strict:
+            execution.require_no_warnings(plan, "--strict")
+        # A script cannot answer, so it only gets the warnings.
+        can_ask = sys.stdin.isatty() and sys.stderr.isatty() and not self._quiet
+        must_ask = any(finding.level == "confirm" for finding in plan.findings)
+        if can_ask and must_ask and not typer.confirm("Continue despite the warnings?", err=True):
+            raise InputError([Problem(self._name, "cancelled; nothing was written")])
+        if plan.needs_key:
+            _ = self.session.key
+        request = execution.Request("command", execution.get_system_user())
+        with progress_bar(str(action.title).lower(), quiet=self._quiet) as self.session.progress:
+            return execution.apply_plan(action, plan, self.session, request)
+
+    def run(self, action: Action[Preview, Result]) -> Outcome[Result]:
+        """Plan and apply an action, and print its findings."""
+        plan = self.plan(action)
+        self.report(plan.findings)
+        outcome = self.apply(action, plan)
+        self.report(outcome.findings)
+        return outcome
+
+    def encode_findings(self) -> list[dict[str, object]]:
+        """Return the reported findings for `--json`."""
+        return [finding.to_json() for finding in self.findings]
+
+
+def read_mail_password(file: Path | None) -> str:
+    """Return the password of the e-mail account, or an empty text without one."""
+    from gridpact.core.files import read_text
+
+    if file is None:
+        return os.environ.get(MAIL_PASSWORD, "")
+    return read_text(file).rstrip("\r\n")

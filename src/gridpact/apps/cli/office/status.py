@@ -1,0 +1,56 @@
+"""`community status`: the work that waits for the office."""
+
+from __future__ import annotations
+
+import typer
+
+from gridpact.apps.cli.office.commands import (
+    Folder,
+    open_office,
+)
+from gridpact.community import clock
+
+
+def status(folder: Folder) -> None:
+    """List missing readings, overdue market work, held inbox files and unpaid documents.
+
+    Example: `gridpact community status sonnfeld`
+    """
+    from gridpact.community.membership.directory import read_people
+    from gridpact.community.membership.erasure import describe_erasures
+    from gridpact.community.membership.keys import holds_own_key
+    from gridpact.community.payments.balances import open_lines
+    from gridpact.community.periods.market_days import list_unbilled_days
+    from gridpact.community.readings.gaps import days_with_readings, not_yet_active, waiting_days
+    from gridpact.community.readings.inbox import describe_held, list_held
+    from gridpact.community.readings.quality import find_marks
+    from gridpact.core.text.amounts import counted
+
+    office = open_office(folder)
+    days = office.open_days()
+    people = read_people(folder)
+    members = [person for person in people if not person.is_forgotten]
+    typer.echo(f"{office.settings.name}: {counted(len(members), 'member')}")
+    if office.is_trading:
+        from gridpact.community.trading.status import describe_market
+
+        for line in describe_market(office, people):
+            typer.echo(line)
+    if office.settings.has_contracts:
+        from gridpact.community.contracts.listing import describe_contracts
+
+        for line in describe_contracts(office, people, clock.today(office)):
+            typer.echo(line)
+    if settled := [*days, *list_unbilled_days(office)]:
+        periods = counted(len(office.issued_periods()), "period")
+        typer.echo(f"last settled day: {max(settled)}; documents of {periods}")
+    waiting = waiting_days(office, people, days_with_readings(office))
+    provisional = find_marks(office, people, days).describe_provisional()
+    for warning in (*waiting, *provisional, *not_yet_active(members), *describe_erasures(office)):
+        typer.echo(f"! {warning}")
+    for line in describe_held(folder, list_held(folder)):
+        typer.echo(line)
+    if own := [person.member.name for person in members if holds_own_key(office, person)]:
+        typer.echo(f"members with a key of their own: {', '.join(own)}")
+    for line in open_lines(office, clock.today(office)):
+        typer.echo(line)

@@ -1,0 +1,88 @@
+"""Execution of the office's actions for a form: at once, or as a job with a progress page."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from litestar.response import Redirect
+
+from gridpact.apps.web.data.jobs import Job, JobResult, Work
+from gridpact.apps.web.request_context import SESSION, SUBMISSION, WebRequest, get_context
+from gridpact.apps.web.submissions import name_author
+from gridpact.community.actions import execution
+from gridpact.community.actions.types import Action, Outcome, Preview, Progress, Result, Session
+
+if TYPE_CHECKING:
+    from gridpact.community.office import Office
+    from gridpact.core.text.translation import Message
+
+JOB_PATH = "/office/job"
+
+
+def identify_request(request: WebRequest, author: str = "") -> execution.Request:
+    """Return the id and the author of a request. One without an id is never a repetition."""
+    if submission := request.scope["state"].get(SUBMISSION):
+        return submission.request  # type: ignore[no-any-return]
+    return execution.Request("web", author or name_author(get_context(request)))
+
+
+def open_session(
+    request: WebRequest, office: Office, progress: Progress = lambda *_: None
+) -> Session:
+    """Return the session in which a request's action is applied."""
+    context = get_context(request)
+    community = context.community
+    return Session(
+        *(office, context.today, context.now, community.jobs.require_key, progress),
+        read_mail_password=lambda: community.mail_password,
+    )
+
+
+def perform(
+    request: WebRequest,
+    action: Action[Preview, Result],
+    seen: str = "",
+    progress: Progress = lambda *_: None,
+    author: str = "",
+) -> Outcome[Result]:
+    """Plan and apply an action under the write lock.
+
+    Args:
+        seen: the digest of the plan that the form's page has shown.
+        author: the author of a request that has no session.
+    """
+    with get_context(request).community.jobs.open_locked() as office:
+        session = open_session(request, office, progress)
+        return execution.perform(action, session, identify_request(request, author), seen)
+
+
+def report(outcome: Outcome[Result], path: str = "") -> JobResult:
+    """Return the result of a job that shows an outcome's summary and findings."""
+    return JobResult(outcome.summary, [finding.message for finding in outcome.findings], path)
+
+
+def start(
+    request: WebRequest,
+    action: Action[Preview, Result],
+    back: str,
+    seen: str = "",
+    present: Callable[[Outcome[Result]], JobResult] = report,
+) -> Redirect:
+    """Queue an action, and redirect to its progress page."""
+    get_context(request).community.jobs.require_key()
+    return start_job(
+        request,
+        action.title,
+        back,
+        lambda progress: present(perform(request, action, seen, progress)),
+    )
+
+
+def start_job(request: WebRequest, title: Message, back: str, work: Work) -> Redirect:
+    """Queue any long work, and redirect to its progress page."""
+    job = Job(title, back, request.cookies.get(SESSION, ""))
+    if submission := request.scope["state"].get(SUBMISSION):
+        submission.job = job
+    get_context(request).community.jobs.enqueue(job, work)
+    return Redirect(f"{JOB_PATH}?key={job.key}", status_code=303)

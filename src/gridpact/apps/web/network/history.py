@@ -1,0 +1,43 @@
+"""The history of changes, for the office and for auditors."""
+
+from __future__ import annotations
+
+from litestar import Response, get
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.network.audit import AUDITORS, PATH
+from gridpact.apps.web.office.table_page import select_page
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import WebRequest, get_context, only
+from gridpact.community.views.history import LoggedRequest, describe_outcome, list_requests
+from gridpact.core.text.translation import Message
+
+_CHANNELS = {
+    "web": Message("Web app"),
+    "command": Message("Command"),
+    "python": Message("Python program"),
+    "inbox": Message("Automatic"),
+}
+
+
+@get(f"{PATH}/history", guards=[only(*AUDITORS)], sync_to_thread=True)
+def show_history(request: WebRequest) -> Response[str]:
+    """List who changed what. Auditors see members only by their ids on the ledger."""
+    context = get_context(request)
+    snapshot, is_office = context.community.read(), context.role is Role.OPERATOR
+    names = {person.id: person.member.name for person in snapshot.members if is_office}
+
+    def describe(row: LoggedRequest) -> str:
+        people = (row.author, row.member, names.get(row.author, ""), names.get(row.member, ""))
+        texts = map(context.translator.render, (row.title, describe_outcome(row)))
+        return " ".join((str(row.time.date()), *people, *texts))
+
+    return render(
+        request,
+        "network/history.html",
+        page=select_page(request, list_requests(snapshot.office), describe),
+        names=names,
+        is_office=is_office,
+        channels=_CHANNELS,
+        describe_outcome=describe_outcome,
+    )

@@ -1,0 +1,292 @@
+"""Actions on a period's documents: closing, cancelling and delivering them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import date, timedelta
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.actions.types import (
+    Action,
+    DirectAction,
+    Outcome,
+    Plan,
+    Session,
+    compute_digest,
+)
+from gridpact.community.contracts.listing import check_vat_status
+from gridpact.community.contracts.operator_allocation import describe_uncovered
+from gridpact.community.contracts.records import precedes_contracts
+from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.ledger_days import settled_day
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import LEDGER, command_line
+from gridpact.community.payments.balances import dues
+from gridpact.community.periods.cancellation import cancel, find_document
+from gridpact.community.periods.close import close, preview
+from gridpact.community.periods.design import Design, save_design
+from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
+from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters
+from gridpact.community.readings.completeness import assess_days
+from gridpact.community.readings.quality import find_period_marks
+from gridpact.core.text.translation import DayRange, Message, Money, Plain
+from gridpact.core.units import NANO_PER_CENT
+from gridpact.energy.tables.calendar import days_between
+from gridpact.node.client.submission import runs_by_itself
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+    from pathlib import Path
+
+    from gridpact.community.invoicing import Document
+    from gridpact.community.office import Office
+
+
+class IssuedFiles(NamedTuple):
+    """The PDFs of a closed period."""
+
+    paths: list[Path]
+    new: list[str]
+    """The numbers of those that were written now."""
+
+
+@dataclass(frozen=True)
+class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
+    """Issue a period's documents, or its replacements and missing files if it is closed."""
+
+    period: str
+    issue_date: date | None = None
+    name = "close"
+    finishes_first = True
+    outdated = Message("The documents have changed since your preview. Look at the preview again.")
+
+    @property
+    def title(self) -> Message:
+        return Message("Billing {period}", period=self.period)
+
+    def plan(self, office: Office, today: date) -> Plan[list[ClosedBill]]:
+        """Draft the documents."""
+        bills = preview(office, self.period, today, self.issue_date)
+        documents = [document for bill in bills for document in bill.documents]
+        # The check code changes with every block.
+        digest = compute_digest([replace(item, check_code="") for item in documents])
+        return Plan(bills, list(self._check(office, documents, today)), digest)
+
+    def apply(self, session: Session, preview: list[ClosedBill]) -> Outcome[IssuedFiles]:
+        """Issue the documents."""
+        office = session.office
+        before = {path.name for path in (office.folder / DOCUMENTS / self.period).glob("*.pdf")}
+        paths = close(
+            *(office, self.period, session.key, session.today, session.progress),
+            issue_date=self.issue_date,
+            drafted=preview,
+        )
+        new = [path.stem for path in paths if path.name not in before]
+        summary = Message("{count} document issued.", "{count} documents issued.", count=len(new))
+        advice = Message(
+            "Make a backup now: older ones lack invoices that the validators now have."
+        )
+        texts = [advice] if runs_by_itself(office.folder / LEDGER) else []
+        findings = list_findings("backup_needed", Level.WARNING, texts)
+        return Outcome(IssuedFiles(paths, new), summary, findings)
+
+    def _check(self, office: Office, documents: list[Document], today: date) -> Iterator[Finding]:
+        settings, people = office.settings, read_people(office.folder)
+        members = [person for person in people if not person.is_forgotten]
+        first_day, last_day = settings.days_of(self.period)
+        if precedes_contracts(office, self.period) and not read_bills(office, self.period):
+            text = Message(
+                "No contract covers this month. If neighbours already have an agreement, record "
+                "it under Contracts first."
+            )
+            yield Finding("no_contract", Level.CONFIRM, text)
+        sellers = {parse_issuer(item.number) for item in documents if not item.is_gift}
+        statuses = (check_vat_status(office, person) for person in members if person.id in sellers)
+        yield from list_findings("seller_vat_status", Level.CONFIRM, statuses)
+        if settings.has_contracts:
+            texts = describe_uncovered(office.entries, people, days_between(first_day, last_day))
+            yield from list_findings("energy_without_contract", Level.CONFIRM, texts)
+        day_before = first_day - timedelta(1)
+        earlier = settings.period(day_before)
+        is_settled = settled_day(office, day_before) is not None
+        if is_settled and not (read_bills(office, earlier) or precedes_contracts(office, earlier)):
+            text = Message(
+                "{period} is not billed yet. Usually the earlier period comes first.",
+                period=DayRange(*settings.days_of(earlier)),
+            )
+            yield Finding("earlier_period_open", Level.CONFIRM, text)
+        coverage = assess_days(office, members, first_day, last_day, today)
+        if meters := {meter for day in coverage for meter in day.estimated}:
+            text = Message(
+                "{count} meter has values that were not measured. The documents say so.",
+                "{count} meters have values that were not measured. The documents say so.",
+                count=len(meters),
+            )
+            yield Finding("estimated_values", Level.WARNING, text)
+        marks = find_period_marks(office, people, self.period).describe()
+        yield from list_findings("marked_values", Level.WARNING, marks)
+
+
+class Cancellation(NamedTuple):
+    """The PDF of a cancellation, and the period of its document."""
+
+    path: Path
+    period: str
+
+
+@dataclass(frozen=True)
+class CancelDocument(Action[None, Cancellation]):
+    """Cancel an invoice or a credit note, given by its number or its payment reference."""
+
+    number: str
+    name = "cancel"
+
+    @property
+    def title(self) -> Message:
+        return Message("Cancelling {number}", number=self.number)
+
+    def plan(self, office: Office, today: date) -> Plan[None]:
+        """Find the document, and the SEPA files that have its amount."""
+        _, bill, document = find_document(office, self.number)
+        texts = (
+            Message(
+                "{amount} for it is in the file {file} of {day}. If the bank does not have that "
+                "file yet, run `{command}` now. Otherwise `pay` settles the difference once the "
+                "bank has booked it.",
+                amount=amount,
+                file=file,
+                day=Plain(due.sent),
+                command=command_line("pay", office.folder, "--not-at-bank", file),
+            ).in_browser(
+                Message(
+                    "{amount} for this document is in the bank file {file}. If the bank does not "
+                    "have the file yet, withdraw it under Payments. Otherwise the difference is "
+                    "settled later.",
+                    amount=amount,
+                    file=due.file,
+                )
+            )
+            for due in dues(office)
+            if due.sent and document.number in due.item.documents
+            for amount in (Money(abs(due.cents) * NANO_PER_CENT, document.currency),)
+            for file in (due.file or "FILE",)
+        )
+        return Plan(None, list_findings("in_bank_file", Level.WARNING, texts), member=bill.member)
+
+    def apply(self, session: Session, preview: None) -> Outcome[Cancellation]:
+        """Issue the cancellation."""
+        path, period = cancel(session.office, self.number, session.key, session.today)
+        summary = Message("{number} is cancelled by {other}.", number=self.number, other=path.stem)
+        return Outcome(Cancellation(path, period), summary)
+
+
+@dataclass(frozen=True)
+class SendDocuments(Action[list[Letter], list[tuple[Letter, Message | None]]]):
+    """E-mail a period's unsent documents. The result has each letter with the server's error."""
+
+    period: str
+    again: Sequence[str] = ()
+    """The numbers of documents to send a second time."""
+    only_again: bool = False
+    """Whether members who get none of those documents are left for later."""
+    name = "send"
+
+    @property
+    def title(self) -> Message:
+        return Message("Sending the documents of {period}", period=self.period)
+
+    def plan(self, office: Office, today: date) -> Plan[list[Letter]]:
+        """List the letters that can be e-mailed."""
+        letters = [
+            letter
+            for letter in letters_of(office, self.period, self.again)
+            if not self.only_again or any(item.number in self.again for item in letter.documents)
+        ]
+        unconfirmed = (
+            Message(
+                "{number} to {name}: the mail server did not confirm it; ask the member, and if it "
+                "is missing add --again {number}",
+                number=number,
+                name=letter.name,
+            )
+            for letter in letters
+            for number in letter.unanswered
+        )
+        printed = (
+            Message(
+                "print for {name}, who has no valid e-mail address: {numbers}",
+                name=letter.name,
+                numbers=letter.numbers,
+            )
+            for letter in letters
+            if letter.documents and not letter.address
+        )
+        findings = [
+            *list_findings("mail_unconfirmed", Level.WARNING, unconfirmed),
+            *list_findings("no_mail_address", Level.NOTE, printed),
+        ]
+        mailed = [letter for letter in letters if letter.documents and letter.address]
+        return Plan(mailed, findings, needs_key=False)
+
+    def apply(
+        self, session: Session, preview: list[Letter]
+    ) -> Outcome[list[tuple[Letter, Message | None]]]:
+        """Send the letters."""
+        results = []
+        if preview:
+            password = session.read_mail_password()
+            for result in send_letters(session.office, self.period, preview, password, session.now):
+                results.append(result)
+                session.progress(len(results), len(preview))
+        failures = [
+            Message("Not sent to {name}: {error}", name=letter.name, error=error)
+            for letter, error in results
+            if error
+        ]
+        count = len(results) - len(failures)
+        summary = Message("{count} e-mail sent.", "{count} e-mails sent.", count=count)
+        findings = list_findings("mail_rejected", Level.WARNING, failures)
+        return Outcome(results, summary, findings, is_idle=not preview)
+
+
+@dataclass(frozen=True)
+class MarkDelivered(DirectAction[int]):
+    """Record that the documents that cannot be e-mailed were delivered on paper."""
+
+    period: str
+    name = "mark-delivered"
+    needs_key = False
+
+    @property
+    def title(self) -> Message:
+        return Message("Delivering the documents of {period} on paper", period=self.period)
+
+    def apply(self, session: Session, preview: None) -> Outcome[int]:
+        """Record the delivery, and return the number of documents."""
+        letters = by_hand(session.office, letters_of(session.office, self.period))
+        hand_over(session.office, self.period, letters, session.now)
+        count = sum(len(letter.documents) for letter in letters)
+        summary = Message(
+            "{count} document marked as delivered.",
+            "{count} documents marked as delivered.",
+            count=count,
+        )
+        return Outcome(count, summary)
+
+
+@dataclass(frozen=True)
+class SaveDesign(DirectAction[None]):
+    """Store the logo and the texts of new documents."""
+
+    design: Design
+    logo: bytes = b""
+    name = "design"
+    needs_key = False
+    title = Message("Changing the logo and texts of documents")
+
+    def apply(self, session: Session, preview: None) -> Outcome[None]:
+        """Store the design."""
+        save_design(session.office.folder, self.design, self.logo)
+        return Outcome(None, Message("Saved. It applies to all new documents."))

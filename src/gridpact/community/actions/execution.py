@@ -1,0 +1,147 @@
+"""Execution of actions: each request is applied at most once, and its outcome is logged."""
+
+from __future__ import annotations
+
+import getpass
+from contextlib import suppress
+from dataclasses import dataclass, field
+from secrets import token_hex
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.requests import (
+    Channel,
+    LoggedRequest,
+    delete_request,
+    finish_request,
+    insert_request,
+    select_requests,
+)
+from gridpact.community.findings import Level
+from gridpact.core.codec import sha256
+from gridpact.core.errors import GridpactError, InputError, Problem, StoreError
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.community.actions.types import Action, Outcome, Plan, Preview, Result, Session
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """The origin of an action."""
+
+    channel: Channel
+    author: str
+    id: str = field(default_factory=token_hex)
+    """A value that is the same if the request is sent again, and otherwise unique."""
+    values: str = field(default="", repr=False)
+    """The request's input in any form. With other values, a repeated id is a new request."""
+
+    @property
+    def hashed_id(self) -> str:
+        """The id as it is stored. Ids of different authors never collide."""
+        return sha256(repr((self.channel, self.author, self.id)).encode()).hex()
+
+    @property
+    def fingerprint(self) -> str:
+        """A hash of the values. The id is not stored, so it keeps them from being guessed."""
+        return sha256(repr((self.id, self.values)).encode()).hex()
+
+
+def get_system_user() -> str:
+    """Return the name of the operating system's user, the author of commands and programs."""
+    try:
+        return getpass.getuser()
+    except (KeyError, OSError):  # A container's user may have no name.
+        return "unknown"
+
+
+def find_outcome(folder: Path, request: Request) -> LoggedRequest | None:
+    """Return the stored outcome of a repeated request; None if it is new or has failed before.
+
+    The caller makes sure that the first attempt is not still running.
+
+    Raises:
+        InputError: the first attempt was interrupted, so its change may have been made.
+    """
+    latest = next(iter(select_requests(folder, request.hashed_id)), None)
+    if latest is None or latest.fingerprint != request.fingerprint or latest.state == "failed":
+        return None
+    if latest.state == "started":
+        text = Message(
+            "This request was sent before and was interrupted, so it is not repeated. Check "
+            "whether its change was made. If not, enter it again as a new request."
+        )
+        raise InputError([Problem("", text)])
+    return latest
+
+
+def make_plan(action: Action[Preview, Result], session: Session, seen: str = "") -> Plan[Preview]:
+    """Plan an action that is about to be applied.
+
+    Args:
+        seen: the digest of the plan that a person has confirmed, if there was a preview.
+    Raises:
+        InputError: the action is not possible, or its plan differs from the confirmed one.
+    """
+    if action.finishes_first and session.office.has_pending:
+        session.office.finish(session.key)
+    plan = action.plan(session.office, session.today)
+    require_seen(action, plan, seen)
+    return plan
+
+
+def require_seen(action: Action[Preview, Result], plan: Plan[Preview], seen: str) -> None:
+    """Raise InputError if a person has confirmed a plan with another digest."""
+    if seen and seen != plan.digest:
+        raise InputError([Problem("", action.outdated)])
+
+
+def require_no_warnings(plan: Plan[Preview], where: str) -> None:
+    """Raise InputError if a plan has findings other than notes."""
+    if codes := dict.fromkeys(item.code for item in plan.findings if item.level != Level.NOTE):
+        text = Message("Nothing was changed, because of warnings: {codes}.", codes=", ".join(codes))
+        raise InputError([Problem(where, text)])
+
+
+def apply_plan(
+    action: Action[Preview, Result], plan: Plan[Preview], session: Session, request: Request
+) -> Outcome[Result]:
+    """Apply a plan that was made under the lock that the caller still holds."""
+    folder = session.office.folder
+    if plan.needs_key:
+        _ = session.key  # A wrong passphrase must not leave a row in the log.
+    # The row is written first, so that no change is ever made without it.
+    number = insert_request(
+        folder,
+        LoggedRequest(
+            number=0,
+            id=request.hashed_id,
+            fingerprint=request.fingerprint,
+            time=session.now,
+            channel=request.channel,
+            author=request.author,
+            action=action.name,
+            title=action.title,
+            member=plan.member,
+        ),
+    )
+    try:
+        outcome = action.apply(session, plan.preview)
+    except GridpactError:
+        with suppress(StoreError):  # The first error explains a full disk better.
+            finish_request(folder, number, None, plan.findings)
+        raise
+    if outcome.is_idle:
+        delete_request(folder, number)
+    else:
+        finish_request(folder, number, outcome.summary, [*plan.findings, *outcome.findings])
+    return outcome
+
+
+def perform(
+    action: Action[Preview, Result], session: Session, request: Request, seen: str = ""
+) -> Outcome[Result]:
+    """Plan an action and apply it; see `make_plan`."""
+    return apply_plan(action, make_plan(action, session, seen), session, request)

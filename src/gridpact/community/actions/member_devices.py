@@ -1,0 +1,116 @@
+"""Actions on what acts for a member: its key, its meter's key and its agent's instructions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from gridpact.community.actions.types import Action, Outcome, Plan, Result, Session
+from gridpact.community.agents import replace_instructions
+from gridpact.community.membership.directory import person_named, read_people
+from gridpact.community.membership.keys import is_key_pending, key_changes, replace_member_key
+from gridpact.community.membership.types import Person
+from gridpact.community.trading.meters import issue_device_key, revoke_device_key
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from datetime import date
+    from pathlib import Path
+
+    from gridpact.community.office import Office
+
+
+@dataclass(frozen=True)
+class _MemberAction(Action[Person, Result]):
+    member: Person | str
+    """The member, or its id, number, name or e-mail address."""
+
+    def plan(self, office: Office, today: date) -> Plan[Person]:
+        """Find the member."""
+        people = read_people(office.folder)
+        if isinstance(self.member, str):
+            person = person_named(people, self.member, "member")
+        else:  # Its key may have changed since the caller read it.
+            person = next(item for item in people if item.id == self.member.id)
+        return Plan(person, member=person.id)
+
+
+@dataclass(frozen=True)
+class ReplaceInstructions(_MemberAction[None]):
+    """Replace the standing instructions of a member's agent."""
+
+    instructions: Mapping[str, Any]
+    name = "instruct"
+    title = Message("Changing standing instructions")
+
+    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+        """Sign the instructions with the member's key."""
+        replace_instructions(session.office, preview, self.instructions, session.key)
+        return Outcome(None, Message("The instructions were saved."))
+
+
+@dataclass(frozen=True)
+class ReplaceMemberKey(_MemberAction[Person]):
+    """Give a member its own key, or without one a new key that the office holds."""
+
+    public_key: bytes | None = None
+    name = "member-key"
+    title = Message("Replacing a member's key")
+
+    def apply(self, session: Session, preview: Person) -> Outcome[Person]:
+        """Replace the key, or announce the new one."""
+        person = replace_member_key(session.office, preview.id, self.public_key, session.key)
+        return Outcome(person, _describe_key(session.office, person))
+
+
+@dataclass(frozen=True)
+class CompleteMemberKey(_MemberAction[None]):
+    """Put an announced key in force, if its delay has passed or a validator has approved it."""
+
+    name = "complete-member-key"
+    title = Message("Replacing a member's key")
+
+    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+        """Send the key again."""
+        session.office.finish(session.key)
+        session.office.write(key_changes(session.office, [preview]), session.key)
+        return Outcome(None, _describe_key(session.office, preview))
+
+
+@dataclass(frozen=True)
+class IssueMeterKey(_MemberAction[None]):
+    """Give a member's meter a new key, and write the only copy to a device file."""
+
+    server: str
+    path: Path
+    name = "meter-key"
+    title = Message("Issuing a meter's key")
+
+    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+        """Write the file, and register the key."""
+        session.office.require_trading()
+        session.office.finish(session.key)
+        issue_device_key(session.office, preview, self.server, self.path, session.key)
+        return Outcome(None, Message("The meter has a new key."))
+
+
+@dataclass(frozen=True)
+class RevokeMeterKey(_MemberAction[None]):
+    """Stop a member's device from reporting."""
+
+    name = "revoke-meter-key"
+    title = Message("Revoking a meter's key")
+
+    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+        """Register a key that nobody holds."""
+        session.office.require_trading()
+        session.office.finish(session.key)
+        revoke_device_key(session.office, preview, session.key)
+        return Outcome(None, Message("The device can no longer report readings."))
+
+
+def _describe_key(office: Office, person: Person) -> Message:
+    if is_key_pending(office, person):
+        return Message("The new key is announced, but not in force yet.")
+    return Message("The ledger has the member's new key.")

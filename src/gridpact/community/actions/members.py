@@ -1,0 +1,219 @@
+"""Actions on members: the member table, single edits, applications and erasure."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from gridpact.community.actions.types import (
+    Action,
+    DirectAction,
+    Outcome,
+    Plan,
+    Session,
+    compute_digest,
+)
+from gridpact.community.contracts.supplier_duties import list_member_warnings
+from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.membership.admission import (
+    approve_application,
+    plan_approval,
+    reject_application,
+)
+from gridpact.community.membership.applications import find_application
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.editing import Edit, plan_edit
+from gridpact.community.membership.erasure import Erasure, describe_erasures, find_person, forget
+from gridpact.community.membership.fields import LABELS, Fields, format_member, read_sites
+from gridpact.community.membership.registration import Update, apply_update, update_of
+from gridpact.community.membership.types import Person
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, join_messages
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+    from datetime import date
+    from pathlib import Path
+
+    from gridpact.community.office import Office
+
+
+def compute_version(office: Office, people: Iterable[Person]) -> str:
+    """Return a digest of members' data, by which a form notices that they changed meanwhile."""
+    members = list(people)
+    sites = read_sites(office, members)
+    return compute_digest([format_member(person.member, sites[person.id]) for person in members])
+
+
+@dataclass(frozen=True)
+class ImportMembers(Action[Update, None]):
+    """Read a member table: register new members, update others, and settle affected days."""
+
+    table: Path
+    name = "members"
+    title = Message("Importing the member table")
+    outdated = Message(
+        "Members were changed after the preview, and the table could undo that. "
+        "Check the preview again."
+    )
+
+    def plan(self, office: Office, today: date) -> Plan[Update]:
+        """Compare the table with the stored members."""
+        update = update_of(office, self.table)
+        version = compute_version(office, read_people(office.folder))
+        digest = compute_digest((version, update.joined, update.changed))
+        return Plan(update, _check_update(office, update), digest)
+
+    def apply(self, session: Session, preview: Update) -> Outcome[None]:
+        """Store the members."""
+        apply_update(session.office, preview, session.key)
+        summary = Message(
+            "The member table was imported: {joined} new, {changed} changed.",
+            joined=len(preview.joined),
+            changed=len(preview.changed),
+        )
+        duties = list_member_warnings(session.office) if preview.joined or preview.changed else []
+        return Outcome(None, summary, list_findings("supplier_duties", Level.WARNING, duties))
+
+
+@dataclass(frozen=True)
+class EditMember(Action[Edit, Person]):
+    """Add a member, or replace the fields of one."""
+
+    fields: Fields
+    member_id: str = ""
+    version: str | None = None
+    """The `compute_version` of the member from which the fields were filled, if it is known."""
+    name = "edit-member"
+
+    @property
+    def title(self) -> Message:
+        return Message("Changing a member") if self.member_id else Message("Adding a member")
+
+    def plan(self, office: Office, today: date) -> Plan[Edit]:
+        """Check the fields, and that nobody else has changed the member meanwhile."""
+        edit = plan_edit(office, self.fields, self.member_id)
+        if self.member_id and self.version is not None and edit.update.changed:
+            stored = (item for item in read_people(office.folder) if item.id == self.member_id)
+            if compute_version(office, stored) != self.version:
+                text = Message(
+                    "This member was changed after you opened the form. Open it again, and repeat "
+                    "your change."
+                )
+                raise InputError([Problem("", text)])
+        return Plan(edit, _check_update(office, edit.update), member=edit.person.id)
+
+    def apply(self, session: Session, preview: Edit) -> Outcome[Person]:
+        """Store the member."""
+        office = session.office
+        before = _read_fields(office, self.member_id)
+        apply_update(office, preview.update, session.key)
+        if not self.member_id:
+            return Outcome(preview.person, Message("The member was added."))
+        after = _read_fields(office, self.member_id)
+        # The fields of metering points are numbered, as in `price-0`.
+        changed = {name.partition("-")[0] for name, _ in before.items() ^ after.items()}
+        labels = [label for name, label in LABELS.items() if name in changed]
+        summary = Message("Changed: {fields}.", fields=join_messages(", ", *labels))
+        return Outcome(preview.person, summary if labels else Message("Nothing has changed."))
+
+
+@dataclass(frozen=True)
+class ApproveApplication(Action[Edit, Person]):
+    """Admit an applicant with the fields as the office has corrected them."""
+
+    number: int
+    fields: Fields
+    name = "approve-application"
+
+    @property
+    def title(self) -> Message:
+        return Message("Approving application {number}", number=str(self.number))
+
+    def plan(self, office: Office, today: date) -> Plan[Edit]:
+        """Check the fields."""
+        if (application := find_application(office.folder, self.number)) is None:
+            raise InputError([Problem("", Message("This application no longer exists."))])
+        edit = plan_approval(office, application, self.fields)
+        return Plan(edit, _check_update(office, edit.update), member=edit.person.id)
+
+    def apply(self, session: Session, preview: Edit) -> Outcome[Person]:
+        """Register the member."""
+        approve_application(session.office, self.number, self.fields, session.key)
+        return Outcome(preview.person, Message("The application was approved."))
+
+
+@dataclass(frozen=True)
+class RejectApplication(DirectAction[None]):
+    """Delete an application."""
+
+    number: int
+    name = "reject-application"
+    needs_key = False
+
+    @property
+    def title(self) -> Message:
+        return Message("Rejecting application {number}", number=str(self.number))
+
+    def apply(self, session: Session, preview: None) -> Outcome[None]:
+        """Delete the application."""
+        reject_application(session.office, self.number)
+        return Outcome(None, Message("The application was rejected and deleted."))
+
+
+@dataclass(frozen=True)
+class EraseMember(Action[Person, Erasure]):
+    """Erase the personal data of a former member, given by name, number or id."""
+
+    member: str
+    name = "forget"
+    title = Message("Erasing a member")
+
+    def plan(self, office: Office, today: date) -> Plan[Person]:
+        """Find the member."""
+        person = find_person(read_people(office.folder), self.member)
+        return Plan(person, member=person.id)
+
+    def apply(self, session: Session, preview: Person) -> Outcome[Erasure]:
+        """Erase the member."""
+        erasure = forget(session.office, preview.id, session.key)
+        progress = describe_erasures(session.office, preview.id)
+        copies = Message("Earlier backups and exported tables still contain the data.")
+        findings = [
+            *list_findings("erasure_progress", Level.NOTE, progress),
+            Finding("copies_remain", Level.NOTE, copies),
+        ]
+        if erasure.until is not None:
+            text = Message(
+                "By law, the member's invoices must be kept until {day}.", day=erasure.until
+            )
+            findings.append(Finding("documents_retained", Level.NOTE, text))
+        return Outcome(erasure, Message("The member was erased."), findings)
+
+
+def _read_fields(office: Office, member_id: str) -> Fields:
+    people = [person for person in read_people(office.folder) if person.id == member_id]
+    return format_member(people[0].member, read_sites(office, people)[member_id]) if people else {}
+
+
+def _check_update(office: Office, update: Update) -> list[Finding]:
+    stored = {person.id: person.member for person in read_people(office.folder)}
+    pairs = [(stored[item.id], item.member) for item in update.people if item.id in stored]
+    findings = []
+    if any(old.name != new.name for old, new in pairs):
+        text = Message(
+            "A renamed member keeps their account, invoices and mandate. If somebody else has "
+            "moved in, end the membership and add a new member instead."
+        )
+        findings.append(Finding("member_renamed", Level.WARNING, text))
+    if any(old.party.iban != new.party.iban for old, new in pairs):
+        text = Message(
+            "A bank account changes, which affects all further direct debits and payouts. Make "
+            "sure that the request came from the member."
+        )
+        findings.append(Finding("bank_account_changed", Level.WARNING, text))
+    return [
+        *findings,
+        *list_findings("member_remark", Level.WARNING, update.remarks),
+        *list_findings("correction", Level.NOTE, update.corrections),
+    ]

@@ -1,0 +1,333 @@
+"""Actions on members' payments: bank statements, cash, write-offs, refunds and SEPA files."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date, datetime, time
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.actions.types import (
+    Action,
+    DirectAction,
+    Outcome,
+    Plan,
+    Session,
+    compute_digest,
+)
+from gridpact.community.banking import OpenItem, SepaFiles
+from gridpact.community.database.bank import PENDING, Entry
+from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.office import command_line
+from gridpact.community.payments import bookings
+from gridpact.community.payments.balances import entries_of, read_owners
+from gridpact.community.payments.batches import files_for_bank, prepare, take_back
+from gridpact.community.payments.bookings import Draft, Report
+from gridpact.community.payments.cash import record_cash_payment
+from gridpact.community.payments.direct import mark_paid, unmark_paid
+from gridpact.community.payments.imports import undo_import
+from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.restore import require_confirmed_restore, require_matched_entries
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from gridpact.community.office import Office
+
+OUTDATED = Message(
+    "The payments have changed since this page was shown, or this step is done already. "
+    "Check the current state before you try again."
+)
+
+
+@dataclass(frozen=True)
+class BookPayments(Action[Draft, Report]):
+    """Book bank statements, and decide entries; the fields are those of `draft_booking`."""
+
+    files: Sequence[Path] = ()
+    paid: Mapping[str, str] = field(default_factory=dict)
+    ignored: Sequence[str] = ()
+    duplicates: Sequence[str] = ()
+    references: Sequence[str] = ()
+    answers: Mapping[str, str | None] = field(default_factory=dict)
+    only_unmatched: bool = False
+    """Whether the request is outdated if one of its entries has been booked meanwhile."""
+    name = "book"
+    outdated = OUTDATED
+
+    @property
+    def title(self) -> Message:
+        return Message("Import bank statement") if self.files else Message("Matching bank entries")
+
+    def plan(self, office: Office, today: date) -> Plan[Draft]:
+        """Read the statements, and match their rows."""
+        draft = bookings.draft_booking(
+            office,
+            self.files,
+            today,
+            self.references,
+            self.ignored,
+            self.paid,
+            duplicates=self.duplicates,
+            **self.answers,
+        )
+        report = draft.preview()
+        if self.only_unmatched and any(
+            old and old.state not in PENDING for old, _ in report.changes
+        ):
+            raise InputError([Problem("", OUTDATED)])
+        decisions = [new for _, new in report.changes], [item.entry for item in report.unmatched]
+        return Plan(draft, digest=compute_digest(decisions))
+
+    def apply(self, session: Session, preview: Draft) -> Outcome[Report]:
+        """Write the bookings."""
+        report = preview.commit(session.key)
+        if not self.files:
+            labels = ", ".join(entry.label for _, entry in report.changes)
+            summary = Message("Decided: {entries}.", entries=labels)
+            return Outcome(report, summary if labels else Message("Nothing was changed."))
+        summary = Message(
+            "Bank statement imported. {count} payment needs matching.",
+            "Bank statement imported. {count} payments need matching.",
+            count=len(report.unmatched),
+        )
+        return Outcome(report, summary if report.unmatched else Message("Bank statement imported."))
+
+
+@dataclass(frozen=True)
+class UndoBookings(DirectAction[list[Entry]]):
+    """Reverse bookings or write-offs. The result has the entries as they were before."""
+
+    entries: Sequence[str]
+    name = "undo"
+    title = Message("Undoing a booking")
+
+    def apply(self, session: Session, preview: None) -> Outcome[list[Entry]]:
+        """Reverse the bookings."""
+        undone = bookings.undo(session.office, self.entries, session.key)
+        return Outcome(undone, Message("Entry {entry} was undone.", entry=", ".join(self.entries)))
+
+
+@dataclass(frozen=True)
+class UndoImport(DirectAction[int]):
+    """Take the latest statement out of the books; the fields are those of `undo_import`."""
+
+    added: range
+    matched: Sequence[int] = ()
+    name = "undo-import"
+    title = Message("Undoing the import of a bank statement")
+
+    def apply(self, session: Session, preview: None) -> Outcome[int]:
+        """Remove the rows, and return their number."""
+        count = undo_import(session.office, self.added, self.matched, session.key)
+        summary = Message(
+            "The import was undone: {count} row is no longer in the books.",
+            "The import was undone: {count} rows are no longer in the books.",
+            count=count,
+        )
+        return Outcome(count, summary if count else Message("The import was already undone."))
+
+
+@dataclass(frozen=True)
+class RecordCashPayment(Action[list[OpenItem], Entry]):
+    """Book cash on an invoice or a credit note, in the direction of its open amount."""
+
+    invoice: str
+    cents: int
+    day: date
+    text: str = ""
+    name = "cash-payment"
+    outdated = OUTDATED
+
+    @property
+    def title(self) -> Message:
+        return Message("Booking cash on {invoice}", invoice=self.invoice)
+
+    def plan(self, office: Office, today: date) -> Plan[list[OpenItem]]:
+        """Find the open amount."""
+        if self.day > today:
+            raise InputError([Problem("day", Message("Enter a date up to {day}.", day=today))])
+        return _plan_items(office, [self.invoice])
+
+    def apply(self, session: Session, preview: list[OpenItem]) -> Outcome[Entry]:
+        """Book the payment."""
+        office = session.office
+        entry = record_cash_payment(
+            office, self.invoice, self.cents, self.day, self.text, session.key
+        )
+        amount = _to_money(office, self.cents)
+        return Outcome(entry, Message("A cash payment of {amount} was booked.", amount=amount))
+
+
+@dataclass(frozen=True)
+class WriteOff(Action[list[OpenItem], list[Entry]]):
+    """Write off the small amounts that remain on invoices."""
+
+    invoices: Sequence[str]
+    name = "write-off"
+    outdated = OUTDATED
+
+    @property
+    def title(self) -> Message:
+        return Message("Writing off the rest of {invoice}", invoice=", ".join(self.invoices))
+
+    def plan(self, office: Office, today: date) -> Plan[list[OpenItem]]:
+        """Find the open amounts."""
+        return _plan_items(office, self.invoices)
+
+    def apply(self, session: Session, preview: list[OpenItem]) -> Outcome[list[Entry]]:
+        """Book the write-offs."""
+        entries = bookings.write_off(session.office, self.invoices, session.key, session.today)
+        amount = _to_money(session.office, sum(abs(entry.row.cents) for entry in entries))
+        summary = Message("{amount} was written off.", amount=amount)
+        return Outcome(entries, summary if entries else Message("Nothing is open on this invoice."))
+
+
+@dataclass(frozen=True)
+class ConfirmRefunds(Action[list[OpenItem], list[OpenItem]]):
+    """Release overpayments for the next payout."""
+
+    invoices: Sequence[str]
+    name = "refund"
+    outdated = OUTDATED
+
+    @property
+    def title(self) -> Message:
+        return Message("Confirming the refund on {invoice}", invoice=", ".join(self.invoices))
+
+    def plan(self, office: Office, today: date) -> Plan[list[OpenItem]]:
+        """Find the overpaid amounts."""
+        return _plan_items(office, self.invoices, needs_key=False)
+
+    def apply(self, session: Session, preview: list[OpenItem]) -> Outcome[list[OpenItem]]:
+        """Release the amounts."""
+        items = bookings.confirm_refunds(session.office, self.invoices)
+        amount = _to_money(session.office, -sum(item.open_cents for item in items))
+        return Outcome(items, Message("The next payout refunds {amount}.", amount=amount))
+
+
+class BankFiles(NamedTuple):
+    """The SEPA files that were written."""
+
+    summaries: dict[Path, str]
+    left_out: list[Problem]
+    """The reasons for the payments that are in no file."""
+
+
+@dataclass(frozen=True)
+class CreateBankFiles(Action[SepaFiles, BankFiles]):
+    """Write the SEPA files with the direct debits and payouts for the open amounts."""
+
+    name = "bank-files"
+    title = Message("Create SEPA files")
+    outdated = OUTDATED
+
+    def plan(self, office: Office, today: date) -> Plan[SepaFiles]:
+        """List the payments."""
+        require_confirmed_restore(office)
+        require_matched_entries(office)
+        files = files_for_bank(office, datetime.combine(today, time()))
+        findings = [
+            *list_findings("payment_left_out", Level.WARNING, files.left_out),
+            *check_unmatched_entries(office),
+        ]
+        return Plan(files, findings, compute_digest(files.batches), needs_key=False)
+
+    def apply(self, session: Session, preview: SepaFiles) -> Outcome[BankFiles]:
+        """Write the files."""
+        written, left_out = prepare(session.office, session.now)
+        summary = Message(
+            "{count} SEPA file was created. Download and upload it in your online banking.",
+            "{count} SEPA files were created. Download and upload them in your online banking.",
+            count=len(written),
+        )
+        others = (problem for problem in left_out if problem not in preview.left_out)
+        return Outcome(
+            BankFiles(written, left_out),
+            summary if written else Message("Nothing to collect or pay out"),
+            list_findings("payment_left_out", Level.WARNING, others),
+        )
+
+
+def check_unmatched_entries(office: Office) -> list[Finding]:
+    """Warn that a direct debit may collect what an unmatched bank entry has paid."""
+    count = sum(entry.state in PENDING for entry in entries_of(office).values())
+    text = Message(
+        "Members may have paid with {count} unmatched bank row. See `{command} --unmatched`.",
+        "Members may have paid with {count} unmatched bank rows. See `{command} --unmatched`.",
+        count=count,
+        command=command_line("pay", office.folder),
+    )
+    return [Finding("unmatched_entries", Level.WARNING, text)] if count else []
+
+
+class Withdrawal(NamedTuple):
+    """A summary of a withdrawn file, and the documents that still announce its payments."""
+
+    summary: str
+    outdated: list[tuple[str, str]]
+    """The number and the period of each such document."""
+
+
+@dataclass(frozen=True)
+class WithdrawBankFile(DirectAction[Withdrawal]):
+    """Withdraw a SEPA file that the bank did not execute, so that its payments are made again."""
+
+    file: str
+    name = "withdraw-file"
+    needs_key = False
+    title = Message("Withdrawing a SEPA file")
+
+    def apply(self, session: Session, preview: None) -> Outcome[Withdrawal]:
+        """Withdraw the file."""
+        summary = Message("{file} was withdrawn. Do not send it to the bank.", file=self.file)
+        return Outcome(Withdrawal(*take_back(session.office, self.file)), summary)
+
+
+@dataclass(frozen=True)
+class MarkDirectInvoice(Action[None, None]):
+    """Record a seller's statement that a direct invoice is paid, or take it back."""
+
+    seller: str
+    number: str
+    cents: int
+    """The amount that the seller has seen."""
+    is_paid: bool
+    name = "mark-paid"
+
+    @property
+    def title(self) -> Message:
+        return Message("Marking the payment of a direct invoice")
+
+    def plan(self, office: Office, today: date) -> Plan[None]:
+        """Return an empty plan."""
+        return Plan(None, member=self.seller, needs_key=False)
+
+    def apply(self, session: Session, preview: None) -> Outcome[None]:
+        """Store the mark."""
+        if not self.is_paid:
+            unmark_paid(session.office, self.seller, self.number, self.cents)
+            return Outcome(None, Message("{number} is open again.", number=self.number))
+        mark_paid(session.office, self.seller, self.number, self.cents, session.today)
+        text = Message("{number} is marked as paid. The buyer sees that too.", number=self.number)
+        return Outcome(None, text)
+
+
+def compute_item_digest(*items: OpenItem) -> str:
+    """Return the digest of a plan that settles these open amounts."""
+    return compute_digest([item.open_cents for item in items])
+
+
+def _plan_items(
+    office: Office, invoices: Sequence[str], *, needs_key: bool = True
+) -> Plan[list[OpenItem]]:
+    books = Reconciliation(office)
+    items = [books.matcher.items[books.find_reference(name)] for name in invoices]
+    member = read_owners(office)[items[0].reference] if len(items) == 1 else ""
+    return Plan(items, (), compute_item_digest(*items), member, needs_key)
+
+
+def _to_money(office: Office, cents: int) -> Money:
+    return Money(cents * NANO_PER_CENT, office.settings.currency)

@@ -1,0 +1,189 @@
+"""Actions on meter readings: imports, estimates, the inbox and remembered formats."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from gridpact.community.actions.types import (
+    Action,
+    DirectAction,
+    Outcome,
+    Plan,
+    Session,
+    compute_digest,
+)
+from gridpact.community.findings import Level, list_findings
+from gridpact.community.readings.formats import forget_format
+from gridpact.community.readings.gap_filling import GapFilling, plan_gap_filling
+from gridpact.community.readings.importer import (
+    Import,
+    differences_file,
+    import_of,
+    keep_findings,
+    require_past,
+)
+from gridpact.community.readings.inbox import MIN_AGE_S, InboxReport, process_inbox, reject_file
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.office import Office
+    from gridpact.energy.metering.profile import FormatProfile
+
+
+@dataclass(frozen=True)
+class ImportReadings(Action[Import, list[Path]]):
+    """Import meter files. The result lists the formats that are remembered from now on."""
+
+    files: Sequence[Path]
+    estimate: bool = False
+    """Whether gaps and missing days are filled from the week before."""
+    settings: Mapping[str, str] = field(default_factory=dict)
+    """Format details that the files do not state, such as `{"unit": "wh"}`."""
+    profiles: Sequence[FormatProfile] = ()
+    name = "import"
+    title = Message("Importing readings")
+
+    def plan(self, office: Office, today: date) -> Plan[Import]:
+        """Compare the files with the ledger."""
+        plan = import_of(
+            office, self.files, self.settings, estimates=self.estimate, mapped=self.profiles
+        )
+        require_past(plan, today, self.files)
+        findings = [
+            *list_findings("unusual_amount", Level.CONFIRM, plan.comparison.outliers),
+            *list_findings("doubtful_readings", Level.WARNING, plan.doubts),
+            *list_findings("gross_values", Level.WARNING, plan.gross_values),
+            *list_findings("incomplete_days", Level.WARNING, plan.skipped_days),
+            *list_findings("marked_values", Level.WARNING, plan.quality),
+            *list_findings(
+                "allocation_differs", Level.WARNING, [_describe_differences(office, plan)]
+            ),
+            *list_findings("correction", Level.NOTE, plan.corrections),
+            *list_findings("estimated_days", Level.NOTE, plan.estimates),
+            *list_findings("waiting_days", Level.NOTE, plan.waits),
+        ]
+        digest = compute_digest((plan.digests, plan.days, plan.changes))
+        return Plan(plan, findings, digest, needs_key=bool(plan.tasks))
+
+    def apply(self, session: Session, preview: Import) -> Outcome[list[Path]]:
+        """Write the readings, and settle the days that are complete."""
+        if preview.tasks:
+            session.office.write(preview.tasks, session.key, session.progress)
+        summary = Message(
+            "Readings imported. {count} day is complete.",
+            "Readings imported. {count} days are complete.",
+            count=len(preview.settled),
+        )
+        return Outcome(keep_findings(session.office, preview), summary)
+
+
+def _describe_differences(office: Office, plan: Import) -> Message | None:
+    if not plan.differences:
+        return None
+    return Message(
+        "the grid operator's allocation is billed; the {key} key would allocate {count} reading "
+        "differently, see {file}",
+        "the grid operator's allocation is billed; the {key} key would allocate {count} readings "
+        "differently, see {file}",
+        count=len(plan.differences),
+        key=office.sharing_key,
+        file=str(differences_file(office, plan)),
+    ).in_browser(
+        Message(
+            "The grid operator's allocation is billed. The community's key would allocate {count} "
+            "reading differently.",
+            "The grid operator's allocation is billed. The community's key would allocate {count} "
+            "readings differently.",
+            count=len(plan.differences),
+        )
+    )
+
+
+@dataclass(frozen=True)
+class FillGaps(Action[GapFilling, None]):
+    """Estimate the missing readings of a range of days, both included."""
+
+    first_day: date
+    last_day: date
+    name = "fill-gaps"
+    title = Message("Filling gaps")
+
+    def plan(self, office: Office, today: date) -> Plan[GapFilling]:
+        """Estimate the readings."""
+        if self.last_day >= today:
+            raise InputError([Problem("last", Message("Choose days that are over."))])
+        if self.last_day < self.first_day:
+            text = Message("The last day must not be before the first.")
+            raise InputError([Problem("last", text)])
+        plan = plan_gap_filling(office, self.first_day, self.last_day)
+        findings = list_findings("correction", Level.NOTE, map(str, plan.changes))
+        return Plan(plan, findings, compute_digest((plan.settled, plan.changes)))
+
+    def apply(self, session: Session, preview: GapFilling) -> Outcome[None]:
+        """Write the estimates, and settle the days that they complete."""
+        session.office.write(preview.tasks, session.key, session.progress)
+        summary = Message(
+            "Gaps filled. {count} day is complete.",
+            "Gaps filled. {count} days are complete.",
+            count=len(preview.settled),
+        )
+        return Outcome(None, summary)
+
+
+@dataclass(frozen=True)
+class ProcessInbox(DirectAction[InboxReport]):
+    """Import the inbox's files that need no decision, and hold the others."""
+
+    now_s: float
+    """The wall clock in Unix seconds, with which the files' times are compared."""
+    min_age_s: int = MIN_AGE_S
+    name = "inbox"
+    needs_key = False  # An empty inbox needs no passphrase.
+    title = Message("Checking the inbox")
+
+    def apply(self, session: Session, preview: None) -> Outcome[InboxReport]:
+        """Process the files."""
+        report = process_inbox(session.office, lambda: session.key, self.now_s, self.min_age_s)
+        summary = Message(
+            "Inbox checked. Imported: {imported}. Waiting for you: {held}. Still arriving: {new}.",
+            imported=len(report.imported),
+            held=len(report.held),
+            new=len(report.arriving),
+        )
+        return Outcome(report, summary, is_idle=not report.imported)
+
+
+@dataclass(frozen=True)
+class RejectInboxFile(DirectAction[None]):
+    """Move a held file out of the inbox without importing it."""
+
+    file: str
+    name = "reject-file"
+    needs_key = False
+    title = Message("Rejecting a file of the inbox")
+
+    def apply(self, session: Session, preview: None) -> Outcome[None]:
+        """Move the file."""
+        reject_file(session.office.folder, self.file)
+        return Outcome(None, Message("The file was moved to inbox/rejected."))
+
+
+@dataclass(frozen=True)
+class ForgetFormat(DirectAction[None]):
+    """Delete a remembered format of meter files."""
+
+    format_name: str
+    name = "forget-format"
+    needs_key = False
+    title = Message("Deleting a file format")
+
+    def apply(self, session: Session, preview: None) -> Outcome[None]:
+        """Delete the format."""
+        forget_format(session.office.folder, self.format_name)
+        return Outcome(None, Message("The format was deleted. Imported readings are kept."))

@@ -1,0 +1,164 @@
+"""Actions that write and send reminders for overdue invoices."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from gridpact.community.actions.payments import OUTDATED
+from gridpact.community.actions.types import (
+    Action,
+    DirectAction,
+    Outcome,
+    Plan,
+    Session,
+    compute_digest,
+)
+from gridpact.community.books.invoice_list import list_invoices
+from gridpact.community.books.records import Records, read_records
+from gridpact.community.books.reminders import (
+    DAYS,
+    DAYS_MAX,
+    Reason,
+    issue_reminders,
+    plan_reminders,
+    send_reminders,
+)
+from gridpact.community.database.bank import PENDING
+from gridpact.community.database.reminders import Reminder
+from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.books.invoice_list import InvoiceRow
+    from gridpact.community.office import Office
+
+SkipReason = Reason | Literal["may_have_paid"]
+REASONS: dict[SkipReason, Message] = {
+    "direct_debit": Message("The next SEPA file collects it or sets it off."),
+    "unassigned_payment": Message("An unmatched payment has this amount. Match it first."),
+    "may_have_paid": Message("An unmatched payment seems to be this member's. Match it first."),
+    "deadline_running": Message("The deadline of its last reminder has not passed."),
+    "last_level": Message("It has had its final reminder."),
+}
+
+
+class Reminders(NamedTuple):
+    """The reminders to write, and the overdue invoices that get none."""
+
+    records: Records
+    letters: list[Reminder]
+    skipped: list[tuple[InvoiceRow, SkipReason]]
+
+
+def identify_reminder(reminder: Reminder) -> str:
+    """Return a digest of a reminder's invoices, levels and amounts, by which it is selected."""
+    return compute_digest((reminder.member, reminder.items))
+
+
+def list_likely_payers(books: Reconciliation, records: Records) -> set[str]:
+    """Return the members whose invoice is the best suggestion for an unmatched payment."""
+    rows = (entry.row for entry in books.entries.values() if entry.state in PENDING)
+    items = (item for row in rows if row.cents > 0 for item in books.matcher.suggest(row)[:1])
+    return {records.owners[item.reference] for item in items}
+
+
+@dataclass(frozen=True)
+class Remind(Action[Reminders, list[Reminder]]):
+    """Write and record a reminder for each member with overdue invoices."""
+
+    days: int = DAYS
+    """The number of days until the new deadline."""
+    selected: Collection[str] | None = None
+    """The `identify_reminder` of each letter. By default, those who may have paid get none."""
+    name = "remind"
+    title = Message("Writing reminders")
+    outdated = OUTDATED
+
+    def plan(self, office: Office, today: date) -> Plan[Reminders]:
+        """Select the reminders."""
+        if not 1 <= self.days <= DAYS_MAX:
+            text = Message("Enter a number from 1 to {limit}.", limit=DAYS_MAX)
+            raise InputError([Problem("days", text)])
+        records = read_records(office)
+        due = plan_reminders(office, records, today, self.days)
+        payers = list_likely_payers(Reconciliation(office), records)
+        if self.selected is None:
+            chosen = [item for item in due.reminders if item.member not in payers]
+        else:
+            chosen = [item for item in due.reminders if identify_reminder(item) in self.selected]
+            if len(chosen) != len(set(self.selected)):
+                raise InputError([Problem("", OUTDATED)])
+        withheld = payers - {item.member for item in chosen}
+        numbers = {
+            item.number
+            for letter in due.reminders
+            if letter.member in withheld
+            for item in letter.items
+        }
+        skipped: list[tuple[InvoiceRow, SkipReason]] = list(due.skipped)
+        rows = list_invoices(office, records, today) if numbers else []
+        skipped += [(row, "may_have_paid") for row in rows if row.number in numbers]
+        # Reminders are numbered without gaps.
+        letters = [replace(item, id=due.reminders[0].id + n) for n, item in enumerate(chosen)]
+        findings = [
+            Finding(
+                reason,
+                Level.NOTE,
+                Message(
+                    "Skipped {number} of {name}: {reason}",
+                    number=row.number,
+                    name=row.name,
+                    reason=REASONS[reason],
+                ),
+            )
+            for row, reason in skipped
+        ]
+        preview = Reminders(records, letters, skipped)
+        return Plan(preview, findings, compute_digest(letters), needs_key=False)
+
+    def apply(self, session: Session, preview: Reminders) -> Outcome[list[Reminder]]:
+        """Write the letters."""
+        issue_reminders(session.office, preview.records, preview.letters)
+        summary = Message(
+            "{count} reminder is ready to print.",
+            "{count} reminders are ready to print.",
+            count=len(preview.letters),
+        )
+        return Outcome(preview.letters, summary, is_idle=not preview.letters)
+
+
+@dataclass(frozen=True)
+class SendReminders(DirectAction[list[tuple[Reminder, str]]]):
+    """E-mail recorded reminders. The result has each with the mail server's error, if any."""
+
+    ids: Collection[int] | None = None
+    """The reminders to send; by default all that are unsent and still accurate."""
+    name = "send-reminders"
+    needs_key = False
+    title = Message("Send reminders")
+
+    def apply(self, session: Session, preview: None) -> Outcome[list[tuple[Reminder, str]]]:
+        """Send the letters."""
+        office, password = session.office, session.read_mail_password()
+        records, results = read_records(office), []
+        for result in send_reminders(office, records, password, session.today, self.ids):
+            results.append(result)
+            session.progress(len(results), len(self.ids or ()))
+        failures = [
+            Problem(
+                records.parties[reminder.member].name,
+                Message("The mail server did not confirm this reminder: {error}", error=error),
+            )
+            for reminder, error in results
+            if error
+        ]
+        count = len(results) - len(failures)
+        summary = Message("{count} reminder was sent.", "{count} reminders were sent.", count=count)
+        findings = list_findings("mail_unconfirmed", Level.WARNING, failures)
+        return Outcome(results, summary, findings, is_idle=not results)

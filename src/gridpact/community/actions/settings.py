@@ -1,0 +1,95 @@
+"""Actions on the folder as a whole: its settings, and the confirmation of a restore."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.community import restore
+from gridpact.community.actions.types import Action, DirectAction, Outcome, Plan, Session
+from gridpact.community.findings import Finding, Level
+from gridpact.community.mail_password import store_mail_password
+from gridpact.community.settings_file import (
+    SettingsText,
+    check_settings,
+    read_settings_text,
+    save_settings,
+)
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.office import Office
+
+
+@dataclass(frozen=True)
+class SaveSettings(Action[list[str], int]):
+    """Replace `community.toml`. The result is the number of days that were settled again."""
+
+    settings: SettingsText
+    mail_password: str = field(default="", repr=False)
+    name = "settings"
+    title = Message("Saving the settings")
+
+    def plan(self, office: Office, today: date) -> Plan[list[str]]:
+        """Check the settings, and list the keys that change."""
+        check_settings(office, self.settings)
+        texts = read_settings_text(office.folder).text, self.settings.text
+        old, new = (_flatten(msgspec.toml.decode(text)) for text in texts)
+        return Plan([key for key in old | new if old.get(key) != new.get(key)])
+
+    def apply(self, session: Session, preview: list[str]) -> Outcome[int]:
+        """Store the settings, and settle the unbilled days that get another price."""
+        office = session.office
+        days = save_settings(office, self.settings, session.key, session.progress)
+        if self.mail_password:
+            mail = office.settings.mail
+            store_mail_password(office.folder, mail, self.mail_password, session.key.public)
+        keys = [*preview, "mail.password"] if self.mail_password else preview
+        summary = Message("Changed: {fields}.", fields=", ".join(keys))
+        return Outcome(days, summary if keys else Message("Nothing has changed."))
+
+
+def _flatten(table: dict[str, object], prefix: str = "") -> dict[str, object]:
+    values: dict[str, object] = {}
+    for key, value in table.items():
+        is_table = isinstance(value, dict)
+        values |= _flatten(value, f"{prefix}{key}.") if is_table else {prefix + key: value}  # type: ignore[arg-type]
+    return values
+
+
+@dataclass(frozen=True)
+class ConfirmRestore(DirectAction[None]):
+    """Let a restored backup issue documents and SEPA files again."""
+
+    last_number: str | None = None
+    no_lost_cancellations: bool = False
+    name = "confirm-restore"
+    needs_key = False
+    title = Message("Confirming a restore")
+
+    def apply(self, session: Session, preview: None) -> Outcome[None]:
+        """Remove the guard, and skip the numbers that were issued after the backup."""
+        office, findings = session.office, []
+        is_unconfirmed = (office.folder / restore.MARK).exists()
+        # Confirming a second time would make unmatched bank entries block SEPA files again.
+        if self.last_number or is_unconfirmed or not self.no_lost_cancellations:
+            restore.confirm_restore(office, self.last_number)
+        if self.last_number:
+            text = Message(
+                "Periods that were closed after the backup get new documents when you close them "
+                "again. Tell the members that these replace the earlier ones."
+            )
+            findings.append(Finding("numbers_skipped", Level.NOTE, text))
+        if self.no_lost_cancellations:
+            restore.confirm_cancellations(office)
+        else:
+            text = Message(
+                "If you cancelled a document after the backup, cancel it again and close its "
+                "period before you close a later one."
+            )
+            findings.append(Finding("repeat_cancellations", Level.NOTE, text))
+        return Outcome(None, Message("The restore is confirmed."), findings)

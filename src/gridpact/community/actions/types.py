@@ -1,0 +1,111 @@
+"""The two steps of an action: a plan that writes nothing, and its application."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, ClassVar, Generic, TypeVar
+
+import msgspec
+
+from gridpact.core.codec import sha256
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from datetime import date, datetime
+
+    from gridpact.community.findings import Finding
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+Preview = TypeVar("Preview")
+Result = TypeVar("Result")
+Progress = Callable[[int, int], None]
+"""A callback that takes the number of finished steps and their total."""
+
+
+@dataclass(frozen=True)
+class Plan(Generic[Preview]):
+    """The changes that an action would make, and its findings."""
+
+    preview: Preview
+    findings: Sequence[Finding] = ()
+    digest: str = ""
+    """A hash of what a person confirms; a later plan with another one needs a new confirmation."""
+    member: str = ""
+    """The id of the member whom the action concerns, if it concerns only one."""
+    needs_key: bool = True
+    """Whether applying the plan needs the office's key."""
+
+
+@dataclass(frozen=True)
+class Outcome(Generic[Result]):
+    """The result of an applied plan."""
+
+    result: Result
+    summary: Message
+    """One sentence for the history, which therefore has no member's personal values."""
+    findings: Sequence[Finding] = ()
+    """Findings that the plan did not have."""
+    is_idle: bool = False
+    """Whether a routine check found nothing to do, which the history leaves out."""
+
+
+@dataclass
+class Session:
+    """A locked community, with everything else that applying a plan needs."""
+
+    office: Office
+    today: date
+    now: datetime
+    unlock: Callable[[], SigningKey]
+    progress: Progress = lambda *_: None
+    read_mail_password: Callable[[], str] = str
+
+    @cached_property
+    def key(self) -> SigningKey:
+        """The office's key, which is unlocked on first use."""
+        return self.unlock()
+
+
+class Action(ABC, Generic[Preview, Result]):
+    """A request for one change of a community."""
+
+    name: ClassVar[str]
+    """The action's name in the history, which stays the same in later releases."""
+    finishes_first: ClassVar[bool] = False
+    """Whether the plan depends on transactions that an interrupted command may have left."""
+    outdated: ClassVar[Message] = Message(
+        "The records have changed since the preview, or this step is done already. "
+        "Look at the preview again."
+    )
+
+    @property
+    @abstractmethod
+    def title(self) -> Message:
+        """A heading for the history, which therefore has no member's personal values."""
+
+    @abstractmethod
+    def plan(self, office: Office, today: date) -> Plan[Preview]:
+        """Check the request without writing anything; raise InputError if it is not possible."""
+
+    @abstractmethod
+    def apply(self, session: Session, preview: Preview) -> Outcome[Result]:
+        """Make the changes of a plan that was made under the same lock."""
+
+
+class DirectAction(Action[None, Result]):
+    """An action without a preview, which checks its request when it is applied."""
+
+    needs_key: ClassVar[bool] = True
+
+    def plan(self, office: Office, today: date) -> Plan[None]:
+        """Return an empty plan."""
+        return Plan(None, needs_key=self.needs_key)
+
+
+def compute_digest(content: object) -> str:
+    """Hash the content of a preview."""
+    return sha256(msgspec.json.encode(content)).hex()[:32]

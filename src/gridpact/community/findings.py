@@ -1,0 +1,83 @@
+"""Findings: the results of the office's checks, which commands, pages and programs all show."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.core.errors import Problem
+from gridpact.core.text.translation import (
+    DayRange,
+    Energy,
+    Message,
+    Money,
+    Plain,
+    join_messages,
+    verbatim,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from gridpact.core.errors import Translatable
+
+
+class Level(StrEnum):
+    """The weight of a finding. A check that stops an action raises InputError instead."""
+
+    CONFIRM = "confirm"
+    """A person at a terminal is asked before the action continues."""
+    WARNING = "warning"
+    NOTE = "note"
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """The result of a check."""
+
+    code: str
+    """The name of the check, which stays the same in later releases."""
+    level: Level
+    message: Message
+
+    def __str__(self) -> str:
+        return str(self.message)
+
+    @property
+    def values(self) -> dict[str, object]:
+        """The values that the message names, as JSON values."""
+        return _list_values(self.message)
+
+    def to_json(self) -> dict[str, object]:
+        """Return the finding as `--json` prints it."""
+        return {"code": self.code, "level": self.level, "message": str(self), "values": self.values}
+
+
+def list_findings(
+    code: str, level: Level, texts: Iterable[Problem | Translatable | str | None]
+) -> list[Finding]:
+    """Return a finding for each text that is not None."""
+    return [Finding(code, level, _to_message(text)) for text in texts if text is not None]
+
+
+def _to_message(text: Problem | Translatable | str) -> Message:
+    if isinstance(text, Problem):
+        where = _to_message(text.where_source) if text.where else ""
+        return join_messages(": ", where, _to_message(text.message_source))
+    return text if isinstance(text, Message) else verbatim(str(text))
+
+
+def _list_values(message: Message) -> dict[str, object]:
+    values: dict[str, object] = {}
+    for name, value in message.parameters.items():
+        if name.startswith("part"):  # `join_messages` numbers its parts, which are no values.
+            values |= _list_values(value) if isinstance(value, Message) else {}
+        elif isinstance(value, Money | Energy | DayRange):
+            values[name] = msgspec.to_builtins(value._asdict())
+        else:
+            plain = value.value if isinstance(value, Plain) else value
+            values[name] = plain if isinstance(plain, int | float) else str(plain)
+    return values

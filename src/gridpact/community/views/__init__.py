@@ -1,0 +1,1 @@
+"""What commands, pages and programs read of a community, without changing it."""

@@ -1,0 +1,31 @@
+"""The history of a community's changes."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.requests import LoggedRequest, select_requests
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.erasure import find_person
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from gridpact.community.office import Office
+
+__all__ = ["LoggedRequest", "describe_outcome", "list_requests"]
+
+
+def list_requests(office: Office, member: str = "") -> list[LoggedRequest]:
+    """Return all requests, or those by or about one member, the latest first."""
+    rows = select_requests(office.folder)
+    if not member:
+        return rows
+    member_id = find_person(read_people(office.folder), member).id
+    return [row for row in rows if member_id in (row.member, row.author)]
+
+
+def describe_outcome(row: LoggedRequest) -> Message:
+    """Return the summary of a request, or the reason why it has none."""
+    if row.state == "failed":
+        return Message("This step was not completed.")
+    return row.summary or Message("It is still running, or was interrupted.")
