@@ -8,11 +8,13 @@ import runpy
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import date
 from pathlib import Path
 from textwrap import dedent
 
 import pytest
 from nacl.pwhash import argon2id
+from tests.support.community_folder import TODAY, day_file, new_office
 from tests.support.ledger_harness import genesis_with
 from tests.unit.apps.cli.small_run import call, write_scenario
 from tests.unit.community.banking.books import COMMUNITY, document, member
@@ -89,6 +91,21 @@ def test_a_month_of_payments(
     printed = capsys.readouterr().out.splitlines()
     assert printed == ["Jörg Groß 2026-06-15 3210", "Ada Lovelace 2026-06-15 -2500"]
     assert "<InstdAmt" in Path("payout.xml").read_text()
+
+
+def test_billing_a_month_from_python(tmp_path, monkeypatch, capsys):
+    office = new_office(tmp_path)
+    days = [day_file(tmp_path, date(2026, 11, n)).read_text("utf-8") for n in range(1, 31)]
+    rows = [days[0], *(text.partition("\n")[2] for text in days[1:])]
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: TODAY)
+    Path("november.csv").write_text("\n".join(map(str.strip, rows)), "utf-8")
+    office.folder.rename("sonnfeld")
+    (code,) = examples("reference/python-community.md", "## Bill a month")
+    for _ in range(2):
+        exec(code, {})  # noqa: S102
+        printed = capsys.readouterr().out.splitlines()
+        assert printed[-2:] == ["2026-0001 Ada Moser 2880", "2026-0002 Sun GmbH -2400"]
 
 
 def test_sending_a_transaction(

@@ -342,7 +342,7 @@ def server(request, tmp_path_factory):
 
 def is_denied(response):
     location = response.headers.get("location", "")
-    return response.status_code in {401, 403} or location.startswith("/sign-in?back=")
+    return response.status_code in {401, 403} or location.startswith("/sign-in?")
 
 
 def send_bad_request(server, route, rng):

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from litestar import Response, get
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.network import audit, history, lookup, proposals
+from gridpact.apps.web.network import audit, lookup, proposals
 from gridpact.apps.web.network.contents import list_blocks, summarize_block
 from gridpact.apps.web.network.validators import read_validators
 from gridpact.apps.web.rendering import render
@@ -112,6 +112,5 @@ NETWORK = Part(
         audit.show_audit,
         audit.start_audit,
         audit.download_ledger,
-        history.show_history,
     ]
 )

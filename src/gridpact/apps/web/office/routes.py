@@ -14,6 +14,7 @@ from gridpact.apps.web.errors import explain_rejection
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.office.billing import routes as billing
 from gridpact.apps.web.office.contracts import routes as contracts
+from gridpact.apps.web.office.history import show_history
 from gridpact.apps.web.office.members import routes as members
 from gridpact.apps.web.office.overview import build_overview_route
 from gridpact.apps.web.office.payments import routes as payments
@@ -44,7 +45,7 @@ def build_office_parts(folder: MarketFolder, board: TaskBoard) -> list[Part]:
         # InputError is listed explicitly to override the application's handler for it.
         exception_handlers={GridpactError: explain_rejection, InputError: explain_rejection},
     )
-    return [Part([router]), *(Part([], part.running) for part in parts)]
+    return [Part([router, show_history]), *(Part([], part.running) for part in parts)]
 
 
 def _limit_guest_uploads(connection: ASGIConnection[Any, Any, Any, Any], _: object) -> None:

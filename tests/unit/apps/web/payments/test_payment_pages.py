@@ -82,7 +82,7 @@ def test_a_statement_is_booked_once_after_its_preview_and_can_be_undone(office, 
     assert "3 rows are no longer in the books" in press(office, booked, "Undo").text
     assert (sum_account(june, Account.BANK), list_open(june)) == (0, [96, -160, 96])
     assert "2 payments need matching" in import_rows(office, tmp_path, *ROWS).text
-    assert "already undone" in press(office, booked, "Undo").text
+    assert "already undone" in press(office, booked, "Undo", request_id="new").text
     assert (sum_account(june, Account.BANK), list_open(june)) == (-1484, [0, -160, 96])
 
 
@@ -190,7 +190,7 @@ def test_cash_and_write_offs_settle_an_invoice_without_the_bank(office, june):
     form = office.get(f"{PATH}/cash")
     fields = {"kind": "cost", "amount": "12.50", "day": TODAY, "category": "Postage"}
     added = press(office, form, "Add cash entry", **fields)
-    assert press(office, form, "Add cash entry", **fields).status_code == 422
+    assert press(office, form, "Add cash entry", request_id="new", **fields).status_code == 422
     assert sum_account(june, Account.CASH) == -1250
     assert "Postage" in words_of(added)
     press(office, added, "Undo")

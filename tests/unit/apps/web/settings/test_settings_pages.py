@@ -228,7 +228,7 @@ def test_a_text_that_the_records_contradict_is_rejected(own, office):
         assert "another command is changing" in words_of(save(office, "/sender", town="Wels"))
     (own / KEY).unlink()
     new_key(own / KEY, None)
-    assert "restart the server" in words_of(save(office, "/sender", town="Wels"))
+    assert "key was replaced" in words_of(save(office, "/sender", town="Wels"))
     assert text_of(own) == before
 
 

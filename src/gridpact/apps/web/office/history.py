@@ -34,7 +34,7 @@ def show_history(request: WebRequest) -> Response[str]:
 
     return render(
         request,
-        "network/history.html",
+        "office/history.html",
         page=select_page(request, list_requests(snapshot.office), describe),
         names=names,
         is_office=is_office,
