@@ -18,6 +18,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, Office, lock_folder
 from gridpact.community.office_key import check_key
 from gridpact.community.payments.bookings import Question, list_unmatched
+from gridpact.community.readings.import_log import hash_file
 from gridpact.community.restore import is_restored
 from gridpact.community.views.history import LoggedRequest, list_requests
 from gridpact.node.signer.keyfile import SigningKey, unlock, unlock_with
@@ -91,7 +92,8 @@ class Community:
             InputError: the action is not possible.
             StoreError: the disk failed, or the ledger is damaged.
         """
-        request = execution.Request("python", self._author, request_id or token_hex(), repr(action))
+        values = repr((action, _hash_files(action))) if request_id else ""
+        request = execution.Request("python", self._author, request_id or token_hex(), values)
         with lock_folder(self.folder):
             if stored := execution.find_outcome(self.folder, request):
                 return Receipt(str(stored.summary), stored.findings, None, is_repeated=True)
@@ -139,3 +141,15 @@ class Community:
         if self._passphrase is None:
             return unlock_with(self.folder / KEY)
         return unlock(self.folder / KEY, self._passphrase.encode())
+
+
+def _hash_files(action: Action[Preview, Result]) -> list[str]:
+    """Hash an action's input files, since a new download often has the name of the last one."""
+    values = [
+        item
+        for value in vars(action).values()
+        for item in (value if isinstance(value, list | tuple) else [value])
+    ]
+    paths = [path for path in values if isinstance(path, Path)]
+    files = (file for path in paths for file in (path, *sorted(path.rglob("*"))))
+    return [hash_file(file) for file in files if file.is_file()]

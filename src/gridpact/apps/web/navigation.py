@@ -27,6 +27,7 @@ _MARKET = Link("/", Message("Market", context="navigation"), "exchange")
 _COMMUNITY = Link("/", Message("Community", context="navigation"), "sun")
 _NETWORK = Link("/network", Message("Network", context="navigation"), "network")
 _AUDIT = Link("/record", Message("Audit", context="navigation"), "shield")
+_HISTORY = Link("/record/history", Message("History", context="navigation"), "clock")
 _JOIN = Link("/apply", Message("Become a member", context="navigation"), "plus")
 _SETTINGS = Link("/office/settings", Message("Settings", context="navigation"), "settings")
 _OFFICE = (
@@ -56,9 +57,9 @@ def list_links(context: RequestContext) -> list[Link]:
         return [_ENERGY, home, _INVOICES if has_office else _BILLS, _ACCOUNT]
     if context.role is Role.OPERATOR and has_office:
         contracts = [_SUPPLY._replace(path="/office/contracts")] if folder.has_contracts else []
-        return [*_OFFICE[:2], *contracts, *_OFFICE[2:], home, _NETWORK, _SETTINGS]
+        return [*_OFFICE[:2], *contracts, *_OFFICE[2:], home, _NETWORK, _HISTORY, _SETTINGS]
     if context.role is not None:
-        return [home, _NETWORK, _AUDIT]
+        return [home, _NETWORK, _AUDIT, _HISTORY] if has_office else [home, _NETWORK, _AUDIT]
     is_open = has_office and is_accepting(folder.path)
     return [home, _NETWORK, _JOIN] if is_open else [home, _NETWORK]
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 async def answer_repeat(request: WebRequest) -> Response[Any] | None:
     """Return the first outcome of a repeated form; None if the form is to be handled."""
     context = get_context(request)
-    sent = take_request(context, str(request.url), get_form(request))
+    sent = take_request(context, f"{request.url.path}?{request.url.query}", get_form(request))
     if sent is None or context.role is None:
         return None
     submissions = request.app.state.submissions

@@ -55,7 +55,9 @@ def take_request(context: RequestContext, url: str, form: Form) -> Request | Non
     request_id = form.values.pop(FIELD, "")
     if not (request_id and context.account):
         return None
-    return Request("web", name_author(context), request_id, repr((url, form.selections)))
+    # Litestar yields the fields in the order of a set, which differs after a restart.
+    values = repr((url, sorted(form.selections.items())))
+    return Request("web", name_author(context), request_id, values)
 
 
 @dataclass(slots=True)

@@ -16,7 +16,7 @@ from gridpact.community.database.requests import (
     insert_request,
     select_requests,
 )
-from gridpact.community.findings import Level
+from gridpact.community.findings import Level, list_findings
 from gridpact.core.codec import sha256
 from gridpact.core.errors import GridpactError, InputError, Problem, StoreError
 from gridpact.core.text.translation import Message
@@ -65,8 +65,12 @@ def find_outcome(folder: Path, request: Request) -> LoggedRequest | None:
     Raises:
         InputError: the first attempt was interrupted, so its change may have been made.
     """
-    latest = next(iter(select_requests(folder, request.hashed_id)), None)
-    if latest is None or latest.fingerprint != request.fingerprint or latest.state == "failed":
+    rows = [row for row in select_requests(folder, request.hashed_id) if row.state != "failed"]
+    # A person who sends a form's first values again after others wants them back. A program that
+    # uses one id for several steps has been started again.
+    candidates = rows[:1] if request.channel == "web" else rows
+    latest = next((row for row in candidates if row.fingerprint == request.fingerprint), None)
+    if latest is None:
         return None
     if latest.state == "started":
         text = Message(
@@ -129,9 +133,11 @@ def apply_plan(
     )
     try:
         outcome = action.apply(session, plan.preview)
-    except GridpactError:
+    except GridpactError as error:
+        reasons = error.problems if isinstance(error, InputError) else [str(error)]
+        findings = [*plan.findings, *list_findings("rejected", Level.WARNING, reasons)]
         with suppress(StoreError):  # The first error explains a full disk better.
-            finish_request(folder, number, None, plan.findings)
+            finish_request(folder, number, None, findings)
         raise
     if outcome.is_idle:
         delete_request(folder, number)

@@ -1,4 +1,4 @@
-"""Actions on what acts for a member: its key, its meter's key and its agent's instructions."""
+"""Actions on a member's key, its meter's key and its agent's instructions."""
 
 from __future__ import annotations
 

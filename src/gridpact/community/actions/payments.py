@@ -25,7 +25,7 @@ from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.payments.batches import files_for_bank, prepare, take_back
 from gridpact.community.payments.bookings import Draft, Report
 from gridpact.community.payments.cash import record_cash_payment
-from gridpact.community.payments.direct import mark_paid, unmark_paid
+from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.restore import require_confirmed_restore, require_matched_entries
@@ -252,7 +252,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
 
 
 def check_unmatched_entries(office: Office) -> list[Finding]:
-    """Warn that a direct debit may collect what an unmatched bank entry has paid."""
+    """Warn that a direct debit may collect an invoice that an unmatched bank entry has paid."""
     count = sum(entry.state in PENDING for entry in entries_of(office).values())
     text = Message(
         "Members may have paid with {count} unmatched bank row. See `{command} --unmatched`.",
@@ -296,10 +296,7 @@ class MarkDirectInvoice(Action[None, None]):
     """The amount that the seller has seen."""
     is_paid: bool
     name = "mark-paid"
-
-    @property
-    def title(self) -> Message:
-        return Message("Marking the payment of a direct invoice")
+    title = Message("Marking the payment of a direct invoice")
 
     def plan(self, office: Office, today: date) -> Plan[None]:
         """Return an empty plan."""
@@ -313,6 +310,24 @@ class MarkDirectInvoice(Action[None, None]):
         mark_paid(session.office, self.seller, self.number, self.cents, session.today)
         text = Message("{number} is marked as paid. The buyer sees that too.", number=self.number)
         return Outcome(None, text)
+
+
+@dataclass(frozen=True)
+class MarkForSellers(DirectAction[None]):
+    """Mark direct invoices as paid or unpaid in their sellers' names."""
+
+    paid: Sequence[str]
+    unpaid: Sequence[str]
+    name = "mark-paid"
+    needs_key = False
+    title = Message("Marking the payment of a direct invoice")
+
+    def apply(self, session: Session, preview: None) -> Outcome[None]:
+        """Store the marks."""
+        mark_for_sellers(session.office, self.paid, self.unpaid, session.today)
+        return Outcome(
+            None, Message("Changed: {fields}.", fields=", ".join((*self.paid, *self.unpaid)))
+        )
 
 
 def compute_item_digest(*items: OpenItem) -> str:

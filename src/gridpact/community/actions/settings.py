@@ -92,4 +92,10 @@ class ConfirmRestore(DirectAction[None]):
                 "period before you close a later one."
             )
             findings.append(Finding("repeat_cancellations", Level.NOTE, text))
-        return Outcome(None, Message("The restore is confirmed."), findings)
+        summary = Message("The restore is confirmed.")
+        if self.last_number:
+            summary = Message(
+                "The restore is confirmed, and numbers continue after {number}.",
+                number=self.last_number,
+            )
+        return Outcome(None, summary, findings)

@@ -120,11 +120,13 @@ def _warn_of_later_changes(
     for terms in later:
         if changed := sorted(format_terms(terms).items() - old[terms.first_day].items()):
             values = " ".join(f"{name}={text}" for name, text in changed)
+            former = " ".join(f"{name}={old[terms.first_day][name]}" for name, _ in changed)
             yield Message(
                 "The terms from {day} now have {values} too. If the change should end there, set "
-                "the former value with --from {day}.",
+                "{former} with --from {day}.",
                 day=terms.first_day,
                 values=values,
+                former=former,
             ).in_browser(
                 Message(
                     "The change also replaces values of the terms from {day}. If it should end "

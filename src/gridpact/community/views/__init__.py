@@ -1,1 +1,1 @@
-"""What commands, pages and programs read of a community, without changing it."""
+"""Read-only views of a community, for commands, pages and programs."""

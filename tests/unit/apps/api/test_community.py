@@ -60,10 +60,22 @@ def test_a_repeated_id_returns_the_first_outcome(community):
     assert community.list_history("Ada Moser") == []
 
 
-def test_the_same_values_after_others_are_a_new_request(community):
-    for cents in (10, 20, 10):
-        community.apply(RecordCashPayment(BEN, cents, TODAY), request_id="form")
-    assert read_open_cents(community) == 56
+def test_a_script_with_one_id_for_several_steps_can_be_started_again(community):
+    for _ in range(2):
+        for cents in (10, 20):
+            community.apply(RecordCashPayment(BEN, cents, TODAY), request_id="July")
+        with pytest.raises(InputError):
+            community.apply(RecordCashPayment(BEN, 500, TODAY), request_id="July")
+    assert read_open_cents(community) == 66
+    assert [finding.code for finding in community.list_history()[0].findings] == ["rejected"]
+
+
+def test_a_new_file_with_the_same_name_is_a_new_request(community, tmp_path):
+    statement, repeats = tmp_path / "bank.csv", []
+    for amount in ("0,10", "0,20", "0,20"):
+        statement.write_text(f"Buchungsdatum;Text;Betrag\n17.07.2026;Grant;+{amount}\n", "utf-8")
+        repeats.append(community.apply(BookPayments([statement]), request_id="daily").is_repeated)
+    assert (repeats, len(community.list_unmatched())) == ([False, False, True], 2)
 
 
 def test_an_outdated_plan_changes_nothing(community):

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, open_office
+from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar
 from gridpact.community import clock
@@ -149,20 +150,21 @@ def sales(
 
     Example: `gridpact community sales sonnfeld 2026-11 --seller "Ada Moser" --out statements`
     """
+    from gridpact.community.actions.payments import MarkForSellers
     from gridpact.community.books.pdf import write_pdf
     from gridpact.community.books.records import read_records
     from gridpact.community.books.sales import compute_sales_statements
     from gridpact.community.books.sales_letter import compose_sales_statement, write_sales_csv
-    from gridpact.community.payments.direct import mark_for_sellers
     from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
     from gridpact.core.text.translation import Translator
 
-    office = open_office(folder, command if paid or unpaid else None)
+    runner = Runner(command, folder, quiet=as_json) if paid or unpaid else None
+    office = runner.office if runner else open_office(folder)
     records, settings, today = read_records(office), office.settings, clock.today(office)
     seller = seller and records.find_member(seller)
     statements = compute_sales_statements(office, period, seller)  # also checks the period
-    if paid or unpaid:
-        mark_for_sellers(office, paid or (), unpaid or (), today)
+    if runner:
+        runner.run(MarkForSellers(paid or (), unpaid or ()))
         statements = compute_sales_statements(office, period, seller)
     for index, statement in enumerate(statements):
         party = records.parties[statement.seller]

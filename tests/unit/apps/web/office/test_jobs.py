@@ -15,7 +15,9 @@ from tests.support.waiting import HANG_S
 from tests.support.web_forms import read_form
 from tests.unit.apps.web.office_client import clicking, ended, words_of
 
+from gridpact.apps.web import forms
 from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.forms import build_form
 from gridpact.apps.web.office import progress
 from gridpact.community.actions import billing, entries
 from gridpact.community.books.entries import list_entries
@@ -58,8 +60,8 @@ def open_session(office, name, role, member=""):
 def test_repeated_and_overlapping_forms_are_each_stored_once(own, seed):
     rng, texts = Random(seed), [f"Receipt {number}" for number in range(6)]
     with clicking(own) as office, ThreadPoolExecutor(6) as pool:
-        forms = [fill_cash_form(office, text) for text in texts]
-        sent = [form for form in forms for _ in range(rng.randint(1, 4))]
+        opened = [fill_cash_form(office, text) for text in texts]
+        sent = [form for form in opened for _ in range(rng.randint(1, 4))]
         rng.shuffle(sent)
         responses = pool.map(
             lambda form: office.post(CASH, data=form, follow_redirects=False), sent
@@ -69,10 +71,12 @@ def test_repeated_and_overlapping_forms_are_each_stored_once(own, seed):
     assert [(row.author, row.state) for row in select_requests(own)] == [("o", "done")] * 6
 
 
-def test_a_form_counts_once_after_a_restart(own):
+def test_a_form_counts_once_after_a_restart(own, monkeypatch):
     with clicking(own) as office:
         office.post(CASH, data=(form := fill_cash_form(office, "Paper")))
-    with clicking(own) as office:
+    # Another process hashes strings differently, and so reads the fields in another order.
+    monkeypatch.setattr(forms, "build_form", lambda fields: build_form(reversed(list(fields))))
+    with clicking(own, host="other.local") as office:
         for _ in range(2):
             page = office.post(CASH, data=form)
             assert re.search(r'(?s)class="toast".*C1', page.text)
