@@ -9,6 +9,7 @@ import pytest
 
 import gridpact
 from gridpact.apps import api
+from gridpact.apps.api import community
 from gridpact.apps.client import member
 
 HEAVY = ("numba", "numpy", "plotly", "polars", "gridpact.apps.api", "gridpact.simulation.runner")
@@ -24,7 +25,7 @@ def test_import_loads_nothing_heavy() -> None:
 
 @pytest.mark.parametrize("name", sorted(set(gridpact.__all__) - {"__version__"}))
 def test_top_level_names_are_those_of_their_modules(name: str) -> None:
-    module = member if name == "MemberClient" else api
+    module = {"MemberClient": member, "Community": community}.get(name, api)
     assert getattr(gridpact, name) is getattr(module, name)
     assert name in dir(gridpact)
 
