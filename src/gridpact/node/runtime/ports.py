@@ -70,6 +70,21 @@ def unix_address(path: Path) -> Iterator[str]:
         yield str(link / path.name)
 
 
+def _bind_for_owner(path: Path) -> socket.socket:
+    if path.is_socket():
+        path.unlink()
+    listener = socket.socket(socket.AF_UNIX)
+    try:
+        with unix_address(path) as address:
+            listener.bind(address)
+        # Nobody can connect before `listen`. A umask would also affect other tasks' new files.
+        path.chmod(0o600)
+    except OSError:
+        listener.close()
+        raise
+    return listener
+
+
 class OwnerServer(ABC):
     """Serves programs on a Unix socket that only the owner of this process can reach."""
 
@@ -82,13 +97,8 @@ class OwnerServer(ABC):
 
     async def start(self, path: Path) -> None:
         """Start listening, replacing any stale socket file from a killed process."""
-        before = os.umask(0o177)
-        try:
-            with unix_address(path) as address:
-                self._server = await asyncio.start_unix_server(self._serve, address)
-            self._path = path
-        finally:
-            os.umask(before)
+        self._server = await asyncio.start_unix_server(self._serve, sock=_bind_for_owner(path))
+        self._path = path
 
     async def close(self) -> None:
         """Stop listening and end all connections."""

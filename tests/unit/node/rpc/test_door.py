@@ -39,6 +39,7 @@ from gridpact.node.rpc.messages import (
     read,
 )
 from gridpact.node.runtime.frames import FrameError
+from gridpact.node.runtime.ports import OwnerServer
 
 
 class ScriptedEngine:
@@ -495,6 +496,25 @@ def test_only_the_owner_may_use_the_socket(run: Run) -> None:
         made = rig.folder / "file"
         made.touch()
         assert stat.S_IMODE(made.stat().st_mode) & 0o077, "others' files are made as before"
+
+    run(work)
+
+
+class SilentServer(OwnerServer):
+    async def _serve(self, reader, writer):
+        writer.close()
+
+
+def test_sockets_that_open_at_once_leave_the_umask_alone(run: Run) -> None:
+    async def work(rig: Rig) -> None:
+        before, after = rig.folder / "before", rig.folder / "after"
+        before.touch()
+        servers = [SilentServer(), SilentServer()]
+        await asyncio.gather(*(item.start(rig.folder / str(n)) for n, item in enumerate(servers)))
+        after.touch()
+        for server in servers:
+            await server.close()
+        assert after.stat().st_mode == before.stat().st_mode
 
     run(work)
 
