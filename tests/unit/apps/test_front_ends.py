@@ -211,10 +211,10 @@ def test_all_front_ends_give_equal_findings_and_records(build, tmp_path, monkeyp
         rows = select_requests(folder)[::-1][earlier:]
         assert [(row.channel, row.state) for row in rows] == [(name, "done")] * 9
         history = [(row.action, row.member, row.summary, list(row.findings)) for row in rows]
-        found = {finding.code for row in rows for finding in row.findings}
-        assert {"correction", "member_renamed"} <= found
+        codes = {finding.code for row in rows for finding in row.findings}
+        assert {"correction", "member_renamed"} <= codes
         # Previews tabulate corrections and unusual amounts, and duties follow the import.
         tabulated = {"correction", "unusual_amount", "supplier_duties"} if name == "web" else set()
-        assert set(user.shown) == found - tabulated
+        assert set(user.shown) == codes - tabulated
         results.append(read_state(folder) | {"history": history})
     assert results[0] == results[1] == results[2]
