@@ -20,6 +20,8 @@ _RANGE = range(10_240, 32_768)
 
 UNIX_ADDRESS_MAX = 100
 """Maximum length in bytes of a path in a Unix socket address."""
+_OPEN_FILES = Path("/proc/self/fd")
+"""The folder in which Linux names the open files of a process."""
 
 _MOVE = "change the address here and where the other validators have it"
 
@@ -58,16 +60,26 @@ def listening_on(
 def unix_address(path: Path) -> Iterator[str]:
     """Yield an address for binding or connecting to the Unix socket at `path`.
 
-    A path that is too long is reached through a temporary symbolic link, which exists until the
-    block ends. The socket itself is always at `path`, so a killed process leaves none elsewhere.
+    A path that is too long is reached through a short name of its folder, which exists until the
+    block ends. The socket itself is always at `path`.
+
+    Raises:
+        OSError: the folder of such a path does not exist.
     """
     if len(os.fsencode(path)) <= UNIX_ADDRESS_MAX:
         yield str(path)
-        return
-    with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
-        link = Path(folder) / "home"
-        link.symlink_to(path.parent.resolve())
-        yield str(link / path.name)
+    elif _OPEN_FILES.is_dir():
+        # Unlike a temporary link, a descriptor leaves nothing behind if the process is killed.
+        descriptor = os.open(path.parent, os.O_PATH)
+        try:
+            yield str(_OPEN_FILES / str(descriptor) / path.name)
+        finally:
+            os.close(descriptor)
+    else:
+        with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
+            link = Path(folder) / "home"
+            link.symlink_to(path.parent.resolve())
+            yield str(link / path.name)
 
 
 def _bind_for_owner(path: Path) -> socket.socket:

@@ -105,9 +105,10 @@ class TimelyEngine:
         """
         if self._was_there:
             return
-        with socket.socket(socket.AF_UNIX) as trial, unix_address(door_path(self._home)) as address:
+        with socket.socket(socket.AF_UNIX) as trial:
             try:
-                trial.connect(address)
+                with unix_address(door_path(self._home)) as address:
+                    trial.connect(address)
             except OSError as error:
                 text = f"{self._home.name} is not running; its operator must start `gridpact node`"
                 raise ServiceUnavailableException(text) from error
