@@ -22,23 +22,23 @@ from unittest.mock import patch
 from tests.properties import office_model as model
 from tests.properties.office_model import CONSUMERS, DAYS, PLANT, POINTS, Entry, Transaction
 
-from gridpact.community import office as office_module
+from gridpact.community import ledger_cache
+from gridpact.community.actions import bookings
+from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.registration.editing import plan_edit
+from gridpact.community.actions.registration.update import apply_update, update_of
+from gridpact.community.actions.settings_file import SettingsText, read_settings_text, save_settings
 from gridpact.community.database.connection import read_database
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.editing import plan_edit
 from gridpact.community.membership.fields import format_member
-from gridpact.community.membership.registration import apply_update, update_of
 from gridpact.community.membership.sites import Site
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, create
-from gridpact.community.payments import bookings
 from gridpact.community.payments.balances import dues, entries_of, unconfirmed_refunds
 from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.imports import undo_import
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close
-from gridpact.community.readings.importer import import_of
-from gridpact.community.settings_file import SettingsText, read_settings_text, save_settings
 from gridpact.core.errors import InputError
 from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node import audit_ledger
@@ -120,8 +120,8 @@ class Sequence:
         snapshot, remaining = self.home / "snapshot", iter(range(after_writes))
 
         def interrupt_after(function):
-            def wrapper(*arguments):
-                result = function(*arguments)
+            def wrapper(*arguments, **options):
+                result = function(*arguments, **options)
                 if not snapshot.exists() and next(remaining, None) is None:
                     shutil.copytree(self.folder, snapshot)
                     raise Killed
@@ -134,7 +134,7 @@ class Sequence:
                 # A copy stands for a kill only if no other thread writes meanwhile.
                 patch("gridpact.community.periods.pdf_files._THREADS", 1),
                 patch.object(os, "fsync", interrupt_after(os.fsync)),
-                patch.object(office_module, "send", interrupt_after(office_module.send)),
+                patch.object(ledger_cache, "send", interrupt_after(ledger_cache.send)),
             ):
                 command(Office.open(self.folder))
         except Killed:

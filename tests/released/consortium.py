@@ -29,7 +29,7 @@ from tests.released.community import (
 from tests.support.running_community import Processes
 
 from gridpact.community.office import MARKET, Office
-from gridpact.community.periods.market_days import list_unbilled_days
+from gridpact.community.trading.market_days import list_unbilled_days
 from gridpact.core.model import Phase
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.seats import SEATS

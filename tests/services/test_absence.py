@@ -15,8 +15,8 @@ from tests.support.running_community import Processes
 from tests.support.trading_community import admit, run
 from tests.unit.community.succession.test_move import DAYS, TABLE
 
+from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.office import KEY, LEDGER, Office
-from gridpact.community.periods.close import close, end_days
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.ledger.rules.keys import party_key
 from gridpact.node.rpc import door_path

@@ -29,12 +29,12 @@ from tests.unit.community.test_billing_calendar import make_office, run_close, s
 
 from gridpact.apps.web.checker import checker_page
 from gridpact.apps.web.checker.page import _script
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.contracts.pdf import render_contract
-from gridpact.community.contracts.records import list_contracts
+from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.core.model import LineKind
 from gridpact.ledger.kernel.blocks import read_record, record_hash

@@ -56,8 +56,8 @@ COMMANDS = "members", "import", "close", "pay", "cancel"
 COMPARED_TYPES = (Account, Bill, CommunityDay, DayEnergy, DocumentCount, MemberDay)
 """Types of the state entries to compare; entries that count transactions are excluded."""
 PRELOADED = [
-    "gridpact.community.readings.importer",
-    "gridpact.community.preview_pages",
+    "gridpact.community.actions.imports.importer",
+    "gridpact.community.views.preview_pages",
     "facturx",
     "typst",
 ]

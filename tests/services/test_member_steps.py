@@ -13,11 +13,11 @@ from playwright.sync_api import Browser, Page
 from tests.support.served_site import serving
 from tests.support.tutorials import follow, runner, steps
 
-from gridpact.apps.demo.founding import found_village
-from gridpact.apps.demo.village import TRADING_DAY, ZONE
 from gridpact.apps.web.sites import open_site
 from gridpact.community.office import KEY, Office
 from gridpact.community.periods.issue_log import read_bills
+from gridpact.lab.demo_village.founding import found_village
+from gridpact.lab.demo_village.village import TRADING_DAY, ZONE
 from gridpact.node.signer.keyfile import unlock
 
 PAGE = "tutorials/first-steps-for-members.md"

@@ -10,7 +10,7 @@ from tests.support.running_community import Processes
 
 from gridpact.community import clock
 from gridpact.community.office import Office
-from gridpact.community.periods.market_days import list_unbilled_days
+from gridpact.community.trading.market_days import list_unbilled_days
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 

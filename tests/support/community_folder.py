@@ -8,11 +8,11 @@ from __future__ import annotations
 from datetime import date, timedelta
 from pathlib import Path
 
+from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.registration.update import apply_update, update_of
 from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.tax_profile import read_profile
-from gridpact.community.membership.registration import apply_update, update_of
 from gridpact.community.office import KEY, Office, create
-from gridpact.community.readings.importer import import_of
 from gridpact.community.settings import example
 from gridpact.core.model import Bill
 from gridpact.markets.sharing.rules import SharingKey

@@ -9,10 +9,10 @@ from lxml import etree
 from tests.support.community_folder import ADA, BEN, SUN, day_file, join, new_office, take
 from tests.unit.community.banking.test_sepa import checked
 
+from gridpact.community.actions.bookings import book
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.payments.batches import prepare
-from gridpact.community.payments.bookings import book
-from gridpact.community.periods.close import close
 from gridpact.node.signer.keyfile import unlock
 
 ADA_IBAN, BEN_IBAN = "AT483200000012345864", "NL91ABNA0417164300"

@@ -5,8 +5,8 @@ from unittest.mock import patch
 
 from tests.support.searches import sized
 
-from gridpact.apps.demo import history
-from gridpact.apps.demo.village import list_households
+from gridpact.lab.demo_village import history
+from gridpact.lab.demo_village.village import list_households
 
 HOMES = sized(18, 99)
 

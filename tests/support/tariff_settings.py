@@ -9,8 +9,8 @@ from tests.support.community_folder import ADA, SUN, join
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.node.signer.keyfile import unlock
 

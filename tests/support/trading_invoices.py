@@ -9,10 +9,10 @@ from tests.support.node_runs import advance, at
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN, configure
 from tests.support.trading_community import day, day_file, found, run
 
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.agents import office_agents
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.envelope import countersign_digest

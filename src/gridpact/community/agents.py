@@ -10,8 +10,8 @@ from typing import Any, NoReturn
 
 from nacl.exceptions import CryptoError
 
+from gridpact.community.member_types import Person
 from gridpact.community.membership.directory import person_named, read_people
-from gridpact.community.membership.types import Person
 from gridpact.community.office import MARKET, Office, send_with_shared_keys
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
@@ -19,7 +19,7 @@ from gridpact.core.model import Party, Phase, SlotOrders
 from gridpact.core.registry import MARKETS
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.keys import party_key, position_key
+from gridpact.ledger.rules.keys import metering_key, party_key, position_key
 from gridpact.ledger.rules.standing_instructions import (
     SetInstructions,
     StoredInstructions,
@@ -42,7 +42,7 @@ from gridpact.operations.agents.member import MemberAgent
 from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.duty import Assignment, Context
 from gridpact.operations.planner import Roster
-from gridpact.operations.view import EntriesView, LedgerView
+from gridpact.operations.view import LedgerView
 
 
 def office_agents(folder: Path, key: SigningKey) -> Roster:
@@ -64,7 +64,7 @@ class _OfficeAgents:
         """The agents, keyed by member and public key, so that they keep their state on reloads."""
 
     def __call__(self, view: LedgerView) -> Sequence[Assignment]:
-        names = [key.partition("/")[2] for key in view.keys("metering/")]
+        names = view.list_names(metering_key(""))
         public_keys = {name: party.public_key for name in names if (party := view.party(name))}
         if public_keys != self._public_keys:
             known = self._assignments
@@ -146,7 +146,7 @@ def _plan_cancellations(
         return []
     if new.trade and StandingLimits.from_instructions(old) == StandingLimits.from_instructions(new):
         return []
-    view, author = EntriesView(office.genesis, office.entries), open_author(person, key)
+    view, author = office.view, open_author(person, key)
     # A cancellation that misses its gate would be rejected, or wait for a node that is not running.
     speed = office.genesis.rehearsal.speed if office.genesis.rehearsal else 1
     earliest_s = office.now_s() + CLOCK_TOLERANCE_S * speed

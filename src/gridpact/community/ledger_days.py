@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from datetime import date
+from datetime import date, timedelta
 from typing import TYPE_CHECKING
 
 from gridpact.community.office import MARKET
+from gridpact.energy.tables.calendar import FIRST_DATE
 from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
@@ -50,12 +51,15 @@ def member_day(office: Office, member: str, day: date) -> MemberDay | None:
 
 def unsettled_days(office: Office) -> set[date]:
     """Return the days that were not settled since their readings changed."""
-    days = set()
-    for key, entry in office.entries.items():
-        if isinstance(entry.value, DayEnergy):
-            _, member, _, text = key.split("/")
-            day = date.fromisoformat(text)
-            settled = member_day(office, member, day)
-            if settled is None or settled.version != entry.value.version:
-                days.add(day)
-    return days
+    return set(filter(office.entries.is_unsettled, office.entries.list_days("energy")))
+
+
+def find_first_correctable_day(office: Office) -> date:
+    """Return the day after the last one whose settlement is final."""
+    ended = list_ended_days(office)
+    return ended[-1] + timedelta(days=1) if ended else FIRST_DATE
+
+
+def list_ended_days(office: Office) -> list[date]:
+    """Return the settled days that can no longer be corrected, in order."""
+    return [day for day, sums in office.entries.days.items() if sums.ended]

@@ -18,6 +18,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.consistency import check_against_ledger, record_ledger_position
 from gridpact.community.database.invoices import select_closed_periods
+from gridpact.community.ledger_cache import LedgerCache
+from gridpact.community.ledger_state import IndexedView, LedgerState
 from gridpact.community.settings import CONTRACTS, PROFILE_FILE, SHARING, Settings, read_settings
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
@@ -26,7 +28,6 @@ from gridpact.core.model import Clock, Party, Role, Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
 from gridpact.ledger.days.trading import day_prices_key
-from gridpact.ledger.days.types import CommunityDay
 from gridpact.ledger.rules.genesis import (
     FallbackRule,
     Genesis,
@@ -54,6 +55,7 @@ from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.signer.keyfile import SigningKey, new_key, public_key
 from gridpact.node.storage.store import LedgerStore
+from gridpact.operations.view import LedgerView
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -63,7 +65,7 @@ if TYPE_CHECKING:
 SETTINGS, KEY, LEDGER = "community.toml", "office-key.json", "ledger"
 OFFICE, MARKET = "office", "community"
 MOVE = ".move"
-"""Folder in which a move to another ledger is prepared; see `community.succession.move`."""
+"""Folder in which a move to another ledger is prepared; see `community.actions.succession.move`."""
 MOVE_MARKS = ("retired", "committed")
 """Names in the folder `MOVE`. If either exists, the move is committed."""
 INTERVAL_S = 900
@@ -246,8 +248,7 @@ class Office:
 
     folder: Path
     settings: Settings
-    entries: Mapping[str, Entry]
-    """The ledger's live and archived entries, by key."""
+    cache: LedgerCache = field(default_factory=LedgerCache)
     sharing_key: str = ""
     """Name of the key by which energy is shared."""
     genesis_hash: bytes = b""
@@ -257,6 +258,7 @@ class Office:
     genesis: Genesis = field(init=False)
     header_time_s: int = 0
     """Time of the last block in Unix seconds, which is the current time of a stepped rehearsal."""
+    _entries: LedgerState | None = None
 
     @classmethod
     def open(
@@ -264,15 +266,13 @@ class Office:
         folder: Path,
         *,
         may_lack_members: bool = False,
-        known: Mapping[str, Entry] | None = None,
-        with_archive: bool = True,
+        cache: LedgerCache | None = None,
     ) -> Office:
         """Read a community.
 
         Args:
             may_lack_members: as for `check_against_ledger`.
-            known: an earlier state, whose unchanged entries need not be decoded again.
-            with_archive: False skips the archived entries, whose number grows with the years.
+            cache: that of an earlier `Office` of the folder, so that only changes are decoded.
         Raises:
             InputError: the folder has no community, or its settings are invalid.
             StoreError: the ledger cannot be read or is damaged.
@@ -292,10 +292,15 @@ class Office:
                 command=command_line("move", folder),
             )
             raise InputError([Problem(str(folder), message)])
-        office = cls(folder, read_settings(folder / SETTINGS), known or {})
-        office.read(may_lack_members=may_lack_members, with_archive=with_archive)
+        office = cls(folder, read_settings(folder / SETTINGS), cache or LedgerCache())
+        office.read(may_lack_members=may_lack_members)
         office._check_calendar()
         return office
+
+    @classmethod
+    def open_live(cls, folder: Path) -> Office:
+        """Read a community without the archived entries, whose number grows with the years."""
+        return cls.open(folder, cache=LedgerCache(with_archive=False))
 
     def with_settings(self, settings: Settings) -> Office:
         """Return a copy with other settings; raise InputError if they contradict the records."""
@@ -306,20 +311,40 @@ class Office:
         office._check_calendar()  # noqa: SLF001
         return office
 
+    def with_entries(self, entries: Mapping[str, Entry]) -> Office:
+        """Return a copy for planning, whose ledger seems to have other entries."""
+        office = copy(self)
+        office._entries = LedgerState(entries, self._entries)  # noqa: SLF001 - a copy of this class
+        return office
+
+    def follow_trading(self, header_time_s: int) -> Office:
+        """Return a copy after more blocks of trading. Few pages need these, so they load lazily."""
+        office = copy(self)
+        office._entries, office.header_time_s = None, header_time_s  # noqa: SLF001
+        return office
+
+    @property
+    def entries(self) -> LedgerState:
+        """The ledger's live and archived entries."""
+        if self._entries is None:
+            with self.ledger() as store:
+                self._entries = self.cache.read(store)
+        return self._entries
+
+    @property
+    def view(self) -> LedgerView:
+        """The entries in the form that the ledger's own queries take."""
+        return IndexedView(self.genesis, self.entries)
+
     def _check_calendar(self) -> None:
         with read_database(self.folder) as db:
             errors = self.settings.calendar.check_closed(select_closed_periods(db))
         if problems := [Problem(SETTINGS, text) for text in errors]:
             raise InputError(problems)
 
-    @property
-    def is_trading(self) -> bool:
-        """Whether members trade in a market instead of sharing energy by a key."""
-        return self.settings.is_trading
-
     def is_shared(self, day: date) -> bool:
         """Return whether a day is settled by a sharing key, and not by a market's slots."""
-        if not self.is_trading:
+        if not self.settings.is_trading:
             return True
         if day_prices_key(MARKET, day.isoformat()) in self.entries:  # traded before a move
             return False
@@ -328,7 +353,7 @@ class Office:
 
     def require_trading(self) -> None:
         """Raise InputError if the community shares energy by a key."""
-        if not self.is_trading:
+        if not self.settings.is_trading:
             text = "has no market, since its members share energy; see `community init --market`"
             raise InputError([Problem(str(self.folder), text)])
 
@@ -358,33 +383,21 @@ class Office:
 
     def open_days(self) -> list[date]:
         """Return the days that are settled and can still be corrected."""
-        days = (
-            (key.split("/")[2], entry.value)
-            for key, entry in self.entries.items()
-            if key.startswith(f"day/{MARKET}/")
-        )
-        return sorted(
-            date.fromisoformat(day)
-            for day, value in days
-            if isinstance(value, CommunityDay) and not value.ended
-        )
+        return [day for day, sums in self.entries.days.items() if not sums.ended]
 
     def issued_periods(self) -> set[str]:
         """Return the billing periods that are closed."""
-        names = {key.split("/")[2] for key in self.entries if key.startswith("issued/")}
-        return set(filter(self.settings.calendar.__contains__, names))
+        return set(filter(self.settings.calendar.__contains__, self.entries.issued_periods))
 
     def ledger(self) -> closing[LedgerStore]:
         """Open the ledger for reading; to be used in `with`."""
         return closing(LedgerStore.open(self.folder / LEDGER, writable=False))
 
-    def read(self, *, may_lack_members: bool = False, with_archive: bool = True) -> None:
+    def read(self, *, may_lack_members: bool = False) -> None:
         """Read the state of the ledger, and check the database against it."""
         with self.ledger() as store:
             check_currency(self.settings, store.genesis.currency)
-            self.entries = dict(
-                store.read_entries(self.entries) if with_archive else store.entries()
-            )
+            self._entries = self.cache.read(store)
             check_against_ledger(
                 self.folder, store, self.entries, may_lack_members=may_lack_members
             )
@@ -398,7 +411,7 @@ class Office:
         """Check the settings against the ledger's market, and adopt its prices or sharing key."""
         market = CONTRACTS if has_supply_contracts(self.market) else self.market.mechanism
         _require_same("market", self.settings.market, market)
-        if self.is_trading:
+        if self.settings.is_trading:
             _require_same("time_zone", self.settings.time_zone, self.terms.terms[0].time_zone)
             self.settings = self.settings.apply_terms(self.terms)
             self._require_shared_days()
@@ -463,7 +476,7 @@ class Office:
     @property
     def has_pending(self) -> bool:
         """Whether transactions wait for a barrier."""
-        return any(name.startswith("claim/") for name in self.entries)
+        return self.entries.count("claim") > 0
 
     def finish(self, key: SigningKey) -> None:
         """Apply the transactions that an interrupted command left pending.
@@ -478,13 +491,13 @@ class Office:
         nonce, phase = (party.nonce if party else 0), (clock.phase if clock else 0)
         written = [Written(author, task.kind, task.body, task.payload) for task in tasks]
         written.append(Written(author, Kind.BARRIER, Barrier(phase + 1), None))
-        verdicts = send(self.folder / LEDGER, written)
+        height = self.entries.block[0]
+        verdicts = self.cache.write(self.folder / LEDGER, written)
         with self.ledger() as store:
-            claimed = [
-                store.event_verdict(claim_key(OFFICE, nonce + n)) for n in range(1, len(written))
-            ]
-            self.entries = dict(store.read_entries(self.entries))
+            events = store.events_after(height)
+            self._entries = self.cache.read(store)
             record_ledger_position(self.folder, store)
+        claimed = (events.get(claim_key(OFFICE, nonce + n)) for n in range(1, len(written)))
         problems = []
         for task, sent, later in zip(tasks, verdicts, claimed, strict=False):
             verdict = Verdict(later) if sent == Verdict.ACCEPTED and later is not None else sent

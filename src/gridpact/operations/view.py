@@ -53,6 +53,15 @@ class LedgerView(ABC):
         """Return the values whose keys start with a prefix, sorted by key."""
         return {key: cast("WireType", self.get(key, wire_type)) for key in self.keys(prefix)}
 
+    def list_names(self, prefix: str) -> list[str]:
+        """Return the names that follow a prefix in the keys, such as the parties after `party/`."""
+        return [key.removeprefix(prefix) for key in self.keys(prefix)]
+
+    def scan_by_name(self, prefix: str, wire_type: type[WireType]) -> dict[str, WireType]:
+        """Return the result of `scan` by the names that follow the prefix."""
+        values = self.scan(prefix, wire_type)
+        return {key.removeprefix(prefix): value for key, value in values.items()}
+
     def pending(self, *kinds: Kind) -> list[Deferred]:
         """Return the deferred transactions of the given kinds, or of all kinds.
 

@@ -22,12 +22,12 @@ from gridpact.community.actions.entries import AddCashEntry, ReverseEntry
 from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.payments import BookPayments, UndoBookings
 from gridpact.community.actions.readings import ImportReadings
-from gridpact.community.books.entries import Category
-from gridpact.community.books.records import read_records
 from gridpact.community.database.requests import select_requests
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.books.entries import Category
+from gridpact.community.views.books.records import read_records
 
 PERIOD, DAY = "2026-11", date(2026, 12, 1)
 NOON_S = datetime(2026, 12, 3, 11, tzinfo=UTC).timestamp()

@@ -14,12 +14,12 @@ from tests.support.community_folder import DAYS, TODAY, day_file, month, take
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community import backup
-from gridpact.community.backup import back_up, surplus, thin_out
+from gridpact.community.actions.backups import folders as backup
+from gridpact.community.actions.backups.folders import back_up, surplus, thin_out
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.payments.batches import prepare
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.restore import confirm_restore
 from gridpact.core.errors import InputError, StoreError
@@ -181,7 +181,7 @@ def test_a_copy_is_made_again_when_a_command_wrote_meanwhile(
     monkeypatch.setattr(backup, "PAUSE_S", 0.0)
     monkeypatch.setattr(backup, "TRIES", 2)
     copy, _ = back_up(office.folder, tmp_path / "usb", NOW)
-    assert Office.open(copy).entries == office.entries
+    assert Office.open(copy).entries == Office.open(office.folder).entries
     left += days[1:]
     with pytest.raises(StoreError, match="try again when it has finished"):
         back_up(office.folder, tmp_path / "usb", NOW + timedelta(1))

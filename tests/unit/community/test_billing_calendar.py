@@ -6,10 +6,10 @@ import pytest
 from tests.support.community_folder import ADA, SUN, day_file, join, new_office, take
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.billing_calendar import BillingCalendar
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError
 from gridpact.ledger.kernel import Account, account_key

@@ -33,18 +33,18 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.apps.cli.office.commands import ask
+from gridpact.community.actions.bookings import book, write_off
+from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.actions.registration.update import update_of
 from gridpact.community.invoicing import write_pdf
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.erasure import forget
-from gridpact.community.membership.registration import update_of
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS, Office, Task
 from gridpact.community.payments.balances import open_lines
 from gridpact.community.payments.batches import prepare
-from gridpact.community.payments.bookings import book, write_off
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close, end_days
 from gridpact.community.periods.issue_log import read_bills
-from gridpact.community.readings.importer import import_of
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
 from gridpact.core.text.formatting import NO_BREAK
@@ -498,7 +498,7 @@ def test_nothing_is_imported_while_documents_wait_for_their_numbers(
 ) -> None:
     """A correction would change bills whose documents are written already."""
     month(office)
-    monkeypatch.setattr("gridpact.community.periods.issue._make_task", lambda *_: 1 / 0)
+    monkeypatch.setattr("gridpact.community.actions.issuance.issue._make_task", lambda *_: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         close(office, "2026-11", unlock(office.folder / KEY), TODAY)
     path = day_file(office.folder.parent, FIRST, sun=0.5)

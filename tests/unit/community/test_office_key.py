@@ -14,9 +14,9 @@ from tests.support.community_folder import FIRST, TABLE, day_file
 from typer.testing import CliRunner, Result
 
 from gridpact.apps.cli import app
+from gridpact.community.actions.office_key import NEXT, RECOVERY, replace_key
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, OFFICE, Office
-from gridpact.community.office_key import NEXT, RECOVERY, replace_key
 from gridpact.core.model import Party
 from gridpact.ledger.rules.keys import party_key
 from gridpact.node import audit_ledger
@@ -118,7 +118,7 @@ def test_replacing_a_key_goes_on_after_an_interruption(
 ) -> None:
     """Before and after the ledger has the new key; until it is done nothing else is signed."""
     with monkeypatch.context() as broken:
-        broken.setattr(f"gridpact.community.office_key.{place}", lambda *_: 1 / 0)
+        broken.setattr(f"gridpact.community.actions.office_key.{place}", lambda *_: 1 / 0)
         with pytest.raises(ZeroDivisionError):
             replace_key(Office.open(folder), unlock(folder / KEY, b"old"), b"new")
     assert (folder / NEXT).exists() == (place == "write_people")

@@ -25,8 +25,8 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.community.periods.billing import Prices
-from gridpact.community.preview import Preview, preview
-from gridpact.community.preview_pages import write_pages
+from gridpact.community.views.preview import Preview, preview
+from gridpact.community.views.preview_pages import write_pages
 from gridpact.core.errors import InputError
 from gridpact.core.text.formatting import NO_BREAK
 

@@ -22,9 +22,9 @@ from tests.support.community_folder import (
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import read_bills
 from gridpact.core.errors import InputError
 from gridpact.node import audit_ledger

@@ -7,9 +7,9 @@ from datetime import date
 import pytest
 from tests.support.community_folder import KEY, TABLE, TODAY, day_file, new_office, take, unlock
 
+from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.settings_file import read_settings_text, save_settings
 from gridpact.community.office import Office
-from gridpact.community.periods.close import close
-from gridpact.community.settings_file import read_settings_text, save_settings
 from gridpact.core.errors import InputError
 
 
@@ -20,7 +20,7 @@ def test_no_price_changes_while_a_close_is_interrupted(tmp_path, monkeypatch):
     monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     with monkeypatch.context() as patch:
         # The invoices are stored at 12 cents, but do not reach the ledger.
-        patch.setattr("gridpact.community.periods.issue._make_task", lambda *_: 1 / 0)
+        patch.setattr("gridpact.community.actions.issuance.issue._make_task", lambda *_: 1 / 0)
         with pytest.raises(ZeroDivisionError):
             close(office, "2026-11", key, TODAY)
     stored, entries = read_settings_text(folder), Office.open(folder).entries

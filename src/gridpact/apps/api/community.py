@@ -11,23 +11,23 @@ from typing import TYPE_CHECKING, Generic
 
 from gridpact.community import clock
 from gridpact.community.actions import execution
+from gridpact.community.actions.bookings import Question, list_unmatched
+from gridpact.community.actions.office_key import check_key
 from gridpact.community.actions.types import Action, Plan, Preview, Result, Session
-from gridpact.community.books.invoice_list import InvoiceRow, list_invoices
-from gridpact.community.books.records import read_records
-from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, Office, lock_folder
-from gridpact.community.office_key import check_key
-from gridpact.community.payments.bookings import Question, list_unmatched
-from gridpact.community.readings.import_log import hash_file
 from gridpact.community.restore import is_restored
+from gridpact.community.views.books.invoice_list import InvoiceRow, list_invoices
+from gridpact.community.views.books.records import read_records
 from gridpact.community.views.history import LoggedRequest, list_requests
+from gridpact.community.views.members import read_people
+from gridpact.community.views.readings import hash_file
 from gridpact.node.signer.keyfile import SigningKey, unlock, unlock_with
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.community.findings import Finding
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
 
 
 @dataclass(frozen=True)
@@ -63,7 +63,7 @@ class Community:
         self.folder, self._passphrase = Path(folder), passphrase
         self._author = author or execution.get_system_user()
         self._mail_password = mail_password or os.environ.get("GRIDPACT_MAIL_PASSWORD", "")
-        Office.open(self.folder, may_lack_members=is_restored(self.folder))
+        self._cache = Office.open(self.folder, may_lack_members=is_restored(self.folder)).cache
 
     def plan(self, action: Action[Preview, Result]) -> Plan[Preview]:
         """Return what an action would change and its findings, without changing anything.
@@ -114,21 +114,21 @@ class Community:
 
     def list_invoices(self) -> list[InvoiceRow]:
         """Return the documents in the books with their payment state, in the order of issue."""
-        office = Office.open(self.folder)
+        office = Office.open(self.folder, cache=self._cache)
         return list_invoices(office, read_records(office), clock.today(office))
 
     def list_unmatched(self) -> list[Question]:
         """Return the bank entries that wait for a decision, with their suggestions."""
-        return list(list_unmatched(Office.open(self.folder)))
+        return list(list_unmatched(Office.open(self.folder, cache=self._cache)))
 
     def list_history(self, member: str = "") -> list[LoggedRequest]:
         """Return all requests, or those by or about one member, the latest first."""
-        return list_requests(Office.open(self.folder), member)
+        return list_requests(Office.open(self.folder, cache=self._cache), member)
 
     def _open(self, action: Action[Preview, Result]) -> Office:
         # The member table is how a restored backup gets its later members back.
         may_lack_members = action.name == "members" and is_restored(self.folder)
-        return Office.open(self.folder, may_lack_members=may_lack_members)
+        return Office.open(self.folder, may_lack_members=may_lack_members, cache=self._cache)
 
     def _get_key(self, office: Office) -> SigningKey:
         check_key(self.folder)

@@ -17,13 +17,13 @@ def _exit_with_parent() -> None:
 def _run(part: str, folder: str, *numbers: str) -> None:
     Thread(target=_exit_with_parent, daemon=True).start()
     if part == "market":
-        from gridpact.apps.demo.founding import found_village
+        from gridpact.lab.demo_village.founding import found_village
 
         service = found_village(Path(folder), *map(int, numbers))
         print("founded", flush=True)  # noqa: T201 - read by the parent
         asyncio.run(service.run_forever())
     else:
-        from gridpact.apps.demo.history import write_history
+        from gridpact.lab.demo_village.history import write_history
 
         os.nice(10)  # the market and the pages come first
         write_history(Path(folder))

@@ -17,6 +17,7 @@ from gridpact.core.model import Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.app.genesis_files import genesis_from_bytes
 from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.kernel.key_parts import parse_namespace
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.transactions import CancelOrder, Kind, PlaceOrder
 from gridpact.node.client.submitter import Author
@@ -45,7 +46,7 @@ class _Snapshot(LedgerView):
 
     def value(self, key: str) -> Wire | None:
         if key not in self._values and key in self._encoded:
-            self._values[key] = decode(LEAVES[key.partition("/")[0]].wire_type, self._encoded[key])
+            self._values[key] = decode(LEAVES[parse_namespace(key)].wire_type, self._encoded[key])
         return self._values.get(key)
 
     def keys(self, prefix: str) -> list[str]:

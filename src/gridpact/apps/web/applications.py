@@ -12,10 +12,10 @@ from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.site import Part
-from gridpact.community.membership.admission import compose_mandate
+from gridpact.community.actions.registration.admission import compose_mandate
+from gridpact.community.actions.registration.field_reader import read_fields
+from gridpact.community.member_types import key_of
 from gridpact.community.membership.applications import is_accepting, store_application
-from gridpact.community.membership.field_reader import read_fields
-from gridpact.community.membership.types import key_of
 from gridpact.community.settings import Settings
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError

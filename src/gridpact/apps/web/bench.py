@@ -18,11 +18,12 @@ from urllib.parse import urlencode
 import numpy as np
 
 from gridpact.apps.web.accounts import FILE, Accounts, Role
-from gridpact.apps.web.bench_community import write_community
-from gridpact.community.membership.directory import read_people
-from gridpact.community.office import LEDGER
+from gridpact.community.office import LEDGER, MARKET
+from gridpact.community.views.members import read_people
 from gridpact.core.errors import invariant
 from gridpact.lab.benches.day import Figures
+from gridpact.lab.benches.large_community import write_community
+from gridpact.ledger.days.types import day_key
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
 
@@ -97,7 +98,7 @@ def measure_folder(folder: Path, visits: int = VISITS) -> Figures:
 def _find_fullest_year(folder: Path) -> str:
     """Return the median settled day, to select a calendar year with many settled days."""
     with read_ledger(folder / LEDGER) as view:
-        days = [key.rpartition("/")[2] for key in view.keys("day/")]
+        days = view.list_names(day_key(MARKET, ""))
     return days[len(days) // 2]
 
 

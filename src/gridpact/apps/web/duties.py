@@ -13,8 +13,8 @@ from litestar.concurrency import sync_to_thread
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.health import health_route
 from gridpact.apps.web.site import Part, Site
+from gridpact.community.actions.office_key import unseal_duty_key
 from gridpact.community.agents import office_agents
-from gridpact.community.office_key import unseal_duty_key
 from gridpact.node.duty_key import has_duties
 from gridpact.node.replica.settings import NODE
 from gridpact.operations.duty import Assignment

@@ -10,10 +10,13 @@ from pathlib import Path
 
 from gridpact.apps.web.data.audits import AuditRunner
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.data.history.service import History
 from gridpact.apps.web.data.ledger import LedgerSource
 from gridpact.apps.web.data.simulation import SimulationSource
+from gridpact.community.modes.base import Mode
+from gridpact.community.modes.lookup import find_mode
 from gridpact.community.office import LEDGER
+from gridpact.community.settings import CONTRACTS
+from gridpact.community.views.energy.service import History
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.operations.overdue import read_market_time_s
@@ -52,9 +55,14 @@ class MarketFolder:
         return self.node is not None or self.simulation is not None
 
     @cached_property
+    def mode(self) -> type[Mode]:
+        """The kind of community, which never changes while it is served. Without one, it trades."""
+        return find_mode(self.community.read().office.settings.market if self.community else "")
+
+    @property
     def has_contracts(self) -> bool:
         """Whether members sell to each other by contract, with the office as their organiser."""
-        return self.community is not None and self.community.read().office.settings.has_contracts
+        return self.mode.name == CONTRACTS
 
     def read_ledger(self) -> AbstractContextManager[StoreView]:
         """Open a snapshot of the ledger. Keep it briefly, because a reader blocks checkpoints."""
@@ -66,6 +74,8 @@ class MarketFolder:
         """Return the market time in the members' time zone."""
         if self.simulation is not None:
             return datetime.fromtimestamp(self.simulation.market.now().time_s, self.simulation.zone)
+        if self.community is not None and not self.has_market:
+            return datetime.fromtimestamp(wall_s, self.community.read().office.settings.zone)
         with self.read_ledger() as view:
             is_rehearsal = view.genesis.rehearsal is not None
             now_s = read_market_time_s(view) if is_rehearsal else wall_s

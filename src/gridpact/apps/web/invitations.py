@@ -6,8 +6,8 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.accounts import Role
-from gridpact.community.membership.directory import person_named
-from gridpact.community.periods.mail import address_of
+from gridpact.community.mail_server import address_of
+from gridpact.community.views.members import person_named
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, verbatim
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.apps.web.accounts import Accounts
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
 
 
 def invite(

@@ -51,12 +51,11 @@ def list_links(context: RequestContext) -> list[Link]:
     """Return the main navigation of the current user."""
     folder = context.folder
     home, has_office = _MARKET if folder.has_market else _COMMUNITY, folder.community is not None
-    if context.role is Role.MEMBER and folder.has_contracts:
-        return [_ENERGY, _SUPPLY, _INVOICES, _ACCOUNT]
+    supply = [_SUPPLY] if folder.has_contracts else []
     if context.role is Role.MEMBER:
-        return [_ENERGY, home, _INVOICES if has_office else _BILLS, _ACCOUNT]
+        return [_ENERGY, *(supply or [home]), _INVOICES if has_office else _BILLS, _ACCOUNT]
     if context.role is Role.OPERATOR and has_office:
-        contracts = [_SUPPLY._replace(path="/office/contracts")] if folder.has_contracts else []
+        contracts = [link._replace(path="/office/contracts") for link in supply]
         return [*_OFFICE[:2], *contracts, *_OFFICE[2:], home, _NETWORK, _HISTORY, _SETTINGS]
     if context.role is not None:
         return [home, _NETWORK, _AUDIT, _HISTORY] if has_office else [home, _NETWORK, _AUDIT]

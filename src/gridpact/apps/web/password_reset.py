@@ -16,14 +16,14 @@ from litestar.concurrency import sync_to_thread
 
 from gridpact.apps.web.accounts import Account, Role
 from gridpact.apps.web.auth import describe_wait
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.site import Part
-from gridpact.community.invoicing.types import Party
-from gridpact.community.periods.mail import address_of, send_text
+from gridpact.community.invoicing import Party
+from gridpact.community.mail_server import address_of, send_text
+from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 

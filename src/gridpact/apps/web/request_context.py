@@ -15,6 +15,7 @@ from litestar.exceptions import (
 
 from gridpact.apps.web.accounts import Account, Role
 from gridpact.apps.web.words import LANGUAGES, Words, language_for
+from gridpact.community.views.finances import Finances, read_finances
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -123,3 +124,9 @@ def only(*roles: Role) -> Callable[[Any, BaseRouteHandler], None]:
             raise PermissionDeniedException
 
     return guard
+
+
+def get_finances(request: WebRequest) -> Finances:
+    """Return the finances of the served community."""
+    context = get_context(request)
+    return read_finances(context.community.read(), context.today)

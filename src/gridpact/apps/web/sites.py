@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from functools import partial
 from pathlib import Path
 
 from gridpact.apps.web.accounts import FILE, Accounts
@@ -12,9 +13,9 @@ from gridpact.apps.web.auth import SIGNING_IN
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.data.device_store import FILE as DEVICES
 from gridpact.apps.web.data.device_store import Devices
+from gridpact.apps.web.data.history import keep_current
 from gridpact.apps.web.data.jobs import Jobs
 from gridpact.apps.web.data.ledger import LedgerSource
-from gridpact.apps.web.data.snapshot import CommunitySource
 from gridpact.apps.web.demo.routes import build_demo_parts
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.manual import MANUAL
@@ -28,7 +29,8 @@ from gridpact.apps.web.password_reset import PASSWORD_RESET
 from gridpact.apps.web.setup.last_steps import LAST_STEPS
 from gridpact.apps.web.site import Part, Site
 from gridpact.apps.web.words import language_for
-from gridpact.community.office import LEDGER, SETTINGS, Office
+from gridpact.community.office import LEDGER, SETTINGS
+from gridpact.community.views.snapshot import CommunitySource
 from gridpact.node.candidacy import CANDIDATE, read_candidate, require_started
 from gridpact.node.signer.keyfile import SigningKey
 
@@ -56,11 +58,12 @@ def open_site(
         # All communities have the same chain name, and only the office knows their own.
         name = read_candidate(path / CANDIDATE).name if (path / CANDIDATE).is_file() else node.name
         return build_site(MarketFolder(path, node), name, node.genesis.currency)
-    office = Office.open(path)
+    records = CommunitySource(path)
+    office = records.read().office
     name, currency = office.settings.name, office.settings.currency
     devices = Devices(path / DEVICES, name, office.genesis_hash, read_wall_clock_s, currency)
-    community = Community(CommunitySource(path), Jobs(path, key), devices, mail_password)
-    source = LedgerSource(path, name) if office.is_trading else None
+    community = Community(records, Jobs(records, key), devices, mail_password)
+    source = LedgerSource(path, name) if office.settings.is_trading else None
     folder = MarketFolder(path, source, community, is_demo=is_demo)
     # Invoices may have a language that the pages lack.
     language = language_for(office.settings.language, "en")
@@ -72,7 +75,7 @@ def build_site(
 ) -> Site:
     """Create the site of an opened folder."""
     board = TaskBoard(folder)
-    sources = (folder.node, folder.simulation, folder.history)
+    sources = (folder.node, folder.simulation)
     return Site(
         name=name,
         language=language,
@@ -85,6 +88,7 @@ def build_site(
         count_tasks=board.count_tasks,
         parts=[
             *(Part([], source.running) for source in sources if source is not None),
+            Part([], partial(keep_current, folder.history, folder.community)),
             *build_market_parts(folder),
             NETWORK,
             *build_member_parts(folder),

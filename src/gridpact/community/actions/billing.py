@@ -6,6 +6,8 @@ from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.actions.issuance.cancellation import cancel, find_document
+from gridpact.community.actions.issuance.close import close, preview
 from gridpact.community.actions.types import (
     Action,
     DirectAction,
@@ -14,26 +16,20 @@ from gridpact.community.actions.types import (
     Session,
     compute_digest,
 )
-from gridpact.community.contracts.listing import check_vat_status
-from gridpact.community.contracts.operator_allocation import describe_uncovered
-from gridpact.community.contracts.records import precedes_contracts
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.findings import Finding, Level, list_findings
-from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, command_line
 from gridpact.community.payments.balances import dues
-from gridpact.community.periods.cancellation import cancel, find_document
-from gridpact.community.periods.close import close, preview
 from gridpact.community.periods.design import Design, save_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters
-from gridpact.community.readings.completeness import assess_days
 from gridpact.community.readings.quality import find_period_marks
+from gridpact.community.views.completeness import assess_days
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
-from gridpact.energy.tables.calendar import days_between
 from gridpact.node.client.submission import runs_by_itself
 
 if TYPE_CHECKING:
@@ -93,25 +89,14 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         return Outcome(IssuedFiles(paths, new), summary, findings)
 
     def _check(self, office: Office, documents: list[Document], today: date) -> Iterator[Finding]:
-        settings, people = office.settings, read_people(office.folder)
+        settings, people, mode = office.settings, read_people(office.folder), get_mode(office)
         members = [person for person in people if not person.is_forgotten]
         first_day, last_day = settings.days_of(self.period)
-        if precedes_contracts(office, self.period) and not read_bills(office, self.period):
-            text = Message(
-                "No contract covers this month. If neighbours already have an agreement, record "
-                "it under Contracts first."
-            )
-            yield Finding("no_contract", Level.CONFIRM, text)
-        sellers = {parse_issuer(item.number) for item in documents if not item.is_gift}
-        statuses = (check_vat_status(office, person) for person in members if person.id in sellers)
-        yield from list_findings("seller_vat_status", Level.CONFIRM, statuses)
-        if settings.has_contracts:
-            texts = describe_uncovered(office.entries, people, days_between(first_day, last_day))
-            yield from list_findings("energy_without_contract", Level.CONFIRM, texts)
+        yield from mode.check_documents(self.period, documents)
         day_before = first_day - timedelta(1)
         earlier = settings.period(day_before)
         is_settled = settled_day(office, day_before) is not None
-        if is_settled and not (read_bills(office, earlier) or precedes_contracts(office, earlier)):
+        if is_settled and not (read_bills(office, earlier) or mode.is_before_start(earlier)):
             text = Message(
                 "{period} is not billed yet. Usually the earlier period comes first.",
                 period=DayRange(*settings.days_of(earlier)),

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.types import DirectAction, Outcome, Session
 from gridpact.community.contracts.notices import list_steps, send_notices
-from gridpact.community.contracts.records import list_contracts
 from gridpact.community.findings import Level, list_findings
+from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.office import Office
 from gridpact.core.text.translation import Message
 from gridpact.ledger.supply.types import SupplyContract
 from gridpact.node.signer.keyfile import SigningKey
 
 if TYPE_CHECKING:
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
 
 Step = Callable[[Office, SigningKey], SupplyContract]
 """A function of `contracts.actions` with its other arguments bound."""

@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.types import Action, DirectAction, Outcome, Plan, Session
-from gridpact.community.books.entries import (
-    Category,
+from gridpact.community.actions.other_entries import (
     add_cash_entry,
     categorize_entry,
     reverse_entry,
 )
+from gridpact.community.actions.types import Action, DirectAction, Outcome, Plan, Session
+from gridpact.community.views.books.entries import Category
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import FIRST_DATE

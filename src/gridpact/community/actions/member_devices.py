@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 from gridpact.community.actions.types import Action, Outcome, Plan, Result, Session
 from gridpact.community.agents import replace_instructions
+from gridpact.community.member_types import Person
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.membership.keys import is_key_pending, key_changes, replace_member_key
-from gridpact.community.membership.types import Person
 from gridpact.community.trading.meters import issue_device_key, revoke_device_key
 from gridpact.core.text.translation import Message
 

@@ -5,6 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.erasure import Erasure, forget
+from gridpact.community.actions.registration.admission import (
+    approve_application,
+    plan_approval,
+    reject_application,
+)
+from gridpact.community.actions.registration.editing import Edit, plan_edit
+from gridpact.community.actions.registration.update import Update, apply_update, update_of
 from gridpact.community.actions.types import (
     Action,
     DirectAction,
@@ -13,20 +21,13 @@ from gridpact.community.actions.types import (
     Session,
     compute_digest,
 )
-from gridpact.community.contracts.supplier_duties import list_member_warnings
 from gridpact.community.findings import Finding, Level, list_findings
-from gridpact.community.membership.admission import (
-    approve_application,
-    plan_approval,
-    reject_application,
-)
-from gridpact.community.membership.applications import find_application
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.editing import Edit, plan_edit
-from gridpact.community.membership.erasure import Erasure, describe_erasures, find_person, forget
-from gridpact.community.membership.fields import LABELS, Fields, format_member, read_sites
-from gridpact.community.membership.registration import Update, apply_update, update_of
-from gridpact.community.membership.types import Person
+from gridpact.community.member_types import Person
+from gridpact.community.membership.applications import find_application, set_accepting
+from gridpact.community.membership.directory import find_person, read_people
+from gridpact.community.membership.fields import LABELS, Fields, format_member
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.views.erasure import describe_erasures
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
 
@@ -41,7 +42,7 @@ if TYPE_CHECKING:
 def compute_version(office: Office, people: Iterable[Person]) -> str:
     """Return a digest of members' data, by which a form notices that they changed meanwhile."""
     members = list(people)
-    sites = read_sites(office, members)
+    sites = get_mode(office).read_sites(members)
     return compute_digest([format_member(person.member, sites[person.id]) for person in members])
 
 
@@ -72,7 +73,11 @@ class ImportMembers(Action[Update, None]):
             joined=len(preview.joined),
             changed=len(preview.changed),
         )
-        duties = list_member_warnings(session.office) if preview.joined or preview.changed else []
+        duties = (
+            get_mode(session.office).warn_about_duties()
+            if preview.joined or preview.changed
+            else []
+        )
         return Outcome(None, summary, list_findings("supplier_duties", Level.WARNING, duties))
 
 
@@ -162,6 +167,23 @@ class RejectApplication(DirectAction[None]):
 
 
 @dataclass(frozen=True)
+class SwitchApplicationForm(DirectAction[None]):
+    """Open or close the public application form."""
+
+    is_on: bool
+    name = "switch-application-form"
+    needs_key = False
+    title = Message("Switching the application form")
+
+    def apply(self, session: Session, preview: None) -> Outcome[None]:
+        """Store the choice."""
+        set_accepting(session.office.folder, is_on=self.is_on)
+        if self.is_on:
+            return Outcome(None, Message("The application form is on."))
+        return Outcome(None, Message("The application form is off."))
+
+
+@dataclass(frozen=True)
 class EraseMember(Action[Person, Erasure]):
     """Erase the personal data of a former member, given by name, number or id."""
 
@@ -193,7 +215,11 @@ class EraseMember(Action[Person, Erasure]):
 
 def _read_fields(office: Office, member_id: str) -> Fields:
     people = [person for person in read_people(office.folder) if person.id == member_id]
-    return format_member(people[0].member, read_sites(office, people)[member_id]) if people else {}
+    return (
+        format_member(people[0].member, get_mode(office).read_sites(people)[member_id])
+        if people
+        else {}
+    )
 
 
 def _check_update(office: Office, update: Update) -> list[Finding]:

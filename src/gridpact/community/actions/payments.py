@@ -8,6 +8,8 @@ from datetime import date, datetime, time
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.actions import bookings
+from gridpact.community.actions.bookings import Draft, Report
 from gridpact.community.actions.types import (
     Action,
     DirectAction,
@@ -20,10 +22,8 @@ from gridpact.community.banking import OpenItem, SepaFiles
 from gridpact.community.database.bank import PENDING, Entry
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import command_line
-from gridpact.community.payments import bookings
 from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.payments.batches import files_for_bank, prepare, take_back
-from gridpact.community.payments.bookings import Draft, Report
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
 from gridpact.community.payments.imports import undo_import

@@ -7,6 +7,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.imports.gap_filling import GapFilling, plan_gap_filling
+from gridpact.community.actions.imports.importer import (
+    Import,
+    differences_file,
+    import_of,
+    keep_findings,
+    require_past,
+)
+from gridpact.community.actions.imports.inbox import InboxReport, process_inbox
 from gridpact.community.actions.types import (
     Action,
     DirectAction,
@@ -17,15 +26,7 @@ from gridpact.community.actions.types import (
 )
 from gridpact.community.findings import Level, list_findings
 from gridpact.community.readings.formats import forget_format
-from gridpact.community.readings.gap_filling import GapFilling, plan_gap_filling
-from gridpact.community.readings.importer import (
-    Import,
-    differences_file,
-    import_of,
-    keep_findings,
-    require_past,
-)
-from gridpact.community.readings.inbox import MIN_AGE_S, InboxReport, process_inbox, reject_file
+from gridpact.community.readings.inbox import MIN_AGE_S, reject_file
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.actions.payments import OUTDATED
+from gridpact.community.actions.reminder_letters import issue_reminders, send_reminders
 from gridpact.community.actions.types import (
     Action,
     DirectAction,
@@ -15,28 +16,21 @@ from gridpact.community.actions.types import (
     Session,
     compute_digest,
 )
-from gridpact.community.books.invoice_list import list_invoices
-from gridpact.community.books.records import Records, read_records
-from gridpact.community.books.reminders import (
-    DAYS,
-    DAYS_MAX,
-    Reason,
-    issue_reminders,
-    plan_reminders,
-    send_reminders,
-)
 from gridpact.community.database.bank import PENDING
 from gridpact.community.database.reminders import Reminder
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.views.books.invoice_list import list_invoices
+from gridpact.community.views.books.records import Records, read_records
+from gridpact.community.views.reminders import DAYS, DAYS_MAX, Reason, plan_reminders
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from datetime import date
 
-    from gridpact.community.books.invoice_list import InvoiceRow
     from gridpact.community.office import Office
+    from gridpact.community.views.books.invoice_list import InvoiceRow
 
 SkipReason = Reason | Literal["may_have_paid"]
 REASONS: dict[SkipReason, Message] = {

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community import restore
-from gridpact.community.actions.types import Action, DirectAction, Outcome, Plan, Session
-from gridpact.community.findings import Finding, Level
-from gridpact.community.mail_password import store_mail_password
-from gridpact.community.settings_file import (
+from gridpact.community.actions.settings_file import (
     SettingsText,
     check_settings,
     read_settings_text,
     save_settings,
 )
+from gridpact.community.actions.types import Action, DirectAction, Outcome, Plan, Session
+from gridpact.community.findings import Finding, Level
+from gridpact.community.mail_password import store_mail_password
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

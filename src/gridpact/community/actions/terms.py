@@ -6,13 +6,13 @@ from dataclasses import dataclass
 from datetime import date, datetime, time
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.office_key import unseal_duty_key
 from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.voting import enact_due_proposals, submit_proposal
 from gridpact.community.findings import Level, list_findings
 from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.governance.summaries import ProposalSummary
-from gridpact.community.governance.voting import enact_due_proposals, submit_proposal
 from gridpact.community.office import Task
-from gridpact.community.office_key import unseal_duty_key
 from gridpact.community.trading.terms import format_terms, warn_of_low_prices
 from gridpact.community.trading.terms_update import revise_terms
 from gridpact.core.errors import InputError, Problem
@@ -24,7 +24,6 @@ from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.signer.keyfile import unlock_with
-from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -35,7 +34,7 @@ if TYPE_CHECKING:
 
 def needs_approval(office: Office) -> bool:
     """Return whether other validators must approve a change of the terms."""
-    return len(get_seats(office.genesis, EntriesView(office.genesis, office.entries)).active) > 1
+    return len(get_seats(office.genesis, office.view).active) > 1
 
 
 @dataclass(frozen=True)
@@ -92,7 +91,7 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
         return Outcome(None, Message("From {day}: {note}", day=day, note=values))
 
     def _revise(self, office: Office) -> list[MarketTerms]:
-        view, limit = EntriesView(office.genesis, office.entries), office.settings.general_profile
+        view, limit = office.view, office.settings.general_profile
         return revise_terms(view, office.market, self.values, self.first_day, limit.max_price)
 
     def _propose(self, office: Office) -> ProposalSummary:
@@ -106,7 +105,7 @@ def _finish_interrupted_change(office: Office, key: SigningKey) -> None:
     """Apply a pending change, which would otherwise overwrite the next one when the node starts."""
     office.finish(key)
     unseal_duty_key(office.folder, key)
-    proposals = list_proposals(EntriesView(office.genesis, office.entries))
+    proposals = list_proposals(office.view)
     if any(proposal.is_open(office.now_s()) for proposal in proposals):
         enact_due_proposals(office.folder, unlock_with(office.folder / DUTY_KEY))
         office.read()

@@ -7,16 +7,16 @@ from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-from gridpact.community.contracts import supplier_duties
 from gridpact.community.contracts.notices import describe_step, list_steps
-from gridpact.community.contracts.records import list_contracts
+from gridpact.community.contracts.supplier_duties import list_duty_warnings
+from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.core.text.translation import Message, Translator
 from gridpact.ledger.supply.types import OPEN_END
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.ledger.supply.types import SupplyContract
 
@@ -110,7 +110,7 @@ def list_seller_warnings(office: Office, rows: Collection[ContractRow]) -> Itera
             yield SellerWarning(seller, text, "details")
         if seller.id in invoicing and (warning := check_vat_status(office, seller)):
             yield SellerWarning(seller, warning, "vat")
-        for text in supplier_duties.list_warnings(office, seller):
+        for text in list_duty_warnings(office, seller):
             yield SellerWarning(seller, text, "duties")
 
 

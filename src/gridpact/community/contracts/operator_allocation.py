@@ -6,7 +6,8 @@ from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING
 
-from gridpact.community.contracts.records import list_contracts, list_day_deliveries
+from gridpact.community.contracts.records import list_day_deliveries
+from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET
 from gridpact.community.readings.operator_report import ROUNDING_WH, Difference
@@ -18,7 +19,7 @@ from gridpact.markets.sharing.days.contracts import allocate_deliveries
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
     from gridpact.ledger.kernel import Entry

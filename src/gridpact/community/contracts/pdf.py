@@ -26,7 +26,7 @@ from gridpact.ledger.supply.types import OPEN_END, WHOLE_PPM
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.ledger.supply.types import Signature, SupplyContract
 

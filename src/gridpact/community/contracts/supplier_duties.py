@@ -10,13 +10,12 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community import clock
 from gridpact.community.contracts.clauses import choose_law
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.directory import read_people
 from gridpact.core.text.translation import Message
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s
 
 if TYPE_CHECKING:
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.community.settings import Settings
 
@@ -50,7 +49,7 @@ Source: [ELWG], § 69 (1); [ENWG], § 42c (7). Ours: a German seller's plants ar
 """
 
 
-def list_warnings(office: Office, person: Person) -> list[Message]:
+def list_duty_warnings(office: Office, person: Person) -> list[Message]:
     """Warn a seller whose plants are above the limit, or of unknown size."""
     member, dated = person.member, LIMITS.get(choose_law(office.settings))
     if not dated or not any(holding.gives for holding in member.holdings):
@@ -92,17 +91,6 @@ def list_warnings(office: Office, person: Person) -> list[Message]:
     else:
         return []
     return [text]
-
-
-def list_member_warnings(office: Office) -> list[Message]:
-    """Return the warnings about all producers of an organiser's market, even without an offer."""
-    people = read_people(office.folder) if office.settings.has_contracts else ()
-    return [
-        text
-        for person in people
-        if not person.is_forgotten
-        for text in list_warnings(office, person)
-    ]
 
 
 def describe_organiser_duties(settings: Settings) -> Message | None:

@@ -2,36 +2,33 @@
 
 from __future__ import annotations
 
+import sqlite3
 from collections.abc import Callable
 from copy import copy
 from functools import wraps
-from typing import TYPE_CHECKING, TypeVar
+from pathlib import Path
+from typing import Protocol, TypeVar
 
-from gridpact.community.database.connection import DATABASE, REVISION
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.versions import Version, is_unchanged, read_version, watch_tables
 
-if TYPE_CHECKING:
-    from pathlib import Path
 
-    from gridpact.community.office import Office
+class FolderOwner(Protocol):
+    """Anything that has a community's folder, such as an `Office`."""
 
+    folder: Path
+
+
+Owner = TypeVar("Owner", bound=FolderOwner)
 Result = TypeVar("Result")
 
 
-def read_version(folder: Path) -> tuple[object, ...] | None:
-    """Return a value that changes with every commit and restore; None without a database."""
-    try:
-        revision, status = (folder / REVISION).read_bytes(), (folder / DATABASE).stat()
-    except OSError:  # Reading the database explains the error, if it is one.
-        return None
-    return folder, revision, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
-
-
-def cache_by_version(read: Callable[[Office], Result]) -> Callable[[Office], Result]:
+def cache_by_version(read: Callable[[Owner], Result]) -> Callable[[Owner], Result]:
     """Keep a function's last result, which must be a list or dictionary of immutable values."""
     latest: tuple[object, Result] | None = None
 
     @wraps(read)
-    def read_cached(office: Office) -> Result:
+    def read_cached(office: Owner) -> Result:
         nonlocal latest
         # The version is read first, so that no result is older than its version.
         version, cached = read_version(office.folder), latest
@@ -40,3 +37,26 @@ def cache_by_version(read: Callable[[Office], Result]) -> Callable[[Office], Res
         return copy(cached[1])
 
     return read_cached
+
+
+def cache_query(select: Callable[[sqlite3.Connection], Result]) -> Callable[[Path], Result]:
+    """Return a function that runs a query on a folder, unless its tables have not changed.
+
+    The query's result must be a list or dictionary of immutable values.
+    """
+    latest: tuple[Version, frozenset[str], Result] | None = None
+
+    def read(folder: Path) -> Result:
+        nonlocal latest
+        version, cached = read_version(folder), latest
+        if version and cached and is_unchanged(cached[1], cached[0], version):
+            _, tables, result = cached
+        else:
+            with read_database(folder) as db:
+                read_tables = watch_tables(db, sqlite3.SQLITE_READ)
+                result = select(db)
+            tables = frozenset(read_tables)
+        latest = (version, tables, result) if version else None
+        return copy(result)
+
+    return read

@@ -23,6 +23,13 @@ from gridpact.community.database import (
     sales,
 )
 from gridpact.community.database.migration import archive_json_files, import_json_files
+from gridpact.community.database.versions import (
+    DATABASE,
+    REVISION,
+    read_version,
+    record_commit,
+    watch_tables,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.text.translation import Message
@@ -32,11 +39,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-DATABASE = "office.sqlite"
-REVISION = "office.revision"
-"""File with the number of the last commit, which exposes a lost or outdated database."""
 FORMAT = 2
 """Format of the community folder, stored as SQLite's `user_version`."""
+_WRITES = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
 _SCHEMA = f"""
 PRAGMA user_version = {FORMAT};
 CREATE TABLE office (
@@ -79,12 +84,14 @@ def write_database(folder: Path) -> Iterator[sqlite3.Connection]:
             with closing(_build_in_memory(folder)) as db:
                 write_atomically(folder / DATABASE, db.serialize(), OWNER_ONLY)
         with closing(_open(folder, "BEGIN IMMEDIATE")) as db:
+            before, written = read_version(folder), watch_tables(db, *_WRITES)
             yield db
             db.execute("UPDATE office SET revision = revision + 1")
             (revision,) = db.execute("SELECT revision FROM office").fetchone()
             db.execute("COMMIT")
         # After a crash at this point the file lags behind the database, which is harmless.
         write_atomically(folder / REVISION, b"%d\n" % revision, OWNER_ONLY)
+        record_commit(before, read_version(folder), frozenset(written))
         archive_json_files(folder)
 
 

@@ -9,20 +9,21 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.connection import DATABASE, REVISION, read_database, write_database
+from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.migration import check_issued_files
+from gridpact.community.database.versions import DATABASE, REVISION
+from gridpact.community.ledger_state import LedgerState
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT
-from gridpact.ledger.days.types import Issued, Membership, issued_key
+from gridpact.ledger.kernel.key_parts import BillKey
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
     from pathlib import Path
     from sqlite3 import Connection
 
-    from gridpact.ledger.kernel import Entry
     from gridpact.node.storage.store import LedgerStore
 
 _NAMES_SHOWN = 5
@@ -41,7 +42,7 @@ def record_ledger_position(folder: Path, store: LedgerStore) -> None:
 def check_against_ledger(
     folder: Path,
     store: LedgerStore,
-    entries: Mapping[str, Entry],
+    entries: LedgerState,
     *,
     may_lack_members: bool = False,
 ) -> None:
@@ -64,7 +65,7 @@ def check_against_ledger(
 
 
 def _compare(
-    db: Connection, store: LedgerStore, entries: Mapping[str, Entry], *, may_lack_members: bool
+    db: Connection, store: LedgerStore, entries: LedgerState, *, may_lack_members: bool
 ) -> Iterator[Message]:
     height, record_hash = db.execute("SELECT ledger_height, record_hash FROM office").fetchone()
     if height and _hash_record(store, height) != record_hash:
@@ -76,14 +77,12 @@ def _compare(
         return
     members = {member_id for (member_id,) in db.execute("SELECT id FROM members")}
     bills = _summarise_bills(db)
-    unknown_members, unknown_bills = set(), set()
-    for key, entry in entries.items():
-        if isinstance(entry.value, Membership) and (owner := key.split("/")[1]) not in members:
-            unknown_members.add(owner)
-        elif isinstance(issued := entry.value, Issued):
-            totals = [document.total_nano for document in issued.documents]
-            if bills.get(key) != (issued.first_number, totals):
-                unknown_bills.add(key.split("/")[2].partition(".")[0])
+    unknown_members = entries.memberships.keys() - members
+    unknown_bills = {
+        key.period
+        for key, issued in entries.issued.items()
+        if bills.get(key) != (issued.first_number, [item.total_nano for item in issued.documents])
+    }
     if unknown_members and not may_lack_members:
         yield Message(
             "The office's records lack members that the ledger has: {members}. "
@@ -99,13 +98,13 @@ def _compare(
         )
 
 
-def _summarise_bills(db: Connection) -> dict[str, tuple[int, list[int]]]:
+def _summarise_bills(db: Connection) -> dict[BillKey, tuple[int, list[int]]]:
     """Return each bill's first number and document totals, as the ledger stores them."""
     totals = defaultdict(list)
     for bill_id, cents in db.execute("SELECT bill_id, owed_cents FROM invoices ORDER BY sequence"):
         totals[bill_id].append(-cents * NANO_PER_CENT)  # on the ledger, + is a credit
     return {
-        issued_key(row["member_id"], row["name"]): (row["first_number"], totals[row["id"]])
+        BillKey(row["member_id"], row["name"]): (row["first_number"], totals[row["id"]])
         for row in db.execute("SELECT id, member_id, name, first_number FROM bills")
     }
 

@@ -95,18 +95,36 @@ def _decode_document(content: bytes) -> Document:
     return msgspec.json.decode(content, type=Document)
 
 
-def select_bills(db: Connection, period: str | None = None) -> dict[str, list[ClosedBill]]:
-    """Return the closed bills of one period or of all, by period and in the order of issue."""
-    documents = defaultdict(list)
+def select_bills(
+    db: Connection,
+    period: str | None = None,
+    member: str | None = None,
+    *,
+    with_proofs: bool = True,
+) -> dict[str, list[ClosedBill]]:
+    """Return the closed bills by period and in the order of issue.
+
+    Args:
+        period: the only period to read.
+        member: the only member whose bills to read.
+        with_proofs: False leaves out the proofs, which are most of the data.
+    """
+    condition = "period = coalesce(:period, period)"
+    if member is not None:  # With `coalesce`, SQLite would not use the index of members.
+        condition += " AND bills.member_id = :member"
+    values, documents = {"period": period, "member": member}, defaultdict(list)
     for bill_id, content in db.execute(
-        "SELECT bill_id, content FROM invoices JOIN bills ON bills.id = bill_id"
-        " WHERE period = coalesce(?, period) ORDER BY bill_id, sequence",
-        (period,),
+        "SELECT bill_id, content FROM invoices JOIN bills ON bills.id = bill_id"  # noqa: S608
+        f" WHERE {condition} ORDER BY bill_id, sequence",
+        values,
     ):
         documents[bill_id].append(_decode_document(content))
+    proofs = "proof, source_proofs" if with_proofs else "x'' AS proof, '[]' AS source_proofs"
     bills: dict[str, list[ClosedBill]] = {}
     for row in db.execute(
-        "SELECT * FROM bills WHERE period = coalesce(?, period) ORDER BY period, id", (period,)
+        f"SELECT id, period, member_id, name, first_number, moved_lines, deferred_lines, {proofs}"  # noqa: S608
+        f" FROM bills WHERE {condition} ORDER BY period, id",
+        values,
     ):
         bill = ClosedBill(
             row["member_id"],

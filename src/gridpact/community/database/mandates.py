@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from sqlite3 import Connection
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
 
 SCHEMA = """
 CREATE TABLE mandates (             -- a new reference or IBAN adds a row; so does a new signature

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.database.mandates import save_mandates, select_mandates
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.invoicing.types import Party
-from gridpact.community.membership.types import Holding, Member, Person, key_of
+from gridpact.community.member_types import Holding, Member, Person, key_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -15,19 +15,18 @@ from gridpact.community.database.invoices import ClosedBill, insert_bill
 from gridpact.community.database.members import save_members
 from gridpact.community.invoicing.types import Party
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.membership.types import Member, Person
+from gridpact.community.ledger_state import LedgerState
+from gridpact.community.member_types import Member, Person
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message
-from gridpact.ledger.days.types import Issued
+from gridpact.ledger.days.types import issued_key
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
     from pathlib import Path
     from sqlite3 import Connection
 
-    from gridpact.ledger.kernel import Entry
 
 MEMBERS, PAYMENTS, BATCHES = "members.json", "payments/payments.json", "payments/batches.json"
 ARCHIVE = "before-migration"
@@ -67,7 +66,7 @@ def import_json_files(db: Connection, folder: Path) -> None:
     import_payments(db, read_list(folder / PAYMENTS, Payment))
 
 
-def check_issued_files(folder: Path, entries: Mapping[str, Entry]) -> None:
+def check_issued_files(folder: Path, entries: LedgerState) -> None:
     """Check that each `issued.json` has the numbers that the ledger issued for its period.
 
     Version 0.1 numbered a period a second time if its file was missing.
@@ -76,9 +75,8 @@ def check_issued_files(folder: Path, entries: Mapping[str, Entry]) -> None:
         InputError: a file is missing or has other numbers.
     """
     numbers: dict[str, dict[str, int]] = defaultdict(dict)
-    for key, entry in entries.items():
-        if isinstance(entry.value, Issued):
-            numbers[key.split("/")[2].partition(".")[0]][key] = entry.value.first_number
+    for key, issued in entries.issued.items():
+        numbers[key.period][issued_key(*key)] = issued.first_number
     problems = []
     if numbers and not (folder / MEMBERS).exists():
         text = Message("The file is missing. Put it back from your archive or a backup.")

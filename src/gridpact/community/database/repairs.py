@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.database.invoices import ClosedBill
-from gridpact.community.membership.types import count_unused_numbers, normalize_number
+from gridpact.community.member_types import count_unused_numbers, normalize_number
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.community.invoicing.types import Document
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
 
 Bills = list[tuple[str, ClosedBill]]
 """Pairs of a billing period and a bill, in the order of their document numbers."""

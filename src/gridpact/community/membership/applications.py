@@ -13,7 +13,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
 
-from gridpact.community.membership.types import Person
+from gridpact.community.member_types import Person
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY
 from gridpact.core.text.translation import Message

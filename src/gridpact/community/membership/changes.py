@@ -7,18 +7,18 @@ from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
+from gridpact.community.ledger_days import list_ended_days
+from gridpact.community.member_types import key_of
 from gridpact.community.membership.terms import split_by_price
-from gridpact.community.membership.types import key_of
-from gridpact.community.office import MARKET, SETTINGS
+from gridpact.community.office import SETTINGS
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
-from gridpact.ledger.days.types import CommunityDay
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from gridpact.community.membership.types import Holding, Member, Person
+    from gridpact.community.member_types import Holding, Member, Person
     from gridpact.community.office import Office
     from gridpact.community.settings import Settings
 
@@ -88,13 +88,7 @@ def warn_about_past_days(
     office: Office, before: Mapping[str, Member], people: Sequence[Person]
 ) -> Iterator[Message]:
     """Warn about changes to members' metering points that cannot be applied to past days."""
-    final_days = sorted(
-        date.fromisoformat(key.rpartition("/")[2])
-        for key, entry in office.entries.items()
-        if key.startswith(f"day/{MARKET}/")
-        and isinstance(entry.value, CommunityDay)
-        and entry.value.ended
-    )
+    final_days = list_ended_days(office)
     open_days = office.open_days()
     for person in people:
         old, new = before[person.id].holdings if person.id in before else (), person.member.holdings
@@ -139,7 +133,7 @@ def _list_terms(holdings: Sequence[Holding], day: date) -> set[tuple[object, ...
 
 
 def warn_about_billing(settings: Settings, members: Sequence[Member]) -> Iterator[Message]:
-    """Describe how members pay, and warn about tariffs that may be mistakes."""
+    """Describe how members pay."""
     debited = [member for member in members if member.mandate]
     if debited and not settings.sender.creditor_id:
         yield Message(
@@ -152,8 +146,10 @@ def warn_about_billing(settings: Settings, members: Sequence[Member]) -> Iterato
             debited=Plain(len(debited)),
             members=Plain(len(members)),
         )
-    if settings.has_contracts:
-        return
+
+
+def warn_about_tariffs(settings: Settings, members: Sequence[Member]) -> Iterator[Message]:
+    """Warn about tariffs and own prices that may be mistakes."""
     tariffs = {holding.tariff for member in members for holding in member.holdings} - {""}
     if unpriced := sorted(tariffs - settings.tariffs.keys()):
         yield Message(

@@ -12,9 +12,10 @@ from nacl.public import SealedBox
 from nacl.signing import VerifyKey
 from nacl.utils import random
 
-from gridpact.community.database.connection import read_database, write_database
+from gridpact.community.database.cache import cache_query
+from gridpact.community.database.connection import write_database
 from gridpact.community.database.members import save_members, select_members
-from gridpact.community.membership.types import Person
+from gridpact.community.member_types import Person
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
 
@@ -23,14 +24,16 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
+_read_members = cache_query(select_members)
+
+
 def read_people(folder: Path) -> list[Person]:
     """Read the members of a community; a new one has none.
 
     Raises:
         InputError: the database is missing or outdated.
     """
-    with read_database(folder) as db:
-        return select_members(db)
+    return _read_members(folder)
 
 
 def write_people(folder: Path, people: Sequence[Person]) -> None:
@@ -98,3 +101,9 @@ def sealed_anew(people: Sequence[Person], old: SigningKey, office: bytes) -> lis
             sealed = seal_for_office(old.open(base64.b64decode(sealed)), office)
         resealed.append(msgspec.structs.replace(person, sealed_key=sealed))
     return resealed
+
+
+def find_person(people: list[Person], name: str) -> Person:
+    """Find a member to erase. An erased one is found by its id, to complete an interrupted run."""
+    person = next((person for person in people if person.id == name), None)
+    return person or person_named(people, name, name)

@@ -19,7 +19,7 @@ from gridpact.markets.sharing.rules import MIDDLE, SharingKey, SharingRules, rul
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
 SECRET_BYTES = 32

@@ -6,22 +6,13 @@ Fields have the keys of `COLUMNS`. Those of a metering point end with its index,
 from __future__ import annotations
 
 from collections.abc import Mapping
-from contextlib import suppress
 from datetime import date
 from decimal import Decimal
 
-from gridpact.community.agents import read_instructions
-from gridpact.community.membership.sites import DEFAULT_TECHNOLOGY, PLANT_KW_MAX, Site
-from gridpact.community.membership.types import Holding, Member, Person
-from gridpact.community.office import MARKET, Office
-from gridpact.community.trading.unit_limits import read_registered_w
-from gridpact.core.errors import InputError
-from gridpact.core.model.certificates import Device
+from gridpact.community.member_types import Holding, Member
+from gridpact.community.membership.sites import Site
 from gridpact.core.text.translation import Message
-from gridpact.core.units import W_PER_KW
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
-from gridpact.ledger.certificates.keys import device_key, zone_key
-from gridpact.operations.carbon import read_buses
 
 Fields = Mapping[str, str]
 MEMBER_LABELS = {
@@ -122,36 +113,6 @@ def count_points(fields: Fields) -> int:
     while f"point-{count}" in fields:
         count += 1
     return count
-
-
-def read_sites(office: Office, people: list[Person]) -> dict[str, Site]:
-    """Return each member's current plant and grid bus by id, as the member table states them."""
-    if not office.is_trading:
-        return {
-            person.id: Site(person.member.plant_w, is_household=person.member.is_household)
-            for person in people
-        }
-    buses, sites = read_buses(office.folder), {}
-    has_certificates = zone_key(MARKET, MARKET) in office.entries
-    for person in people:
-        device = office.value(device_key(person.id, f"{person.id}-plant"), Device)
-        plant_w = device.terms.capacity_w if device else 0
-        # A power that a member entered for forecasts must register neither limits nor a plant.
-        if (registered_w := read_registered_w(office, person.id)) is not None:
-            plant_w = registered_w or plant_w
-        elif device or not has_certificates:
-            plant_w = _read_instructed_power_w(office, person) or plant_w
-        technology = device.terms.technology if device else DEFAULT_TECHNOLOGY
-        sites[person.id] = Site(plant_w, technology, buses.get(person.id, ""))
-    return sites
-
-
-def _read_instructed_power_w(office: Office, person: Person) -> int:
-    with suppress(InputError):  # A member with its own key can store anything.
-        kilowatts = read_instructions(office, person).get("plant_kw")
-        if isinstance(kilowatts, int | float) and 0 < kilowatts <= PLANT_KW_MAX:
-            return round(kilowatts * W_PER_KW)
-    return 0
 
 
 def _format_day(day: date | None) -> str:

@@ -13,22 +13,22 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.membership.directory import with_new_key
-from gridpact.community.membership.types import (
+from gridpact.community.member_types import (
     Member,
     Person,
     count_unused_numbers,
     key_of,
     normalize_number,
 )
+from gridpact.community.membership.directory import with_new_key
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 
+    from gridpact.community.member_types import Holding
     from gridpact.community.membership.table import TableEntry
-    from gridpact.community.membership.types import Holding
 
     Evidence = Callable[[Member], Iterable[Hashable]]
 

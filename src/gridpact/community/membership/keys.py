@@ -19,13 +19,10 @@ from gridpact.community.membership.directory import (
     write_people,
 )
 from gridpact.community.office import (
-    LEDGER,
     MARKET,
     OFFICE,
-    SETTINGS,
     Task,
     command_line,
-    send_with_shared_keys,
 )
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Metering, Party
@@ -37,15 +34,11 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.rules.keys import metering_key, party_key
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node.client.submitter import Written
-from gridpact.node.duty_key import has_duties, open_duty_author
-from gridpact.operations.view import EntriesView, read_ledger
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
-    from pathlib import Path
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -108,7 +101,7 @@ def key_changes(office: Office, people: Sequence[Person]) -> list[Task]:
 
 def describe_pending_keys(office: Office, people: Sequence[Person]) -> Iterator[str]:
     """Yield a line for each key in the database that the ledger does not have yet."""
-    view = EntriesView(office.genesis, office.entries)
+    view = office.view
     for person in people:
         if person.is_forgotten or not is_key_pending(office, person):
             continue
@@ -126,28 +119,6 @@ def describe_pending_keys(office: Office, people: Sequence[Person]) -> Iterator[
             )
 
 
-def approve_key(home: Path, member_id: str, public_key: bytes) -> None:
-    """Approve the replacement of a member's own key, with the duty key of a fellow validator.
-
-    Raises:
-        InputError: the folder is not a fellow validator's, or the office has not announced the key.
-    """
-    if (home / SETTINGS).is_file() or not has_duties(home):
-        text = "is not the folder of a fellow validator; the office cannot approve its own request"
-        raise InputError([Problem(str(home), text)])
-    with read_ledger(home / LEDGER) as view:
-        author = open_duty_author(home, dict(view.store.entries()))
-        requests = key_requests(view, member_id, MARKET)
-    if not any(request.public_key == public_key for request in requests):
-        text = (
-            f"the office has not announced the key {public_key.hex()} for this member; compare id "
-            "and key with the member, and do not approve a key that only the office gave you"
-        )
-        raise InputError([Problem(member_id, text)])
-    approval = RequestKey(MARKET, member_id, public_key, 0)
-    send_with_shared_keys(home, [Written(author, Kind.REQUEST_KEY, approval, None)])
-
-
 def is_key_pending(office: Office, person: Person) -> bool:
     """Return whether the ledger was never given the key that the database has for a member."""
     party = office.value(party_key(person.id), Party)
@@ -163,7 +134,7 @@ def _plan_replacement(office: Office, person: Person, *, renew: bool) -> Iterato
     Args:
         renew: whether to announce the key again after the member has objected.
     """
-    view, change = EntriesView(office.genesis, office.entries), plan_key_change(person)
+    view, change = office.view, plan_key_change(person)
     body = cast("SetMemberKey", change.body)
     metering = view.get(metering_key(person.id), Metering)
     if not (metering and metering.meters) or may_replace_key(office.genesis, view, OFFICE, body):

@@ -22,7 +22,7 @@ from gridpact.ledger.days.types import MemberKey, Membership, member_key_key
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
 
@@ -37,11 +37,7 @@ def recover_members(
     Raises:
         InputError: a lost member has no row, or several.
     """
-    lost = {
-        owner: entry.value
-        for key, entry in sorted(office.entries.items())
-        if isinstance(entry.value, Membership) and (owner := key.split("/")[1]) not in known
-    }
+    lost = {name: terms for name, terms in office.entries.memberships.items() if name not in known}
     if not lost:
         return list(people)
     new = {p.id: _list_starts(terms_of(p, office.settings)) for p in people if p.id not in known}

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from gridpact.community.member_types import key_of, normalize_number
 from gridpact.community.membership.columns import plain_name
-from gridpact.community.membership.types import key_of, normalize_number
 from gridpact.core.errors import shown
 from gridpact.core.text.translation import Message
 

@@ -7,9 +7,9 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
+from gridpact.community.member_types import Holding, State, key_of
 from gridpact.community.membership import cells
 from gridpact.community.membership.columns import plain_name
-from gridpact.community.membership.types import Holding, State, key_of
 from gridpact.core.errors import shown
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE

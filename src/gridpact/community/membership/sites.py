@@ -26,8 +26,6 @@ _NAMES = {
     "bus": ("bus", "netzknoten"),
     "household": ("household", "haushalt", "haushaltskunde"),
 }
-TRADING_KEYS = ("plant", "technology", "bus")
-CONTRACT_KEYS = ("plant", "household")
 """The columns that a trading community and an organiser's market read."""
 _ANSWERS = {"yes": True, "ja": True, "no": False, "nein": False}
 _KILOWATTS = re.compile(r"(?<![a-z])kwp?(?![a-z])", re.IGNORECASE)
@@ -43,10 +41,11 @@ class Site(NamedTuple):
     is_household: bool = True
 
 
-def find_site_columns(header: Sequence[str], keys: Sequence[str] = TRADING_KEYS) -> dict[str, str]:
+def find_site_columns(header: Sequence[str], keys: Sequence[str]) -> dict[str, str]:
     """Return the names of the site columns that a table has. Power needs its unit in the name.
 
-    >>> find_site_columns(["Name", "Anlage (kWp)", "Bus"]), find_site_columns(["plant"])
+    >>> keys = ["plant", "bus"]
+    >>> find_site_columns(["Name", "Anlage (kWp)", "Bus"], keys), find_site_columns(["plant"], keys)
     ({'plant': 'Anlage (kWp)', 'bus': 'Bus'}, {})
     """
     return {

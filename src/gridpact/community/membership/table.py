@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.invoicing import Mandate, Party
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS, TaxProfile, get_shipped_profile
+from gridpact.community.member_types import Holding, Member, count_unused_numbers, key_of
 from gridpact.community.membership import cells
 from gridpact.community.membership.columns import KNOWN_COLUMNS, columns_of, plain_name
 from gridpact.community.membership.row_groups import ADDRESS, find_row, group_rows
 from gridpact.community.membership.rows import Row, mark_percentages, read_holdings
-from gridpact.community.membership.sites import CONTRACT_KEYS, Site, find_site_columns, read_site
-from gridpact.community.membership.types import Holding, Member, count_unused_numbers, key_of
+from gridpact.community.membership.sites import Site, find_site_columns, read_site
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import FIRST_DATE
@@ -69,8 +69,7 @@ def read_members(
     profile: TaxProfile | None = None,
     *,
     has_vat_id: bool = True,
-    with_sites: bool = False,
-    with_sellers: bool = False,
+    site_fields: Sequence[str] = (),
 ) -> MemberTable:
     """Read a member table.
 
@@ -78,8 +77,7 @@ def read_members(
         country: the default for rows that name no country.
         profile: gives the currency and the words for VAT statuses; Austria's by default.
         has_vat_id: whether the community has the VAT id that reverse charge requires.
-        with_sites: whether to read plants and buses, which only a market uses.
-        with_sellers: whether to read plants and households, for an organiser's market.
+        site_fields: the columns about a member's plant and connection that the community uses.
     Raises:
         InputError: every problem of the table.
     """
@@ -87,10 +85,7 @@ def read_members(
     table = open_table(path, known_columns=KNOWN_COLUMNS)
     names, point_columns, language = columns_of(table)
     columns = names | {name: name for name in point_columns}
-    if with_sites:
-        columns |= find_site_columns(table.header)
-    if with_sellers:
-        columns |= find_site_columns(table.header, CONTRACT_KEYS)
+    columns |= find_site_columns(table.header, site_fields)
     header = shown(", ".join(table.header))
     if not columns.keys() & {"name", "first", "last"}:
         message = Message(

@@ -17,7 +17,7 @@ from gridpact.markets.sharing.rules import ALWAYS_S
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gridpact.community.membership.types import Holding, Person
+    from gridpact.community.member_types import Holding, Person
     from gridpact.community.settings import Settings
 
 POINT_LETTERS = 48

@@ -16,13 +16,13 @@ from gridpact.community.database.bank import (
     select_refunds,
 )
 from gridpact.community.database.batches import select_batches
-from gridpact.community.database.cache import cache_by_version
+from gridpact.community.database.cache import cache_by_version, cache_query
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_owners
 from gridpact.community.database.sales import make_sales_reference, select_credited
 from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.member_types import find_shared_names, label_member
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.types import find_shared_names, label_member
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.periods.issue_log import (
     MemberDocument,
@@ -38,13 +38,14 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 FOLDER = "payments"
+WRITE_OFF_MAX_CENTS = 100
+_read_entries, _read_owners = cache_query(select_entries), cache_query(select_owners)
+_read_batches = cache_query(select_batches)
 
 
-@cache_by_version
 def entries_of(office: Office) -> dict[int, Entry]:
     """Return all bank entries and write-offs by id, in any state."""
-    with read_database(office.folder) as db:
-        return select_entries(db)
+    return _read_entries(office.folder)
 
 
 def payments_of(office: Office) -> list[Payment]:
@@ -61,8 +62,7 @@ def booked_until(office: Office) -> date | None:
 
 def batches_of(office: Office) -> list[Batch]:
     """Return the batches that were sent to the bank."""
-    with read_database(office.folder) as db:
-        return select_batches(db)
+    return _read_batches(office.folder)
 
 
 def payable_documents(office: Office) -> list[MemberDocument]:
@@ -70,11 +70,9 @@ def payable_documents(office: Office) -> list[MemberDocument]:
     return [issued for issued in issued_documents(office) if not issued.document.is_direct]
 
 
-@cache_by_version
 def read_owners(office: Office) -> dict[str, str]:
     """Return the id of the member that pays or is paid, by payment reference."""
-    with read_database(office.folder) as db:
-        return select_owners(db)
+    return _read_owners(office.folder)
 
 
 @cache_by_version

@@ -10,7 +10,7 @@ from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.office import MARKET, Task
 from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.periods.issue_log import issued_documents
-from gridpact.core.model import Bill, Clock, CreditNote
+from gridpact.core.model import Clock
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import day_key
 from gridpact.ledger.kernel import Account, account_key
@@ -76,15 +76,13 @@ def _list_payments(office: Office) -> Iterator[tuple[str, int, str]]:
 
 def _list_posted_bills(office: Office) -> Iterator[tuple[str, int]]:
     """Yield the member and total of each bill, counting each of the market's postings once."""
-    for key, entry in office.entries.items():
-        bill = entry.value.change if isinstance(entry.value, CreditNote) else entry.value
-        if isinstance(bill, Bill):
-            _, member, name = key.split("/")
-            # Slots post to daily bills, and billing a day copies those onto the period's.
-            if not (office.is_trading and day_key(MARKET, name) in office.entries):
-                yield member, bill.total_nano
-            if (seller := parse_seller(name)) and account_key(member) in office.entries:
-                yield seller, -bill.total_nano
+    corrections = [(key, note.change) for key, note in office.entries.credit_notes.items()]
+    for (member, name), bill in (*office.entries.bills.items(), *corrections):
+        # Slots post to daily bills, and billing a day copies those onto the period's.
+        if day_key(MARKET, name) not in office.entries:
+            yield member, bill.total_nano
+        if (seller := parse_seller(name)) and account_key(member) in office.entries:
+            yield seller, -bill.total_nano
     # The bills of an erased buyer are gone, but its sellers keep what they were credited.
     for _, buyer, document in issued_documents(office):
         if document.organiser and account_key(buyer) not in office.entries:

@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from gridpact.community.banking.items import OpenItem
     from gridpact.community.banking.sepa_xml import Transaction
     from gridpact.community.database.mandates import MandateVersion
-    from gridpact.community.membership.types import Member
+    from gridpact.community.member_types import Member
     from gridpact.community.office import Office
 
 MAX_LEAD_TIME = timedelta(days=14)

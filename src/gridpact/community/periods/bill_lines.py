@@ -15,8 +15,7 @@ from gridpact.community.bill_items import get_day
 from gridpact.community.billing_calendar import parse_first_day
 from gridpact.community.periods.issue_log import name_bill
 from gridpact.core.codec import decode
-from gridpact.core.model import BillLine
-from gridpact.ledger.days.types import issued_key
+from gridpact.core.model import Bill, BillLine
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.supply.bills import parse_seller
 
@@ -43,7 +42,7 @@ class BillLines:
         closed: Mapping[str, Sequence[ClosedBill]],
         projected: Mapping[str, Sequence[BillLine]] | None = None,
     ) -> None:
-        self._projected = projected or {}
+        self._projected, self._office = projected or {}, office
         self._store, self._calendar, self._closed = store, office.settings.calendar, set(closed)
         self._moved_to: dict[tuple[str, str], list[BillLine]] = defaultdict(list)
         self._moved: dict[str, set[BillLine]] = defaultdict(set)
@@ -56,10 +55,8 @@ class BillLines:
                     self._deferred[bill.member][bill.bill or period] = bill.deferred
         self._open_bills: dict[str, list[str]] = defaultdict(list)
         self._open_seller_bills: dict[str, list[str]] = defaultdict(list)
-        for key in sorted(key for key in office.entries if key.startswith("bill/")):
-            _, member, name = key.split("/")
-            if issued_key(member, name) in office.entries:
-                continue
+        issued = office.entries.issued
+        for member, name in (key for key in office.entries.bills if key not in issued):
             if parse_seller(name):
                 self._open_seller_bills[member].append(name)
             # A market's daily bills name no period. Their lines are copied to the period's bill.
@@ -127,5 +124,9 @@ class BillLines:
         """Return the lines of a bill that were neither moved nor deferred."""
         elsewhere = self._moved[member].union(self._deferred[member].get(name, ()))
         key = bill_key(member, name)
-        stored = (decode(BillLine, row.data) for row in self._store.documents(key))
-        return [line for line in (*stored, *self._projected.get(key, ())) if line not in elsewhere]
+        rows, projected = self._store.documents(key), self._projected.get(key, ())
+        # During a preview, the server may bill the very days that the preview has projected.
+        if (bill := self._office.value(key, Bill)) is not None:
+            rows = rows[: bill.lines - len(projected)]
+        stored = (decode(BillLine, row.data) for row in rows)
+        return [line for line in (*stored, *projected) if line not in elsewhere]

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
     from datetime import date
 
-    from gridpact.community.membership.types import Holding, Member
+    from gridpact.community.member_types import Holding, Member
     from gridpact.community.readings.series import Energies
 
 Kind = Literal["invoice", "self_billed"]

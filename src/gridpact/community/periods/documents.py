@@ -1,126 +1,40 @@
-"""Turn a member's bill into an invoice for its consumption and a credit note for its feed-in."""
+"""The parts that all documents share: the parties, the daily energy and the checks of a draft."""
 
 from __future__ import annotations
 
 import dataclasses
 from collections import defaultdict
 from datetime import date, timedelta
-from functools import cache, partial
-from itertools import groupby
 from typing import TYPE_CHECKING
 
 from stdnum import bic
 
 from gridpact.community.bill_items import classify_line, get_day, get_energy_wh, get_purpose
-from gridpact.community.invoicing.types import Day, Document, Party, Vat
+from gridpact.community.invoicing.types import Day, Document, Party
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.ledger_days import energy_of, member_day
 from gridpact.community.membership.fields import LABELS
 from gridpact.community.office import MARKET, SETTINGS
 from gridpact.community.periods.billing import (
-    ENERGY_LINES,
-    MEMBERSHIP_FEE,
-    ComparedEnergy,
     Kind,
-    Row,
     Writer,
-    fee_rows,
     note_estimates,
 )
-from gridpact.community.periods.market_days import get_first_day
-from gridpact.community.periods.market_notes import note_market
-from gridpact.community.periods.market_rows import sum_market_rows
 from gridpact.community.readings.quality import note_marks
-from gridpact.community.tariffs.fees import charge_fees, charge_whole_months
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Message, Translator
-from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.days.trading import TradedDay, traded_key
-from gridpact.markets.sharing.days.pricing import get_window_name
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.invoicing.tax_profile import TaxProfile
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
 KINDS: dict[LineKind, Kind] = {LineKind.PURCHASE: "invoice", LineKind.SALE: "self_billed"}
-DAY_CHANGED = Message("Correction: readings or prices of that day were changed later.")
-MARKET_CHANGED = Message(
-    "Correction: a member's readings or participation on those days changed later, "
-    "which can affect every member's share."
-)
-ORGANISER_FEE = Message("Organiser's fee")
-NOT_A_SUPPLY = Message("No VAT: contractual penalties and damages are not payment for a supply.")
-
-
-def documents_of(
-    office: Office,
-    person: Person,
-    period: str,
-    lines: Sequence[BillLine],
-    today: date,
-    billed_fees: Collection[str] = (),
-) -> list[Document]:
-    """Write a member's documents of a period, without numbers.
-
-    Args:
-        lines: the lines of its bill on the ledger.
-        billed_fees: its one-off fees that are on valid invoices already; see `list_billed_fees`.
-    Raises:
-        InputError: a detail that the law or the bank requires is missing.
-    """
-    settings, profile = office.settings, office.settings.tax
-    member = dataclasses.replace(person.member, party=party_of(person))
-    first_day, last_day = settings.days_of(period)
-    writer = make_writer(office, period, today)
-    translator = writer.translator
-    period_days = list(days_between(max(first_day, get_first_day(office)), last_day))
-    labels = {name: price.label for name, price in settings.time_of_day.items()}
-    documents = []
-    for line_kind, kind in KINDS.items():
-        status = settings.vat if kind == "invoice" else member.vat
-        get_vat = cache(partial(profile.get_vat, status, language=settings.language))
-        own_lines = [line for line in lines if get_purpose(line) == kind]
-        if office.is_trading:
-            rows = sum_market_rows(own_lines, kind, period, settings.calendar, translator, get_vat)
-        else:
-            rows = _sum_energy(own_lines, kind, translator, period_days, get_vat, labels)
-        notes = list(settings.notes)
-        if any(not first_day <= (row.first_day or first_day) <= last_day for row in rows):
-            notes.insert(0, translator.render(MARKET_CHANGED if office.is_trading else DAY_CHANGED))
-        if kind == "invoice":
-            text = translator.render(ORGANISER_FEE if settings.has_contracts else MEMBERSHIP_FEE)
-            charges = [
-                *charge_whole_months(member, settings.prices.fee_per_month, text, period_days),
-                *charge_fees(member, settings.fees, period_days, billed_fees),
-            ]
-            rows += fee_rows(charges, (first_day, last_day), get_vat)
-        if not rows:
-            continue
-        days, messages = read_days(office, person, line_kind, period_days)
-        if office.is_trading:
-            messages[:0] = note_market(office, person.id, kind, rows, days)
-        if not settings.has_contracts:  # The organiser bills no energy.
-            notes[:0] = map(translator.render, messages)
-        compared = [
-            ComparedEnergy(day, energy_wh, settings.get_comparison(day), get_vat(day))
-            for day, energy_wh in sum_days(own_lines).items()
-            if energy_wh
-        ]
-        documents.append(writer.write(member, kind, rows, days, compared, notes))
-    penalties = [line for line in lines if get_purpose(line) == "penalties"]
-    no_vat = Vat("O", 0, translator.render(NOT_A_SUPPLY))
-    calendar = settings.calendar
-    rows = sum_market_rows(penalties, "penalties", period, calendar, translator, lambda _: no_vat)
-    if rows:
-        documents.append(writer.write(member, "invoice", rows, (), (), settings.notes))
-    for document in documents:
-        check_draft(document, profile)
-    return documents
 
 
 def make_writer(office: Office, period: str, today: date) -> Writer:
@@ -192,42 +106,6 @@ def sum_days(lines: Sequence[BillLine]) -> dict[date, int]:
         if classify_line(line) == (get_purpose(line), "energy"):
             sums[get_day(line)] += get_energy_wh(line)
     return sums
-
-
-def _sum_energy(
-    lines: Sequence[BillLine],
-    kind: Kind,
-    translator: Translator,
-    period_days: Sequence[date],
-    get_vat: Callable[[date], Vat],
-    labels: Mapping[str, str],
-) -> list[Row]:
-    """Add up lines of the same price and VAT; each corrected day of another period gets a row.
-
-    Args:
-        labels: the names of the prices by time of day, by their keys.
-    """
-    if not lines:  # A member that sells nothing needs no VAT rule.
-        return []
-    spans: dict[date, tuple[date, date]] = {}
-    for _, group in groupby(period_days, get_vat):
-        days = list(group)
-        spans |= dict.fromkeys(days, (days[0], days[-1]))
-    sums: dict[tuple[date, date, int, str], int] = defaultdict(int)
-    for line in lines:
-        day = get_day(line)
-        price_micro = line.price_sum_micro_per_kwh // 2
-        sums[*spans.get(day, (day, day)), price_micro, get_window_name(line)] += get_energy_wh(line)
-    rows = []
-    for (first, last, price_micro, window), energy_wh in sorted(sums.items(), reverse=True):
-        text = translator.render(ENERGY_LINES[kind])
-        if window:
-            text += f", {labels.get(window, window)}"
-        if first not in spans:
-            text = translator.gettext("Correction: {description}", description=text)
-        if energy_wh:
-            rows.append(Row(text, energy_wh, price_micro, first, last, vat=get_vat(first)))
-    return rows
 
 
 def read_days(

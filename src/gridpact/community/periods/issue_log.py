@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.database.cache import cache_by_version
+from gridpact.community.database.cache import cache_by_version, cache_query
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import (
     ClosedBill,
     select_bills,
-    select_documents,
     select_last_serial,
 )
 from gridpact.community.database.repairs import with_member_number
-from gridpact.community.invoicing.references import format_number
+from gridpact.community.invoicing.references import format_number, parse_issuer
 from gridpact.community.invoicing.types import Document
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, command_line
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 DOCUMENTS, PLAN = "documents", "issued.json"
+_read_all_bills = cache_query(partial(select_bills, with_proofs=False))
 
 
 def read_bills(office: Office, period: str) -> list[ClosedBill]:
@@ -38,9 +40,18 @@ def read_bills(office: Office, period: str) -> list[ClosedBill]:
 
 
 def plans(office: Office) -> dict[str, list[ClosedBill]]:
-    """Return all closed bills by period, including those that are not on the ledger yet."""
+    """Return all closed bills by period, even those that are not on the ledger yet.
+
+    They lack their proofs, which `read_bills` and `read_member_bills` have.
+    """
+    return {period: list(bills) for period, bills in _read_all_bills(office.folder).items()}
+
+
+def read_member_bills(office: Office, member: str) -> list[tuple[str, ClosedBill]]:
+    """Return a member's closed bills with their periods, the latest period first."""
     with read_database(office.folder) as db:
-        return select_bills(db)
+        periods = sorted(select_bills(db, member=member).items(), reverse=True)
+    return [(period, bill) for period, bills in periods for bill in bills]
 
 
 class MemberDocument(NamedTuple):
@@ -57,12 +68,13 @@ def issued_documents(office: Office) -> list[MemberDocument]:
 
     Version 0.1 printed row numbers, which changed with the table; `plans` has the printed ones.
     """
-    with read_database(office.folder) as db:
-        documents = select_documents(db)
-        numbers = dict(db.execute("SELECT id, number FROM members").fetchall())
+    closed = _read_all_bills(office.folder)
+    numbers = {person.id: person.member.party.id for person in read_people(office.folder)}
     return [
-        MemberDocument(period, member, with_member_number(document, numbers[member]))
-        for period, member, document in sorted(documents, key=lambda item: item[0])
+        MemberDocument(period, bill.member, with_member_number(document, numbers[bill.member]))
+        for period, bills in closed.items()
+        for bill in bills
+        for document in bill.documents
     ]
 
 
@@ -131,3 +143,12 @@ class Numbering:
         """Return the next number, such as `2026-0017`."""
         self.next_sequence += 1
         return format_number(self._year, self._seller, self.next_sequence - 1 + self._skipped)
+
+
+def list_own_documents(office: Office, member_id: str) -> list[MemberDocument]:
+    """Return the documents that are addressed to a member, or issued in its name as a seller."""
+    return [
+        row
+        for row in issued_documents(office)
+        if member_id in (row.member, parse_issuer(row.document.number))
+    ]

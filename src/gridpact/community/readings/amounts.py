@@ -21,7 +21,7 @@ from gridpact.ledger.days.types import DayEnergy
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from gridpact.community.membership.types import Member
+    from gridpact.community.member_types import Member
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
     from gridpact.ledger.days.types import MarkedEnergy
@@ -115,18 +115,30 @@ def sum_updates(office: Office, updates: Mapping[tuple[str, date], MarkedEnergy]
 def sum_ledger(office: Office) -> DayTotals:
     """Return the daily totals of all readings in the ledger's state."""
     totals: DayTotals = defaultdict(dict)
-    for key, entry in office.entries.items():
-        if isinstance(entry.value, DayEnergy):
-            day = date.fromisoformat(key.rpartition("/")[2])
-            for point in entry.value.points:
-                _add_day(totals, point.point, day, point.taken_wh, point.given_wh)
+    for day in office.entries.list_days("energy"):
+        for series, total in office.entries.summarize_day("energy", day, _sum_day).items():
+            totals[series][day] = total
     return totals
+
+
+def _sum_day(energies: Mapping[str, DayEnergy]) -> dict[tuple[str, int], DayTotal]:
+    return {
+        (point.point, direction): _sum_series(wh)
+        for energy in energies.values()
+        for point in energy.points
+        for direction, wh in enumerate((point.taken_wh, point.given_wh))
+        if wh
+    }
+
+
+def _sum_series(wh: Sequence[int]) -> DayTotal:
+    return DayTotal(sum(wh), max(wh) * len(wh) // 24)
 
 
 def _add_day(totals: DayTotals, point: str, day: date, *directions: Sequence[int]) -> None:
     for direction, wh in enumerate(directions):
         if wh:
-            totals[point, direction][day] = DayTotal(sum(wh), max(wh) * len(wh) // 24)
+            totals[point, direction][day] = _sum_series(wh)
 
 
 def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals) -> Comparison:

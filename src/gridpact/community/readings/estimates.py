@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
     from datetime import date, tzinfo
 
-    from gridpact.community.membership.types import Holding, Person
+    from gridpact.community.member_types import Holding, Person
     from gridpact.community.office import Office
     from gridpact.core.model import Slot, WallClock
 

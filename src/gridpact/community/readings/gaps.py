@@ -7,8 +7,8 @@ from datetime import date, timedelta
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from gridpact.community.contracts.records import restrict_to_contracts
 from gridpact.community.ledger_days import settled_day
+from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.terms import point_id
 from gridpact.community.readings.settlement import settling
 from gridpact.core.text.translation import Message, Plain
@@ -18,7 +18,7 @@ from gridpact.ledger.days.types import DayEnergy
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
 
@@ -28,7 +28,7 @@ def days_with_readings(office: Office, new: Iterable[date] = ()) -> list[date]:
     Args:
         new: days of readings that are about to be written.
     """
-    days = {day for _, day in _points_read(office)}.union(office.open_days(), new)
+    days = {*office.entries.list_days("energy"), *office.open_days(), *new}
     return days_between(min(days), max(days)) if days else []
 
 
@@ -38,7 +38,7 @@ def silent_days(office: Office, people: Sequence[Person], new: Collection[date] 
     Args:
         new: days of readings that are about to be written.
     """
-    read = {day for _, day in _points_read(office)}.union(new)
+    read = {*office.entries.list_days("energy"), *new}
     people = restrict_to_contracts(office, people)
     holdings = [holding for person in people for holding in person.member.holdings]
     return [
@@ -54,9 +54,11 @@ def waiting_days(
     office: Office, people: Sequence[Person], days: Sequence[date]
 ) -> Iterator[Message]:
     """Describe each span of these days that cannot be settled for lack of readings."""
-    read = {day for _, day in _points_read(office)}
+    read = set(office.entries.list_days("energy"))
     waiting = settling(office, people, days, {}).waiting
-    if office.is_trading:  # days without members, or with readings from devices, need no file
+    if (
+        office.settings.is_trading
+    ):  # days without members, or with readings from devices, need no file
         days = [day for day in days if day in waiting]
     everyone = ["all members"]
     for first, last, names in spans_of(
@@ -114,9 +116,10 @@ def not_yet_active(people: Sequence[Person]) -> Iterator[str]:
 
 def unread_points(office: Office, people: Sequence[Person]) -> list[str]:
     """List metering points without any reading on days on which others have some."""
-    read = _points_read(office)
-    points = {point for day_points in read.values() for point in day_points}
-    days = {day for _, day in read}
+    days = office.entries.list_days("energy")
+    points = set().union(
+        *(office.entries.summarize_day("energy", day, _list_points) for day in days)
+    )
     return [
         f"{person.member.name}, {holding.point}"
         for person in restrict_to_contracts(office, people)
@@ -126,12 +129,5 @@ def unread_points(office: Office, people: Sequence[Person]) -> list[str]:
     ]
 
 
-def _points_read(office: Office) -> dict[tuple[str, date], set[str]]:
-    """Return the metering points with readings, by member and day."""
-    return {
-        (key.split("/")[1], date.fromisoformat(key.split("/")[3])): {
-            readings.point for readings in entry.value.points
-        }
-        for key, entry in office.entries.items()
-        if isinstance(entry.value, DayEnergy)
-    }
+def _list_points(energies: Mapping[str, DayEnergy]) -> set[str]:
+    return {readings.point for energy in energies.values() for readings in energy.points}

@@ -13,7 +13,7 @@ from gridpact.core.units import SECONDS_PER_HOUR
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from gridpact.community.membership.types import Member
+    from gridpact.community.member_types import Member
     from gridpact.community.readings.series import Readings
 
 BASE_LOAD_W = 50

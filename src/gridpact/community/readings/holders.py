@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from datetime import date
 
-    from gridpact.community.membership.types import Holding
+    from gridpact.community.member_types import Holding
     from gridpact.community.office import Task
 
 Holders = dict[str, tuple[str, "Holding"]]

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from gridpact.community.membership.types import key_of
+from gridpact.community.member_types import key_of
 from gridpact.community.readings.operator_report import map_report
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings
 from gridpact.core.errors import InputError, Problem
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from gridpact.community.membership.types import Holding, Member
+    from gridpact.community.member_types import Holding, Member
     from gridpact.energy.metering.types import FileFormat, MeterData, MeterSeries, ReadOptions
 
 ID_LENGTH_MIN = 8
@@ -218,6 +218,8 @@ class PointFinder:
     def __init__(self, members: Sequence[Member]) -> None:
         holdings = {holding.point: holding for member in members for holding in member.holdings}
         self._by_key = {key_of(point): holding for point, holding in holdings.items()}
+        self._positions = {key: position for position, key in enumerate(self._by_key)}
+        self._id_lengths = {len(key) for key in self._by_key if len(key) >= ID_LENGTH_MIN}
         self._by_id = {id_of(point): holding for point, holding in holdings.items()}
         self._members = [
             (_split_words(member.name), list({h.point: h for h in member.holdings}.values()))
@@ -247,11 +249,13 @@ class PointFinder:
 
     def _find_by_id(self, text: str) -> list[Holding]:
         text = key_of(text)
-        return [
-            holding
-            for key, holding in self._by_key.items()
-            if len(key) >= ID_LENGTH_MIN and key in text
-        ]
+        parts = {
+            text[start : start + length]
+            for length in self._id_lengths
+            for start in range(len(text) - length + 1)
+        }
+        keys = sorted(parts & self._by_key.keys(), key=self._positions.__getitem__)
+        return [self._by_key[key] for key in keys]
 
     def _find_by_name(self, name: str) -> list[Holding]:
         if not name:

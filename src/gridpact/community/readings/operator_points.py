@@ -14,7 +14,7 @@ import msgspec
 import numpy as np
 
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.membership.types import key_of
+from gridpact.community.member_types import key_of
 from gridpact.community.readings.series import FED_IN, TAKEN
 from gridpact.core.text.translation import Message, Plain
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-    from gridpact.community.membership.types import Holding, Member
+    from gridpact.community.member_types import Holding, Member
     from gridpact.community.readings.series import Readings
 
 POINTS = "operator-points.json"

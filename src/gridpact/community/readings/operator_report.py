@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 import numpy as np
 
-from gridpact.community.membership.types import key_of
+from gridpact.community.member_types import key_of
 from gridpact.community.readings.series import ALLOCATED, FED_IN, SHARED, TAKEN, Readings, split
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from datetime import tzinfo
 
-    from gridpact.community.membership.types import Member
+    from gridpact.community.member_types import Member
     from gridpact.energy.metering.types import MeterData
     from gridpact.markets.sharing.rules import SharingRules
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
     from datetime import date
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.ledger.days.types import MarkedEnergy
 

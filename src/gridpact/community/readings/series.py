@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from gridpact.community.membership.types import Member
+    from gridpact.community.member_types import Member
     from gridpact.core.quantize import IntArray
 
 

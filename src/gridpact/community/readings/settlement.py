@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.contracts.records import restrict_to_contracts
 from gridpact.community.ledger_days import energy_of, settled_day, settled_windows
+from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.holders import assign_readings, plan_moves
@@ -22,7 +22,7 @@ from gridpact.ledger.settlement.network_fees import price_limits
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.ledger.days.types import CommunityDay, MarkedEnergy, TimedPrices
 

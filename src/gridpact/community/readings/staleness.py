@@ -16,7 +16,7 @@ from gridpact.community.readings.settlement import settling
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict
 from gridpact.core.text.translation import Message
-from gridpact.ledger.app.transaction_types import LEAVES, rules_of
+from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.days.types import (
     DayEnergy,
     MarkedEnergy,
@@ -32,7 +32,7 @@ from gridpact.ledger.rules.interfaces import Claimed
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office, Task
 
 
@@ -101,9 +101,7 @@ def simulate(office: Office, tasks: Iterable[Task]) -> tuple[PlainState, set[dat
     Return that copy, and the days whose settlement changes or is rejected.
     """
     rules = rules_of(office.genesis)
-    state = PlainState(LEAVES.values())
-    for key, entry in office.entries.items():
-        state.put(key, entry)
+    state = office.entries.copy_for_simulation()
     changed_days = set()
     for task in tasks:
         body, draft, verdict = task.body, state.draft(0), Verdict.ACCEPTED

@@ -15,7 +15,7 @@ from gridpact.community.tariffs.prices import DatedAmount, get_fee_micro
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
-    from gridpact.community.membership.types import Member
+    from gridpact.community.member_types import Member
 
 
 class Fee(msgspec.Struct, forbid_unknown_fields=True, frozen=True):

@@ -34,15 +34,14 @@ from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
 from gridpact.operations.carbon import BUSES, read_buses
-from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
     from pathlib import Path
 
+    from gridpact.community.member_types import Person
     from gridpact.community.membership.sites import Site
     from gridpact.community.membership.table import TableEntry
-    from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
 
 
@@ -112,7 +111,7 @@ def plan_connections(
 
 def _find_node(office: Office, role: Role) -> str:
     """Return the longest-serving validator that has a role, or the office if none has it."""
-    view = EntriesView(office.genesis, office.entries)
+    view = office.view
     holders = view.holders(role)
     names = get_seats(office.genesis, view).list_active()
     return next((name for name in names if name in holders), OFFICE)
@@ -141,7 +140,7 @@ def _plan_service(office: Office, person: Person) -> Iterator[Task | str | Messa
     name, meter = person.member.name, name_meter(person.id)
     days = {(holding.first_day, holding.last_day) for holding in person.member.holdings}
     wanted = ServiceDays([DaySpan(str(first), str(last)) for first, last in sorted(days)])
-    known = service_days(EntriesView(office.genesis, office.entries), person.id, meter)
+    known = service_days(office.view, person.id, meter)
     if wanted == known:
         return
     yield Task(Kind.METER_SERVICE, SetMeterService(person.id, meter, 0), wanted, f"days of {name}")

@@ -19,7 +19,7 @@ from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
 

@@ -12,7 +12,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.rules.terms import MarketTerms, TermsHistory, terms_key
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
-from gridpact.operations.view import EntriesView, LedgerView
+from gridpact.operations.view import LedgerView
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -31,7 +31,7 @@ def find_changeable_day(view: LedgerView, market: Market) -> date:
 
 def find_first_unopened_day(office: Office) -> date:
     """Return the first day that has not opened for trading, so that its terms can still change."""
-    return find_changeable_day(EntriesView(office.genesis, office.entries), office.market)
+    return find_changeable_day(office.view, office.market)
 
 
 def revise_terms(

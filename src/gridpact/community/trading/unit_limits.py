@@ -16,12 +16,11 @@ from gridpact.ledger.rules.device_limits import (
     unit_limits_key,
 )
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gridpact.community.membership.types import Person
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
 
@@ -37,7 +36,7 @@ def lacks_limits(office: Office, person: Person) -> bool:
     """Return whether a member feeds in, but cannot sell because its plant's power is unknown."""
     if read_registered_w(office, person.id) is None or not _feeds_in(office, person):
         return False
-    view = EntriesView(office.genesis, office.entries)
+    view = office.view
     return not read_power_range(view, person.id, Side.OFFER).max_w
 
 

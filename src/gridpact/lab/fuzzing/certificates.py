@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from random import Random
-from typing import TYPE_CHECKING
 
 import msgspec
 import numpy as np
@@ -35,9 +34,6 @@ from gridpact.markets.microgrid.exact import (
 from gridpact.markets.microgrid.exact.array_codec import pack
 from gridpact.markets.microgrid.exact.certificate import COLUMNS_ALONE
 from gridpact.markets.microgrid.exact.reference import accepted_plain
-
-if TYPE_CHECKING:
-    pass
 
 MICROGRIDS, PERIODS, WINDOWS = 3, 4, 5
 WEIGHTS = [1] * MICROGRIDS

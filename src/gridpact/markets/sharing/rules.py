@@ -83,27 +83,32 @@ def market_problems(market: Market) -> list[str]:
 
 def rule_problems(rules: SharingRules) -> list[str | Message]:
     """Return the inconsistencies in sharing rules, such as overlaps or shares above 100 %."""
-    spans: dict[Message, list[tuple[int, int]]] = defaultdict(list)
+    days: dict[str, list[tuple[int, int]]] = defaultdict(list)
     for participation in rules.participations:
-        spans[Message("participation of {meter}", meter=participation.meter)].append(
-            (participation.since_s, participation.until_s)
-        )
+        days[participation.meter].append((participation.since_s, participation.until_s))
+    spans: dict[tuple[str, str], list[tuple[int, int]]] = defaultdict(list)
     by_plant: dict[str, list[Share]] = defaultdict(list)
     for share in rules.shares:
-        subject = (
-            Message("share of {meter} of {plant}", meter=share.meter, plant=share.plant)
-            if share.plant
-            else Message("share of {meter}", meter=share.meter)
-        )
-        spans[subject].append((share.since_s, share.until_s))
+        spans[share.meter, share.plant].append((share.since_s, share.until_s))
         by_plant[share.plant].append(share)
+    subjects = [
+        Message("participation of {meter}", meter=meter)
+        for meter, times in days.items()
+        if has_overlap(times)
+    ]
+    subjects += (
+        Message("share of {meter} of {plant}", meter=meter, plant=plant)
+        if plant
+        else Message("share of {meter}", meter=meter)
+        for (meter, plant), times in spans.items()
+        if has_overlap(times)
+    )
     problems: list[str | Message] = [
         Message(
             "{subject} is given twice for the same time; end one before the next begins",
             subject=subject,
         )
-        for subject, times in spans.items()
-        if has_overlap(times)
+        for subject in subjects
     ]
     of_pairs = rules.key is SharingKey.PAIRS
     if any(bool(plant) != of_pairs for plant in by_plant):

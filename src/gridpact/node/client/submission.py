@@ -21,6 +21,7 @@ from gridpact.node.client.keys import SimulatedKeys
 from gridpact.node.client.submitter import Author, Submitter, Written
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
+from gridpact.node.engine.local import ResidentState
 from gridpact.node.privacy.erasure import Forgotten, final_slot, remove_closed
 from gridpact.node.replica.folders import LEDGER
 from gridpact.node.rpc import RemoteEngine, door_path
@@ -82,26 +83,32 @@ def runs_by_itself(ledger: Path) -> bool:
 
 
 @starts_a_loop
-def send(ledger: Path, written: Sequence[Written], timeout_s: float = inf) -> list[Verdict]:
+def send(
+    ledger: Path,
+    written: Sequence[Written],
+    timeout_s: float = inf,
+    resident: ResidentState | None = None,
+) -> list[Verdict]:
     """Submit transactions and wait until each is durable or rejected.
 
     Args:
         ledger: the ledger of a running node, or an idle one of the embedded engine.
         written: the transactions, in nonce order for each author.
         timeout_s: how long to wait for a network that commits nothing.
+        resident: keeps the state of an idle ledger in memory for the next call.
 
     Raises:
         InputError: the validator is not running, or the ledger is a copy of a replicated one.
         StoreError: another program has the ledger open, or the time has run out.
     """
-    deadline, has_node = time.monotonic() + timeout_s, _has_node(ledger)
+    deadline, is_remote = time.monotonic() + timeout_s, has_node(ledger)
 
     async def deliver() -> list[Verdict]:
-        engine = await (_connect(ledger.parent) if has_node else open_embedded(ledger))
+        engine = await (_connect(ledger.parent) if is_remote else open_embedded(ledger, resident))
         sending = asyncio.create_task(Submitter(engine).submit(written))
         try:
             # A validator's peers may still commit the transactions, but an embedded node has none.
-            must_listen = has_node and not runs_by_itself(ledger)
+            must_listen = is_remote and not runs_by_itself(ledger)
             while not (await asyncio.wait({sending}, timeout=PROBE_S))[0]:
                 if must_listen and not is_listening(door_path(ledger.parent)):
                     raise StoreError(f"{ledger.parent}: its node has stopped; repeat the command")
@@ -110,12 +117,15 @@ def send(ledger: Path, written: Sequence[Written], timeout_s: float = inf) -> li
                         f"{ledger.parent}: nothing was committed in {timeout_s:g} s, but it may "
                         f"be later; `gridpact doctor {ledger.parent}` shows what is wrong"
                     )
-            return [outcome.verdict for outcome in sending.result()]
+            verdicts = [outcome.verdict for outcome in sending.result()]
         finally:
             sending.cancel()
             await engine.close()
+        if resident is not None and isinstance(engine, EmbeddedEngine):
+            resident.application = engine.application
+        return verdicts
 
-    with nullcontext() if has_node else _writing_idle_ledger:
+    with nullcontext() if is_remote else _writing_idle_ledger:
         return asyncio.run(deliver())
 
 
@@ -176,7 +186,8 @@ def wait_until_current(ledger: Path) -> None:
             asyncio.run(asyncio.wait_for(read(), STATUS_S))
 
 
-def _has_node(ledger: Path) -> bool:
+def has_node(ledger: Path) -> bool:
+    """Return whether a node writes a ledger, so that other programs submit through its socket."""
     # A node's socket serves only the ledger of its folder, not a copy beside it.
     return runs_by_itself(ledger) or (
         ledger.name == LEDGER and is_listening(door_path(ledger.parent))
@@ -191,7 +202,7 @@ async def _connect(home: Path) -> RemoteEngine:
         raise InputError([Problem(str(home), text)]) from error
 
 
-async def open_embedded(ledger: Path) -> EmbeddedEngine:
+async def open_embedded(ledger: Path, resident: ResidentState | None = None) -> EmbeddedEngine:
     """Start the embedded engine on an idle ledger; raises like `send`."""
     store = LedgerStore.open(ledger)
     engine = stored_engine(store)
@@ -202,7 +213,7 @@ async def open_embedded(ledger: Path) -> EmbeddedEngine:
             "validator"
         )
         raise InputError([Problem(str(ledger), text)])
-    return await EmbeddedEngine.start(store)
+    return await EmbeddedEngine.start(store, resident=resident)
 
 
 def barrier(entries: Mapping[str, Entry], operator: Author) -> Written:

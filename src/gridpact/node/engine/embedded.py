@@ -20,7 +20,7 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.engine.clock import is_stepped, read_header_time_s
 from gridpact.node.engine.identity import EMBEDDED
-from gridpact.node.engine.local import LiveLedger, LocalEngine
+from gridpact.node.engine.local import LiveLedger, LocalEngine, ResidentState
 from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.storage.store import LedgerStore
 
@@ -50,8 +50,13 @@ def wall_time() -> int:
 class EmbeddedEngine(LocalEngine):
     """The engine port over one ledger folder."""
 
-    def __init__(self, store: LedgerStore, header_time: Callable[[], int]) -> None:
-        super().__init__(LiveLedger(store, EMBEDDED))
+    def __init__(
+        self,
+        store: LedgerStore,
+        header_time: Callable[[], int],
+        resident: ResidentState | None = None,
+    ) -> None:
+        super().__init__(LiveLedger(store, EMBEDDED, resident))
         self.execution_s = 0.0
         """Time spent executing and storing blocks."""
         self._clock = header_time
@@ -65,7 +70,10 @@ class EmbeddedEngine(LocalEngine):
 
     @classmethod
     async def start(
-        cls, store: LedgerStore, header_time: Callable[[], int] = simulated_time
+        cls,
+        store: LedgerStore,
+        header_time: Callable[[], int] = simulated_time,
+        resident: ResidentState | None = None,
     ) -> Self:
         """Load the application at the store's height and start accepting transactions.
 
@@ -73,7 +81,7 @@ class EmbeddedEngine(LocalEngine):
             StoreError: the stored state does not match the last record's root; run `audit`.
         """
         try:
-            engine = cls(store, header_time)
+            engine = cls(store, header_time, resident)
         except BaseException:
             store.close()
             raise

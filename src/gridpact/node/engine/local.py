@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 
 from gridpact.consensus.protocol import Leadership
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import Application
+from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node.engine.clock import describe_lag, read_header_time_s
 from gridpact.node.engine.identity import engine_state
@@ -20,21 +22,42 @@ from gridpact.node.storage.integrity import check_soundness, remedy
 from gridpact.node.storage.store import LedgerStore
 
 
+@dataclass(slots=True)
+class ResidentState:
+    """The state of an idle ledger, which a program keeps in memory between its writes."""
+
+    application: Application | None = None
+    """The application after the last write. It is used only if no other block has followed."""
+    known: Mapping[str, Entry] = field(default_factory=dict)
+    """Entries that the program has decoded, and that need not be decoded again if unchanged."""
+
+
 class LiveLedger:
     """A store, and the in-memory state at its last block."""
 
-    def __init__(self, store: LedgerStore, engine: str) -> None:
+    def __init__(
+        self, store: LedgerStore, engine: str, resident: ResidentState | None = None
+    ) -> None:
         """Load the application at the height of a store, which may be new.
 
         Args:
             store: a store that no other process writes.
             engine: the name of the engine that builds its blocks.
+            resident: the state of an earlier write, which saves checking and loading the store.
 
         Raises:
             StoreError: the ledger is corrupt; the message gives the location and the remedy.
         """
         self.engine, self.store = engine, store
-        self._load()
+        resident = resident or ResidentState()
+        # A write that fails may leave the application ahead of the store, so it is taken away.
+        earlier, resident.application = resident.application, None
+        if earlier is not None and (earlier.height, earlier.last_hash) == store.tip():
+            self.application = earlier
+        else:
+            self._known = resident.known
+            self._load()
+        self._known = {}
 
     def _load(self) -> None:
         """Load the state from the store, which may have been replaced."""
@@ -46,7 +69,8 @@ class LiveLedger:
             return
         check_soundness(store)
         tip = store.tip() or (0, application.genesis_hash)
-        application.restore(store.entries(), *tip, store.record(tip[0]).time_s if tip[0] else 0)
+        time_s = store.record(tip[0]).time_s if tip[0] else 0
+        application.restore(store.entries(self._known), *tip, time_s)
         if tip[0] and application.state_map.root != store.record(tip[0]).market_root:
             raise StoreError(
                 f"{store.folder}: the stored state does not match the root of block {tip[0]}; "

@@ -6,13 +6,14 @@ import contextlib
 import hashlib
 import os
 import sqlite3
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
+from itertools import takewhile
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import msgspec
 
-from gridpact.core.codec import CodecError, decode
+from gridpact.core.codec import CodecError, Wire, decode
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import LineKind, Verdict
 from gridpact.ledger.app.transaction_types import LEAVES
@@ -83,6 +84,29 @@ class Base(msgspec.Struct, frozen=True):
     state for public checks, and the lines of closed accounts."""
 
 
+class EncodedEntry:
+    """An `Entry` that decodes its value on each use, and so needs a quarter of the memory."""
+
+    __slots__ = ("_ledger", "_wire_type", "encoded", "salt")
+    phase = -1
+    content = Entry.content
+
+    def __init__(self, ledger: Path, wire_type: type[Wire], salt: bytes, encoded: bytes) -> None:
+        self._ledger, self._wire_type, self.salt, self.encoded = ledger, wire_type, salt, encoded
+
+    @property
+    def value(self) -> Wire:
+        """The decoded value; a damaged one raises StoreError."""
+        try:
+            return decode(self._wire_type, self.encoded)
+        except CodecError as error:
+            raise StoreError(f"{self._ledger}: a state row is damaged: {error}") from error
+
+    def __eq__(self, other: object) -> bool:
+        is_entry = isinstance(other, Entry | EncodedEntry)
+        return is_entry and (self.salt, self.encoded) == (other.salt, other.encoded)  # type: ignore[attr-defined]
+
+
 class LedgerTables:
     """Read-only queries on one ledger's database."""
 
@@ -94,6 +118,10 @@ class LedgerTables:
     def _rows(self, query: str, *values: object) -> list[Any]:
         with store_errors(self.folder):
             return self._db.execute(query, values).fetchall()
+
+    def _stream_rows(self, query: str) -> Iterator[Any]:
+        with store_errors(self.folder):
+            yield from self._db.execute(query)
 
     def _value(self, query: str, *values: object) -> Any:
         """Return the first column of the first row; None where there is no row."""
@@ -115,9 +143,20 @@ class LedgerTables:
         with store_errors(self.folder):
             return writers(self._db)
 
-    def entries(self) -> Iterator[tuple[str, Entry]]:
-        """Read the live state, to which the last record commits; raises like `read_entries`."""
-        return self._decode_rows(self._rows(_LIVE.format("true")), {})
+    def entries(
+        self, known: Mapping[str, Entry] | None = None, encoded: Container[str] = ()
+    ) -> Iterator[tuple[str, Entry]]:
+        """Read the live state, to which the last record commits; see `read_entries`.
+
+        Args:
+            encoded: large namespaces whose entries are each an `EncodedEntry`.
+        """
+        return self._decode_rows(self._stream_rows(_LIVE.format("true")), known or {}, encoded)
+
+    def archived_entries(self, known: Mapping[str, Entry]) -> Iterator[tuple[str, Entry]]:
+        """Read the archived entries that are not erased; see `read_entries`."""
+        rows = self._rows(_ARCHIVED.format("true")) if self._has_archive() else []
+        return self._decode_rows(rows, known)
 
     def read_entries(
         self, known: Mapping[str, Entry] | None = None, only: str = ""
@@ -155,7 +194,7 @@ class LedgerTables:
             return has_archive(self._db)
 
     def _decode_rows(
-        self, rows: list[Any], known: Mapping[str, Entry]
+        self, rows: Iterable[Any], known: Mapping[str, Entry], encoded: Container[str] = ()
     ) -> Iterator[tuple[str, Entry]]:
         for key, salt, value in rows:
             if (old := known.get(key)) and (old.salt, old.encoded) == (salt, value):
@@ -165,7 +204,11 @@ class LedgerTables:
             try:
                 if namespace is None or not isinstance(value, bytes):
                     raise CodecError("the key prefix is unknown, or the value is not a blob")
-                yield key, Entry(decode(namespace.wire_type, value), salt, -1, value)
+                if namespace.name in encoded:
+                    entry = EncodedEntry(self.folder, namespace.wire_type, salt, value)
+                    yield key, cast("Entry", entry)
+                else:
+                    yield key, Entry(decode(namespace.wire_type, value), salt, -1, value)
             except CodecError as error:
                 raise StoreError(f"{self.folder}: state row {key!r}: {error}") from error
 
@@ -355,6 +398,13 @@ class LedgerTables:
         query = "SELECT verdict FROM events WHERE subject = ? ORDER BY seq DESC LIMIT 1"
         result: int | None = self._value(query, subject)
         return result
+
+    def events_after(self, height: int) -> dict[str, int]:
+        """Return the verdicts of the deferred transactions that blocks after a height resolved."""
+        # The height has no index, but the newest rows come first in this order.
+        query = "SELECT height, subject, verdict FROM events ORDER BY seq DESC"
+        rows = takewhile(lambda row: row[0] > height, self._stream_rows(query))
+        return {subject: verdict for _, subject, verdict in rows}
 
     def annual_totals(self, participant: str) -> dict[str, dict[LineKind, int]]:
         """Return an erased participant's totals in nano-currency, by year and line kind."""

@@ -19,6 +19,7 @@ from gridpact.ledger.kernel.proofs import (
 )
 from gridpact.ledger.kernel.statemap import StateMap
 from gridpact.ledger.kernel.trees import inclusion_proof, leaf_hash, merkle_root
+from gridpact.node.engine.local import ResidentState
 from gridpact.node.storage.store import LedgerStore
 
 
@@ -27,10 +28,15 @@ def prove_state(store: LedgerStore, key: str) -> ProofFile:
     return prove_states(store, [key])[0]
 
 
-def prove_states(store: LedgerStore, keys: Sequence[str]) -> list[ProofFile]:
+def prove_states(
+    store: LedgerStore, keys: Sequence[str], resident: ResidentState | None = None
+) -> list[ProofFile]:
     """Prove values of keys, or their absence, against the last block that has transactions.
 
     Later empty blocks change no value, and their own records may not be provable yet.
+
+    Args:
+        resident: the state in memory, which saves loading it if it is the stored one.
 
     Raises:
         InputError: the ledger has no block yet.
@@ -40,10 +46,14 @@ def prove_states(store: LedgerStore, keys: Sequence[str]) -> list[ProofFile]:
     if last is None:
         raise InputError([Problem(str(store.folder), "has no block yet; nothing can be proved")])
     record = store.record(last[0])
-    entries = dict(store.entries())
-    state_map = StateMap.empty().updated(
-        {name.encode(): entry.content() for name, entry in entries.items()}
-    )
+    resident = resident or ResidentState()
+    if (application := resident.application) and application.state_map.root == record.market_root:
+        entries, state_map = application.state.entries, application.state_map
+    else:
+        entries = dict(store.entries(resident.known))
+        state_map = StateMap.empty().updated(
+            {name.encode(): entry.content() for name, entry in entries.items()}
+        )
     if state_map.root != record.market_root:
         raise StoreError(f"{store.folder}: the stored state is damaged; run `gridpact audit`")
     return [state_proof(record, _build_claim(store, entries, state_map, key)) for key in keys]

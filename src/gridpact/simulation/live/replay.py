@@ -23,6 +23,7 @@ from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.node import EmbeddedEngine, LedgerStore
 from gridpact.node.engine.identity import EMBEDDED, engine_state
+from gridpact.node.engine.local import ResidentState
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.simulation.live.journal import Journal, Waited
 
@@ -37,8 +38,13 @@ class ReplayError(GridpactError):
 class ReplayingEngine(EmbeddedEngine):
     """An embedded engine that first takes the simulation through the stored blocks again."""
 
-    def __init__(self, store: LedgerStore, header_time: Callable[[], int]) -> None:
-        super().__init__(store, header_time)
+    def __init__(
+        self,
+        store: LedgerStore,
+        header_time: Callable[[], int],
+        resident: ResidentState | None = None,
+    ) -> None:
+        super().__init__(store, header_time, resident)
         path = store.folder / WAITS
         self._waits = Journal(path) if path.exists() else None
         self._heights: deque[int] = deque()

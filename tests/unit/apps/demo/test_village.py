@@ -15,25 +15,25 @@ from tests.support.searches import search
 from tests.support.small_village import HOMES, shrink_village
 from tests.support.trading_community import run
 
-from gridpact.apps.demo.founding import found_village
-from gridpact.apps.demo.history import write_history
 from gridpact.apps.demo.processes import Village
 from gridpact.apps.demo.server import open_village_site
-from gridpact.apps.demo.village import TRADING_DAY, ZONE, list_households
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
-from gridpact.community.backup import back_up
-from gridpact.community.membership.admission import plan_approval, propose_fields
+from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.actions.bookings import list_unmatched
+from gridpact.community.actions.registration.admission import plan_approval, propose_fields
+from gridpact.community.mail_server import send_text
 from gridpact.community.membership.applications import list_pending
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, SETTINGS, Office
 from gridpact.community.payments.balances import dues
-from gridpact.community.payments.bookings import list_unmatched
 from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.periods.mail import send_text
 from gridpact.core.errors import InputError
 from gridpact.core.model import SlotState
+from gridpact.lab.demo_village.founding import found_village
+from gridpact.lab.demo_village.history import write_history
+from gridpact.lab.demo_village.village import TRADING_DAY, ZONE, list_households
 from gridpact.ledger.days.trading import TradedDay, traded_key
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.simulation.scenario import simbench

@@ -26,17 +26,17 @@ from tests.support.waiting import HANG_S
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.data.history.cache import FILE as HISTORY
 from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.apps.web.site import Part
 from gridpact.apps.web.sites import open_site
+from gridpact.community.actions.bookings import book
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.membership.applications import set_accepting, store_application
 from gridpact.community.office import LEDGER
-from gridpact.community.payments.bookings import book
 from gridpact.community.periods import mail
-from gridpact.community.periods.close import close
+from gridpact.community.views.energy.cache import FILE as HISTORY
 
 HOSTS = ["testserver.local"]
 NOW = datetime(2026, 8, 20, 10, tzinfo=UTC)

@@ -10,10 +10,10 @@ from tests.unit.apps.web.conftest import NAMES, sign_in
 
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
-from gridpact.community import backup
-from gridpact.community.backup import back_up
+from gridpact.community.actions.backups import folders as backup
+from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.office import Office
-from gridpact.community.periods.close import close
 from gridpact.community.restore import confirm_restore
 
 

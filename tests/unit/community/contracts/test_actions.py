@@ -15,10 +15,11 @@ from tests.support.contract_market import (
     sign_contract,
 )
 
-from gridpact.community.contracts import actions
+from gridpact.community.actions import contract_steps as actions
 from gridpact.community.contracts.listing import list_contract_rows
-from gridpact.community.contracts.records import find_contract, list_contracts
+from gridpact.community.contracts.records import find_contract
 from gridpact.community.ledger_days import member_day
+from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
 from gridpact.community.readings.staleness import find_stale_days
 from gridpact.core.errors import InputError

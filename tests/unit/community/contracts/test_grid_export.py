@@ -9,10 +9,10 @@ import pytest
 from tests.support.community_folder import FIRST
 from tests.support.contract_market import act, new_market, sign_contract
 
-from gridpact.community.books.tables import write_csv, write_workbook
-from gridpact.community.contracts import actions
-from gridpact.community.contracts.grid_export import tabulate_shares
+from gridpact.community.actions import contract_steps as actions
 from gridpact.community.membership.directory import read_people
+from gridpact.community.views.books.tables import write_csv, write_workbook
+from gridpact.community.views.contracts.grid_export import tabulate_shares
 from gridpact.core.text.translation import Translator
 
 ROOF, ADA, BEN = (f"AT 003000 {n:025}" for n in (1, 2, 3))

@@ -9,7 +9,7 @@ from msgspec import structs
 from tests.support.contract_market import import_days, new_market, person, sign_contract
 
 from gridpact.community.contracts import supplier_duties
-from gridpact.community.contracts.supplier_duties import LIMITS, list_warnings
+from gridpact.community.contracts.supplier_duties import LIMITS, list_duty_warnings
 
 
 @pytest.fixture(scope="module")
@@ -22,7 +22,7 @@ def warn(office, law, plant_w, is_household=True, name="Rosa"):
     contracts = structs.replace(office.settings.contracts, law=law)
     office.settings = structs.replace(office.settings, contracts=contracts)
     member = replace(seller.member, plant_w=plant_w, is_household=is_household)
-    return " ".join(map(str, list_warnings(office, structs.replace(seller, member=member))))
+    return " ".join(map(str, list_duty_warnings(office, structs.replace(seller, member=member))))
 
 
 @pytest.mark.parametrize(

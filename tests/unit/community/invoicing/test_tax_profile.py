@@ -22,12 +22,12 @@ from tests.support.tariff_settings import (
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
+from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.tax_profile import PROFILES, read_profile
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.payments.batches import prepare
-from gridpact.community.periods.documents import documents_of
 from gridpact.community.settings import PROFILE_FILE
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, LineKind

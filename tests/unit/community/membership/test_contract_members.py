@@ -18,15 +18,15 @@ from tests.support.contract_market import (
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community import clock
-from gridpact.community.contracts import actions
-from gridpact.community.contracts.records import list_contracts
+from gridpact.community.actions import contract_steps as actions
+from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.issuance.close import close
+from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.erasure import forget
-from gridpact.community.membership.export import export_member
-from gridpact.community.membership.table_export import tabulate_members, write_csv
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.member_export import export_member
+from gridpact.community.views.member_table import tabulate_members, write_csv
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Translator
 from gridpact.node.signer.keyfile import unlock

@@ -8,14 +8,18 @@ from shutil import copytree
 import pytest
 from tests.support.community_folder import ADA, BEN, KEY, SUN, day_file, new_office, take, unlock
 
-from gridpact.community.backup import back_up
-from gridpact.community.invoicing.types import Mandate
-from gridpact.community.membership import admission, applications
-from gridpact.community.membership.admission import (
+from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.registration import admission
+from gridpact.community.actions.registration.admission import (
     approve_application,
     propose_fields,
     reject_application,
 )
+from gridpact.community.actions.registration.editing import plan_edit
+from gridpact.community.actions.registration.update import apply_update
+from gridpact.community.invoicing.types import Mandate
+from gridpact.community.membership import applications
 from gridpact.community.membership.applications import (
     find_application,
     find_approved,
@@ -24,11 +28,8 @@ from gridpact.community.membership.applications import (
     store_application,
 )
 from gridpact.community.membership.directory import read_people, write_people
-from gridpact.community.membership.editing import plan_edit
 from gridpact.community.membership.enrolment import require_enrolled
-from gridpact.community.membership.erasure import forget
 from gridpact.community.membership.fields import format_member
-from gridpact.community.membership.registration import apply_update
 from gridpact.community.membership.sites import Site
 from gridpact.community.office import Office
 from gridpact.community.readings.staleness import find_stale_days

@@ -5,16 +5,17 @@ from __future__ import annotations
 import pytest
 from tests.support.community_folder import ADA, BEN, FIRST, TABLE, day_file, join
 
-from gridpact.community.database.connection import DATABASE
+from gridpact.community.actions.erasure import forget
 from gridpact.community.database.migration import ARCHIVE, MEMBERS
+from gridpact.community.database.versions import DATABASE
 from gridpact.community.json_lists import write_list
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.erasure import describe_erasures, forget
 from gridpact.community.office import KEY
 from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.inbox import reject_file
 from gridpact.community.readings.meter_files import PointFinder
 from gridpact.community.readings.operator_points import OperatorPoints, keep_points, latest_points
+from gridpact.community.views.erasure import describe_erasures
 from gridpact.core.errors import InputError
 from gridpact.energy.metering.reader import read_with_gaps
 from gridpact.energy.metering.types import ReadOptions

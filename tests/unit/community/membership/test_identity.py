@@ -9,9 +9,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from gridpact.community.invoicing import Mandate
+from gridpact.community.member_types import Member, Person
 from gridpact.community.membership.identity import identify_members
 from gridpact.community.membership.table import read_members
-from gridpact.community.membership.types import Member, Person
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import SigningKey
 

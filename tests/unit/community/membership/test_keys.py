@@ -13,8 +13,8 @@ from tests.support.community_folder import BEN, TABLE, join
 from typer.testing import CliRunner, Result
 
 from gridpact.apps.cli import app
+from gridpact.community.actions.erasure import forget
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.erasure import forget
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.core.model import Party, Verdict
 from gridpact.ledger.rules.keys import party_key

@@ -12,8 +12,8 @@ import pytest
 from xlsxwriter import Workbook
 
 from gridpact.community.invoicing import Mandate
+from gridpact.community.member_types import Member
 from gridpact.community.membership.table import read_members
-from gridpact.community.membership.types import Member
 from gridpact.core.errors import InputError
 
 HUBER, ROOF = "AT0030000000000000000000000000001", "AT0030000000000000000000000000011"

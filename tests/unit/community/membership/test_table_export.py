@@ -8,10 +8,10 @@ import pytest
 from tests.support import trading_community
 from tests.support.community_folder import ADA, BEN, KEY, SUN, new_office, unlock
 
+from gridpact.community.actions.registration.update import update_of
 from gridpact.community.agents import replace_instructions
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.registration import update_of
-from gridpact.community.membership.table_export import tabulate_members, write_csv, write_workbook
+from gridpact.community.views.member_table import tabulate_members, write_csv, write_workbook
 from gridpact.core.text.translation import Translator
 
 TABLE = f"""\
@@ -44,7 +44,7 @@ def export(office, path, language):
 def assert_unchanged(office, path):
     update = update_of(office, path)
     assert update.people == read_people(office.folder)
-    assert (update.joined, update.changed, update.tasks, update.instructions) == ([], [], [], [])
+    assert (update.joined, update.changed, update.tasks, *update.instructions) == ([], [], [])
     assert not any("not used" in str(remark) for remark in update.remarks)
 
 

@@ -21,18 +21,18 @@ from tests.support.community_folder import (
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.backup import back_up
+from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.actions.bookings import confirm_refunds
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.banking import BankRow, Payment
 from gridpact.community.database.bank import import_payments
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import account_items, dues, entries_of, payable_items
 from gridpact.community.payments.batches import files_for_bank, prepare
-from gridpact.community.payments.bookings import confirm_refunds
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.imports import undo_import
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close
 from gridpact.community.restore import confirm_restore
 from gridpact.core.errors import InputError
 from gridpact.ledger.kernel import Account, account_key

@@ -23,15 +23,15 @@ from tests.support.sepa_office import (
     edit_members,
 )
 
+from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.issuance.close import end_days
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_mandate_versions
 from gridpact.community.invoicing import Mandate
 from gridpact.community.membership.directory import read_people, write_people
-from gridpact.community.membership.erasure import forget
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import account_items, batches_of
-from gridpact.community.periods.close import end_days
 from gridpact.node.signer.keyfile import unlock
 
 SWISS_PROFILE = Path(__file__).parents[4] / "examples/tax-profiles/switzerland.toml"

@@ -13,24 +13,24 @@ from tests.support.sepa_office import Run, book_entries, configure
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking
 
-from gridpact.community.books.invoice_list import list_invoices
-from gridpact.community.books.records import read_records
-from gridpact.community.books.reminders import plan_reminders
-from gridpact.community.books.result import compute_result
-from gridpact.community.books.sales import compute_sales_statements
-from gridpact.community.books.statements import compute_account_statements
+from gridpact.community.actions.bookings import book, confirm_refunds, undo, write_off
+from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.database.journal import Account
 from gridpact.community.database.sales import make_sales_reference
-from gridpact.community.membership.erasure import forget
-from gridpact.community.membership.export import export_member
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import account_items, dues, open_lines, paid_and_sent
-from gridpact.community.payments.bookings import book, confirm_refunds, undo, write_off
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.direct import mark_paid, read_direct_items, unmark_paid
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close, end_days
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.books.invoice_list import list_invoices
+from gridpact.community.views.books.records import read_records
+from gridpact.community.views.books.result import compute_result
+from gridpact.community.views.books.sales import compute_sales_statements
+from gridpact.community.views.books.statements import compute_account_statements
+from gridpact.community.views.member_export import export_member
+from gridpact.community.views.reminders import plan_reminders
 from gridpact.core.errors import InputError
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger import kernel

@@ -15,8 +15,8 @@ from tests.support.trading_community import day, day_file, run
 from tests.support.trading_invoices import list_documents, trade
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.apps.web.data.history.service import History
 from gridpact.community.office import KEY, LEDGER, MARKET, Office, Task
+from gridpact.community.views.energy.service import History
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.ledger.app.proof_values import open_claim

@@ -23,16 +23,16 @@ from tests.support.document_rules import broken_rules
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
+from gridpact.community.actions.bookings import book
+from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.actions.registration.update import update_of
 from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.pdf import page_of
-from gridpact.community.membership.erasure import forget
-from gridpact.community.membership.registration import update_of
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import account_items, open_lines
 from gridpact.community.payments.batches import prepare, take_back
-from gridpact.community.payments.bookings import book
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close, end_days
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.core.errors import InputError
 from gridpact.ledger.days.types import DocumentCount, count_key
@@ -85,7 +85,7 @@ def test_closing_again_bills_what_was_taken_back(
     book(office, [statement(office.folder.parent, ("2026-0001", "28,80"))], key, BOOKED)
     cancel(office, "2026-0001", key, TODAY)
     join(office, f"Name;Zählpunkt;Richtung;Ort\nAda Moser;{ADA};Verbrauch;Graz\n{SUNS}")
-    monkeypatch.setattr("gridpact.community.periods.issue._make_task", lambda *_: 1 / 0)
+    monkeypatch.setattr("gridpact.community.actions.issuance.issue._make_task", lambda *_: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         close(office, "2026-11", key, TODAY)
     monkeypatch.undo()

@@ -11,10 +11,11 @@ from pypdf import PdfReader
 from tests.support.community_folder import ADA, SUN, TODAY, day_file, join, month, new_office, take
 
 from gridpact.community import clock
+from gridpact.community.actions.issuance import issue
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close, drafts
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods import issue, pdf_files
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close, drafts
+from gridpact.community.periods import pdf_files
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.periods.mail import _message, letters_of
 from gridpact.community.settings import example
@@ -128,10 +129,17 @@ def test_a_failure_waits_for_the_threads_that_still_write(monkeypatch):
     assert written == [True]
 
 
-@pytest.mark.parametrize("step", ["issue._make_task", "issue.write_list", "pdf_files._move_files"])
+@pytest.mark.parametrize(
+    "step",
+    [
+        "actions.issuance.issue._make_task",
+        "actions.issuance.issue.write_list",
+        "periods.pdf_files._move_files",
+    ],
+)
 def test_an_interrupted_close_is_completed_with_its_first_date(office, monkeypatch, step):
     with monkeypatch.context() as patch:
-        patch.setattr(f"gridpact.community.periods.{step}", lambda *_: 1 / 0)
+        patch.setattr(f"gridpact.community.{step}", lambda *_: 1 / 0)
         with pytest.raises(ZeroDivisionError):
             run_close(office, issue_date=date(2026, 12, 1))
     office = Office.open(office.folder)

@@ -11,12 +11,14 @@ import pytest
 from tests.support.community_folder import ADA, FIRST, TODAY, day_file, join, take
 from tests.support.document_rules import broken_rules
 
+from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.types import Day, Vat
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
-from gridpact.community.periods.documents import _sum_energy, documents_of, make_writer, read_days
+from gridpact.community.periods.documents import make_writer, read_days
+from gridpact.community.periods.shared_rows import sum_shared_rows
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Translator
@@ -148,7 +150,7 @@ def test_a_change_of_the_vat_rate_splits_the_rows_of_shared_energy():
     daily = [
         BillLine(midnight_s(str(day)), LineKind.PURCHASE, 0, "", 1000, 240_000, 0) for day in days
     ]
-    rows = _sum_energy(
+    rows = sum_shared_rows(
         daily, "invoice", Translator("en"), days, lambda day: before if day.day < 11 else after, {}
     )
     assert [(row.first_day.day, row.last_day.day, row.vat) for row in rows] == [

@@ -23,15 +23,17 @@ from tests.support.document_cases import INVOICE
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
+from gridpact.community import mail_server
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.invoices import ClosedBill, insert_bill
 from gridpact.community.invoicing import Party
+from gridpact.community.mail_server import address_of
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.periods import mail as sending
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
-from gridpact.community.periods.mail import address_of, letters_of, send_letters
+from gridpact.community.periods.mail import letters_of, send_letters
 from gridpact.community.settings import Mail
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
@@ -287,7 +289,7 @@ def test_other_machines_get_nothing_unless_it_is_encrypted(
     issued: Office, start: Start, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     """The server of the test is taken for another machine."""
-    monkeypatch.setattr(sending, "LOCAL_HOSTS", set())
+    monkeypatch.setattr(mail_server, "LOCAL_HOSTS", set())
     open_server, server = start(), start(tls_for(tmp_path))
     settle(issued, open_server, USER)
     with pytest.raises(InputError, match="STARTTLS"):
@@ -333,9 +335,9 @@ def test_a_password_with_an_umlaut_is_sent_as_utf8(start, mechanism):
     server = start()
     server.auth, server.password = f"250 AUTH {mechanism}", "für-den-Test§"
     mail = Mail("127.0.0.1", server.server_address[1], USER)
-    with sending._connect(mail, server.password, "a.example") as connection:
+    with mail_server.connect(mail, server.password, "a.example") as connection:
         assert connection.noop()[0] == 250
-    with pytest.raises(InputError, match="535 wrong"), sending._connect(mail, "ö", "a.example"):
+    with pytest.raises(InputError, match="535 wrong"), mail_server.connect(mail, "ö", "a.example"):
         pass
 
 

@@ -27,22 +27,23 @@ from tests.support.trading_invoices import (
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community import clock
-from gridpact.community.books.records import read_records
-from gridpact.community.books.result import compute_result
+from gridpact.community.actions.issuance.close import preview
 from gridpact.community.invoicing.labels import REHEARSAL
 from gridpact.community.ledger_days import member_day
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import LEDGER, Office
+from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.batches import files_for_bank
-from gridpact.community.periods.close import preview
 from gridpact.community.periods.documents import note_estimates, read_days
 from gridpact.community.periods.mail import _message, letters_of
-from gridpact.community.periods.market_days import explain_open_days
+from gridpact.community.trading.market_days import explain_open_days, plan_day_billing
+from gridpact.community.views.books.records import read_records
+from gridpact.community.views.books.result import compute_result
 from gridpact.core.model import Bill, LineKind
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.node import audit_ledger
+from gridpact.node.signer.keyfile import unlock
 
 MEMBERS = ("m1", "m2", "m3", "m4")
 SIGNS = {"invoice": -1, "self_billed": 1}
@@ -105,6 +106,18 @@ def test_a_day_with_estimates_gets_a_note(tmp_path):
 
 def test_status_counts_a_final_day_that_is_not_billed_yet(traded):
     assert "last settled day: 2026-12-01" in run("community", "status", traded)
+
+
+def test_a_preview_counts_days_once_if_they_are_billed_meanwhile(folder):
+    def list_lines(office):
+        bills = preview(office, "2026-11", date(2026, 12, 3))
+        return [document.lines for bill in bills for document in bill.documents]
+
+    reader, writer = Office.open(folder), Office.open(folder)
+    expected = list_lines(reader)
+    assert (tasks := plan_day_billing(writer))
+    writer.write(tasks, unlock(folder / KEY))
+    assert list_lines(reader) == expected
 
 
 def test_the_invoices_are_as_previewed_and_verify_offline(folder):

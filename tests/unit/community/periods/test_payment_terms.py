@@ -16,14 +16,14 @@ from tests.support.sepa_office import (
     configure,
 )
 
-from gridpact.community.books.records import read_records
-from gridpact.community.books.statements import compute_producer_statements
+from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.database.journal import Account
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.payments.balances import account_items, unconfirmed_refunds
-from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.books.records import read_records
+from gridpact.community.views.books.statements import compute_producer_statements
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
 

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from gridpact.community.periods.proof_comparison import compare_with_proof
+from gridpact.community.views.proof_comparison import compare_with_proof
 from gridpact.core.model import BillLine, LineKind
 from gridpact.ledger.days.types import midnight_s
 

@@ -6,12 +6,12 @@ from datetime import date
 import pytest
 from tests.support.community_folder import TODAY, month
 
+from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.issuance.rebuild import rebuild_period
 from gridpact.community.json_lists import write_list
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.periods.rebuild import rebuild_period
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 

@@ -27,16 +27,16 @@ from tests.support.seller_invoices import (
 from tests.support.tariff_settings import edit_settings
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close, preview
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.office import KEY, Office
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close, preview
 from gridpact.community.periods.issue_log import DOCUMENTS, Numbering, read_bills
 from gridpact.community.periods.mail import compose_body, letters_of
-from gridpact.community.periods.verification import verify_document
 from gridpact.community.restore import confirm_restore, mark_as_backup
+from gridpact.community.views.verification import verify_document
 from gridpact.core.errors import InputError
 from gridpact.ledger.kernel.archive import archive_key
 from gridpact.ledger.kernel.proofs import ProofError

@@ -8,6 +8,7 @@ from datetime import timedelta
 import pytest
 from tests.support.community_folder import FIRST, SUN, day_file, new_office, take
 
+from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.membership.table import read_members
 from gridpact.community.readings.amounts import (
     CONSUMPTION,
@@ -16,7 +17,6 @@ from gridpact.community.readings.amounts import (
     MemberAmount,
     compare_amounts,
 )
-from gridpact.community.readings.importer import import_of
 
 POINTS = [f"at{number:031}" for number in range(6)]
 

@@ -20,11 +20,11 @@ from tests.support.community_folder import (
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
+from gridpact.community.actions.imports.gap_filling import plan_gap_filling
+from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import KEY, LEDGER, Office
-from gridpact.community.periods.close import close
-from gridpact.community.readings.gap_filling import plan_gap_filling
-from gridpact.community.readings.importer import import_of
 from gridpact.core.errors import InputError
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock

@@ -10,11 +10,11 @@ from datetime import date
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN, TODAY, day_file, join, take
 
+from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.registration.update import update_of
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.directory import read_people, write_people
-from gridpact.community.membership.registration import update_of
 from gridpact.community.office import KEY, LEDGER, Office
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.readings.staleness import find_stale_days
 from gridpact.core.errors import InputError

@@ -6,10 +6,10 @@ import pytest
 from tests.support.community_folder import ADA, SUN, day_file, new_office, take
 from tests.support.trading_community import day, found, run
 
-from gridpact.apps.web.data.savings import gain_nano
+from gridpact.community.actions.imports.importer import import_of, keep_findings
 from gridpact.community.office import Office
-from gridpact.community.periods.market_days import project_billing
-from gridpact.community.readings.importer import import_of, keep_findings
+from gridpact.community.trading.market_days import plan_day_billing, project_billing
+from gridpact.community.views.energy.savings import gain_nano
 from gridpact.core.model import Bill
 
 PROSUMER = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nAda Moser;{SUN};Erzeugung\n"
@@ -39,7 +39,8 @@ def test_a_member_pays_for_its_own_energy_what_it_receives_for_it(tmp_path):
     bill = Office.open(folder).value(f"bill/m1/{day(1)}", Bill)
     assert (bill.bought_wh, bill.sold_wh, bill.total_nano) == (8_000, 8_000, 0)
     assert (bill.grid_import_wh, bill.grid_export_wh) == (16_000, 8_000)
-    office, lines = project_billing(Office.open(folder))
+    office = Office.open(folder)
+    office, lines = project_billing(office, plan_day_billing(office))
     # It saves the retail price of 32 cents, less the network fee of 5 and the feed-in tariff of 8.
     gain = gain_nano(lines["bill/m1/2026-11"], office.settings, "small_business")
     assert gain == 8 * 19 * 10**7

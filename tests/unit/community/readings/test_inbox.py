@@ -21,12 +21,13 @@ from tests.support.community_folder import (
     unlock,
 )
 
+from gridpact.community.actions.imports import importer
+from gridpact.community.actions.imports.inbox import process_inbox
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.office import Office
-from gridpact.community.periods.close import close
-from gridpact.community.readings import importer
 from gridpact.community.readings.formats import forget_format
-from gridpact.community.readings.inbox import Reason, list_held, process_inbox
+from gridpact.community.readings.inbox import Reason, list_held
 
 LATER_S = 4_000_000_000
 """A time at which every file is old enough and every day is past."""
@@ -80,7 +81,7 @@ def test_a_repeated_file_does_not_undo_a_correction(office, inbox):
     for sun in (2, 1.5):
         day_file(inbox, DAY, sun=sun)
         assert process(office).imported
-    before = office.entries
+    before = Office.open(office.folder).entries
     day_file(inbox, DAY, sun=2).rename(inbox / "again.csv")
     assert process(office).repeated == ["again.csv"]
     assert (Office.open(office.folder).entries, feed_in_wh(office)) == (before, 12_000)

@@ -7,11 +7,11 @@ from datetime import timedelta
 import pytest
 from tests.support.community_folder import ADA, FIRST, SUN, bill, new_office, take
 
+from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import KEY
-from gridpact.community.readings.importer import import_of
 from gridpact.community.readings.updates import plan_report
 from gridpact.core.errors import InputError
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint

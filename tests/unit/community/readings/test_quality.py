@@ -14,10 +14,10 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.apps.web.sites import open_site
+from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.periods.close import close
-from gridpact.community.readings.importer import import_of
 from gridpact.community.readings.updates import keep_final_values
 from gridpact.core.errors import InputError
 from gridpact.ledger.days.types import MarkedPoint
@@ -71,7 +71,7 @@ def run(command, office, *arguments):
 
 def test_close_waits_until_final_values_arrive_even_with_equal_numbers(office):
     take(office, write_day(office, {5: "L3"}))
-    before = dict(office.entries)
+    before = Office.open(office.folder).entries
     with pytest.raises(InputError, match=r"(?s)provisional values for Ada Moser.*= false in comm"):
         close_november(office)
     assert Office.open(office.folder).entries == before

@@ -13,15 +13,15 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.community.trading.test_validators import apply
 
 from gridpact.apps.web.sites import open_site
-from gridpact.community.backup import back_up
-from gridpact.community.backup_archive import check_backup
+from gridpact.community.actions.backups.archives import check_backup
+from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.actions.succession import move as steps
+from gridpact.community.actions.succession.parts import divide_entries
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.erasure import forget
-from gridpact.community.membership.export import export_member
 from gridpact.community.office import KEY, LEDGER, MOVE, OFFICE, Office, is_moving
-from gridpact.community.periods.close import close, end_days
-from gridpact.community.succession import move as steps
-from gridpact.community.succession.parts import divide_entries
+from gridpact.community.views.member_export import export_member
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Verdict
 from gridpact.core.registry import MARKETS
@@ -120,7 +120,7 @@ def test_an_audit_finds_balances_that_differ_from_the_old_ledger(folder, monkeyp
         entries["account/m1"], entries["account/m2"] = entries["account/m2"], entries["account/m1"]
         return divide_entries(store, entries, keys)
 
-    monkeypatch.setattr("gridpact.community.succession.plan.divide_entries", swap_balances)
+    monkeypatch.setattr("gridpact.community.actions.succession.plan.divide_entries", swap_balances)
     monkeypatch.setattr(steps, "invariant", lambda *_: None)
     run("community", "move", folder, *AUCTION)
     (violation,) = audit_ledger(folder / LEDGER).violations
@@ -190,7 +190,7 @@ def test_a_move_that_is_killed_anywhere_works_or_is_completed(folder, tmp_path, 
     for copy in copies:
         if is_moving(copy):
             assert "Finish it with" in call("community", "status", copy).err
-        if is_moving(copy) or not Office.open(copy).is_trading:
+        if is_moving(copy) or not Office.open(copy).settings.is_trading:
             run("community", "move", copy, *AUCTION)
             assert not (copy / MOVE).exists()
         assert read_balances(copy) == balances

@@ -11,7 +11,7 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.office import Office
 from gridpact.community.periods.issue_log import plans
-from gridpact.community.periods.verification import verify_document
+from gridpact.community.views.verification import verify_document
 
 FIRST_DAY = date(2024, 10, 31)
 MOVE = ("--market", "auction", "--start", FIRST_DAY, "--slot-minutes", 60, "--term", "wait=1h")
@@ -81,4 +81,4 @@ def test_the_genesis_file_names_no_member_and_the_original_stays_real(moved):
 def test_a_real_community_gets_no_rehearsal_clock(parent):
     outcome = call("community", "move", "real", *MOVE, "--rehearsal", "60", cwd=parent)
     assert (outcome.code, "add --copy" in outcome.err) == (2, True)
-    assert not Office.open(parent / "real").is_trading
+    assert not Office.open(parent / "real").settings.is_trading

@@ -10,12 +10,12 @@ import pytest
 from tests.support.community_folder import ADA, BEN, TODAY, day_file, month, take
 from tests.support.tariff_settings import close_period, edit_settings
 
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.invoicing.pdf import page_of
+from gridpact.community.member_types import Holding
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.types import Holding
 from gridpact.community.office import KEY
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.documents import documents_of
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, LineKind
 from gridpact.ledger.days.types import midnight_s

@@ -13,10 +13,11 @@ from tests.support.trading_community import TABLE, admit, day, day_file, found, 
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.meter.settings import read_device
+from gridpact.community import ledger_cache
 from gridpact.community import office as office_module
-from gridpact.community.governance import voting
+from gridpact.community.actions import voting
+from gridpact.community.actions.office_key import replace_key
 from gridpact.community.office import Office
-from gridpact.community.office_key import replace_key
 from gridpact.core.errors import StoreError
 from gridpact.core.model import Party, SlotState
 from gridpact.core.model.certificates import Device
@@ -132,7 +133,7 @@ def interrupt_change(monkeypatch, folder, sent):
     """Run a change of the retail price that is killed after some of its transactions."""
     allowed = iter(range(sent))
 
-    def send_some(ledger, written, *options):
+    def send_some(ledger, written, *options, **_):
         verdicts = []
         for transaction in written:
             if next(allowed, None) is None:
@@ -145,6 +146,7 @@ def interrupt_change(monkeypatch, folder, sent):
     office = Author("office", unlock(folder / "office-key.json").sign)
     with monkeypatch.context() as patch:
         patch.setattr(office_module, "send", send_some)
+        patch.setattr(ledger_cache, "send", send_some)
         patch.setattr(voting, "send", send_some)
         return call("community", "terms", folder, "retail=31", "--from", day(2))
 
@@ -209,7 +211,7 @@ def test_a_microgrid_admits_no_more_members_than_one_clearing_holds(tmp_path):
 
 @pytest.mark.parametrize("sent", [1, 2, 3, 4])
 def test_an_interrupted_admission_is_completed_by_repeating_it(folder, monkeypatch, sent):
-    def send_some(ledger, written):
+    def send_some(ledger, written, **_):
         send(ledger, written[:sent])
         raise StoreError("killed")
 
@@ -217,6 +219,7 @@ def test_an_interrupted_admission_is_completed_by_repeating_it(folder, monkeypat
     (path := folder.parent / "members.csv").write_text(table, "utf-8")
     with monkeypatch.context() as patch:
         patch.setattr(office_module, "send", send_some)
+        patch.setattr(ledger_cache, "send", send_some)
         assert "killed" in call("community", "members", folder, path).err
     run("community", "advance", folder, "2026-10-31T12:01")  # the node applies what was sent
     assert "settles 0 days" not in admit(folder, table)

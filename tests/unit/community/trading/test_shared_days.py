@@ -10,10 +10,10 @@ from tests.support.community_folder import bill
 from tests.support.trading_community import TABLE, admit, day, day_file, init, run
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.community.actions.settings_file import read_settings_text, save_settings
 from gridpact.community.office import KEY, MARKET, SETTINGS, Office, Task
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.readings.staleness import simulate
-from gridpact.community.settings_file import read_settings_text, save_settings
 from gridpact.core.errors import InputError
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.days.types import SettleDay

@@ -201,6 +201,6 @@ def test_an_office_on_validators_invites_people_like_any_other(network):
 
 def test_the_status_names_validators_that_cannot_be_reached(network, monkeypatch):
     peers = PeerStatus(0, "operator", "operator", is_well=True, connected=["stadtwerk"])
-    monkeypatch.setattr("gridpact.community.trading.status.is_listening", lambda _: True)
-    monkeypatch.setattr("gridpact.community.trading.status.read_peer_status", lambda _: peers)
+    monkeypatch.setattr("gridpact.community.modes.market_status.is_listening", lambda _: True)
+    monkeypatch.setattr("gridpact.community.modes.market_status.read_peer_status", lambda _: peers)
     assert "cannot be reached: gemeinde;" in run("community", "status", network / "c")

@@ -36,7 +36,7 @@ def backup(
 
     Example: `gridpact community backup sonnfeld /media/usb`
     """
-    from gridpact.community.backup import back_up, thin_out
+    from gridpact.community.actions.backups.folders import back_up, thin_out
 
     output = JsonOutput(command, as_json)
     with progress_bar("backing up", quiet=as_json):
@@ -72,8 +72,7 @@ def confirm_restore(
     Example: `gridpact community confirm-restore sonnfeld --last-number 2026-0042`
     """
     from gridpact.community.actions.settings import ConfirmRestore
-    from gridpact.community.invoicing.references import parse_issuer
-    from gridpact.community.periods.issue_log import Numbering
+    from gridpact.community.views.documents import Numbering, parse_issuer
 
     runner, action = Runner(command, folder), ConfirmRestore(last_number, no_lost_cancellations)
     office, outcome = runner.office, runner.apply(action, runner.plan(action))
@@ -97,8 +96,8 @@ def rebuild(
 
     Example: `gridpact community rebuild sonnfeld 2026-11 --date 2026-12-03`
     """
+    from gridpact.community.actions.issuance.rebuild import rebuild_period
     from gridpact.community.office import command_line
-    from gridpact.community.periods.rebuild import rebuild_period
 
     with progress_bar("rebuilding"):
         path = rebuild_period(folder, period, day.date())

@@ -16,9 +16,9 @@ from gridpact.community import clock
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from gridpact.community.books.pdf import Transfer
-    from gridpact.community.books.records import Records
-    from gridpact.community.books.tables import Table
+    from gridpact.community.views.books.pdf import Transfer
+    from gridpact.community.views.books.records import Records
+    from gridpact.community.views.books.tables import Table
     from gridpact.core.text.translation import Message
 
 Year = Annotated[int, typer.Argument(min=1970, max=9999, help="Calendar year, such as 2026.")]
@@ -40,11 +40,11 @@ def books(
     """
     from dataclasses import asdict
 
-    from gridpact.community.books.export import export_year
-    from gridpact.community.books.records import read_records
-    from gridpact.community.books.reports import describe_result
-    from gridpact.community.books.result import compute_result
-    from gridpact.community.books.statements import compute_producer_statements
+    from gridpact.community.views.books.export import export_year
+    from gridpact.community.views.books.records import read_records
+    from gridpact.community.views.books.reports import describe_result
+    from gridpact.community.views.books.result import compute_result
+    from gridpact.community.views.books.statements import compute_producer_statements
 
     office = open_office(folder)
     records = read_records(office)
@@ -75,10 +75,10 @@ def account(
     """
     from dataclasses import asdict
 
-    from gridpact.community.books.letters import compose_account_statement
-    from gridpact.community.books.pdf import write_pdf
-    from gridpact.community.books.records import read_records
-    from gridpact.community.books.statements import compute_account_statements
+    from gridpact.community.views.books.letters import compose_account_statement
+    from gridpact.community.views.books.pdf import write_pdf
+    from gridpact.community.views.books.records import read_records
+    from gridpact.community.views.books.statements import compute_account_statements
     from gridpact.core.files import OWNER_ONLY, write_atomically
 
     office = open_office(folder)
@@ -106,9 +106,10 @@ def invoices(
 
     Example: `gridpact community invoices sonnfeld --open`
     """
-    from gridpact.community.books.invoice_list import label_namesakes, list_invoices
-    from gridpact.community.books.records import read_records
-    from gridpact.community.books.reports import tabulate_invoices
+    from gridpact.community.modes.lookup import get_mode
+    from gridpact.community.views.books.invoice_list import label_namesakes, list_invoices
+    from gridpact.community.views.books.records import read_records
+    from gridpact.community.views.books.reports import tabulate_invoices
 
     office = open_office(folder)
     records = read_records(office)
@@ -121,7 +122,7 @@ def invoices(
         print_records(records, invoices=rows)
     else:
         print_parts(records, [tabulate_invoices(label_namesakes(rows, records), is_brief=True)])
-        if office.settings.has_contracts:
+        if get_mode(office).issuer == "seller":
             typer.echo("\nGifts and invoices paid directly to a seller are in `community sales`.")
 
 
@@ -151,10 +152,10 @@ def sales(
     Example: `gridpact community sales sonnfeld 2026-11 --seller "Ada Moser" --out statements`
     """
     from gridpact.community.actions.payments import MarkForSellers
-    from gridpact.community.books.pdf import write_pdf
-    from gridpact.community.books.records import read_records
-    from gridpact.community.books.sales import compute_sales_statements
-    from gridpact.community.books.sales_letter import compose_sales_statement, write_sales_csv
+    from gridpact.community.views.books.pdf import write_pdf
+    from gridpact.community.views.books.records import read_records
+    from gridpact.community.views.books.sales import compute_sales_statements
+    from gridpact.community.views.books.sales_letter import compose_sales_statement, write_sales_csv
     from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
     from gridpact.core.text.translation import Translator
 
@@ -196,7 +197,7 @@ def print_records(records: Records, **values: object) -> None:
 
 def print_parts(records: Records, parts: Iterable[Table | Message | Transfer]) -> None:
     """Print tables and sentences in English, the language of all commands."""
-    from gridpact.community.books.tables import Table, format_table
+    from gridpact.community.views.books.tables import Table, format_table
     from gridpact.core.text.translation import Translator
 
     for index, part in enumerate(parts):

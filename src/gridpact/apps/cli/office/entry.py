@@ -16,8 +16,8 @@ from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
-    from gridpact.community.books.entries import Category
     from gridpact.community.office import Office
+    from gridpact.community.views.books.entries import Category
 
 entry = typer.Typer(
     name="entry",
@@ -128,7 +128,7 @@ def _parse_decimal(text: str, digits: int, decimals: int) -> int | None:
 
 
 def _parse_category(name: str, vat: str, is_neutral: bool) -> Category:
-    from gridpact.community.books.entries import Category
+    from gridpact.community.views.books.entries import Category
 
     permille = _parse_decimal(vat, digits=2, decimals=1)
     if permille is None:
@@ -139,9 +139,9 @@ def _parse_category(name: str, vat: str, is_neutral: bool) -> Category:
 def _print_entries(
     office: Office, as_json: bool, voucher: str | None = None, year: int | None = None
 ) -> None:
-    from gridpact.community.books.entries import list_entries
-    from gridpact.community.books.records import read_records
-    from gridpact.community.books.reports import tabulate_entries
+    from gridpact.community.views.books.entries import list_entries
+    from gridpact.community.views.books.records import read_records
+    from gridpact.community.views.books.reports import tabulate_entries
 
     records = read_records(office)
     rows = [

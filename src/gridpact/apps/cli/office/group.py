@@ -44,7 +44,7 @@ from gridpact.core.units import MICRO_PER_CENT
 
 if TYPE_CHECKING:
     from gridpact.community.invoicing.tax_profile import TaxProfile
-    from gridpact.community.preview import Preview
+    from gridpact.community.views.preview import Preview
 
     Language = str
 else:
@@ -143,9 +143,9 @@ def try_(
     Example: `gridpact community try members.xlsx report.xlsx --price 0.12`
     """
     from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
-    from gridpact.community.periods.billing import Prices
-    from gridpact.community.preview import preview
-    from gridpact.community.preview_pages import write_pages
+    from gridpact.community.views.documents import Prices
+    from gridpact.community.views.preview import preview
+    from gridpact.community.views.preview_pages import write_pages
 
     _check(out)
     zone_from(time_zone)
@@ -181,7 +181,7 @@ def try_(
 
 
 def _price(option: str, text: str, profile: TaxProfile) -> int:
-    from gridpact.community.membership.cells import parse_price
+    from gridpact.community.views.members import parse_price
 
     result = parse_price(text, profile=profile)
     if result is None:
@@ -193,7 +193,7 @@ def _price(option: str, text: str, profile: TaxProfile) -> int:
 
 def _fee(text: str, profile: TaxProfile) -> int:
     """Read the monthly fee as millionths of the currency."""
-    from gridpact.community.banking.readers.amounts import cents_of
+    from gridpact.community.views.money import cents_of
 
     cents, max_fee = cents_of(text), profile.max_fee
     if cents is None or not 0 <= cents <= max_fee * 100:
@@ -205,7 +205,7 @@ def _fee(text: str, profile: TaxProfile) -> int:
 
 def _check(out: Path) -> None:
     """Reject an output folder that contains anything but the pages of an earlier preview."""
-    from gridpact.community.preview_pages import is_page
+    from gridpact.community.views.preview_pages import is_page
 
     if out.exists() and not (out.is_dir() and all(is_page(path.name) for path in out.iterdir())):
         message = f"{out} contains files that are not from an earlier preview; name another folder"

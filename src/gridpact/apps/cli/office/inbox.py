@@ -32,7 +32,8 @@ def inbox(
     Example: `gridpact community inbox sonnfeld --passphrase-file office.pass`
     """
     from gridpact.community.actions.readings import ProcessInbox
-    from gridpact.community.readings.inbox import describe_held
+    from gridpact.community.modes.lookup import get_mode
+    from gridpact.community.views.readings import describe_held
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)
@@ -41,7 +42,7 @@ def inbox(
     office, report = runner.office, runner.run(ProcessInbox(time.time(), min_age)).result
     for name, result in report.imported.items():
         days = counted(len(result.days), "day")
-        progress = "complete" if office.is_trading else "settled"
+        progress = get_mode(office).imported_state
         typer.echo(f"{name}: {days} with new readings; {len(result.settled)} {progress}")
     for name in report.repeated:
         typer.echo(f"{name} was imported before and changes nothing")
@@ -77,7 +78,7 @@ def formats(
     Example: `gridpact community formats sonnfeld --forget confirmed-1`
     """
     from gridpact.community.actions.readings import ForgetFormat
-    from gridpact.community.readings.formats import FORMATS, describe_columns, load_formats
+    from gridpact.community.views.readings import FORMATS, describe_columns, load_formats
 
     if forget:
         Runner(command, folder).run(ForgetFormat(forget))

@@ -64,15 +64,14 @@ def init(
 
     Example: `gridpact community init sonnfeld --name "Energiegemeinschaft Sonnfeld"`
     """
+    from gridpact.community.actions.office_key import new_code
     from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
     from gridpact.community.office import KEY, SETTINGS, command_line, create
-    from gridpact.community.office_key import new_code
     from gridpact.community.settings import CONTRACTS, SHARING, example
     from gridpact.markets.sharing import rules
     from gridpact.node.signer.keyfile import find_passphrase
 
-    is_trading = market not in {SHARING, CONTRACTS}
-    problems = list(options.check_options(command, is_trading=is_trading))
+    problems = list(options.check_options(command, market))
     if market == CONTRACTS and "key" in options.list_given(command):
         problems.append(
             Problem("--key", "has no effect, as contracts set the shares; leave it out")
@@ -84,7 +83,7 @@ def init(
         text = f"{country!r} differs from {profile.country} in the tax profile; leave it out"
         problems.append(Problem("--country", text))
     founding = None
-    if is_trading:
+    if market not in {SHARING, CONTRACTS}:
         founding = options.read_founding(command, market)
         problems += founding.list_problems()
     if problems:
@@ -112,7 +111,7 @@ def init(
         allocation = rules.SharingKey.CONTRACTS if market == CONTRACTS else rules.KEYS[key]
         create(folder, settings, allocation, passphrase, finish, tax_profile)
     else:
-        from gridpact.community.trading.creation import create_trading_community
+        from gridpact.community.actions.founding import create_trading_community
 
         arguments = folder, settings, founding, passphrase, finish, tax_profile
         genesis = create_trading_community(*arguments)

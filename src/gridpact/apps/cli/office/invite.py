@@ -40,8 +40,8 @@ def invite(
     from gridpact.apps.web.addresses import is_local
     from gridpact.apps.web.invitations import invite as invite_person
     from gridpact.apps.web.validator_invitations import invite as invite_party
-    from gridpact.community.membership.directory import read_people
     from gridpact.community.office import SETTINGS, command_line
+    from gridpact.community.views.members import read_people
     from gridpact.core.errors import InputError, Problem
     from gridpact.node.candidacy import require_joined
     from gridpact.node.replica.settings import NODE

@@ -45,9 +45,9 @@ def key(
     Example: `gridpact community key sonnfeld`
     """
     from gridpact.community.actions.member_devices import ReplaceMemberKey
-    from gridpact.community.membership.keys import is_key_pending
+    from gridpact.community.actions.office_key import recovered, replace_key
     from gridpact.community.office import KEY, command_line
-    from gridpact.community.office_key import recovered, replace_key
+    from gridpact.community.views.members import is_key_pending
     from gridpact.ledger.days.member_keys import KEY_DELAY_DAYS
     from gridpact.node.signer.keyfile import unlock_with
 
@@ -88,7 +88,7 @@ def key(
     code = replace_key(office, old, ask_twice("New passphrase: ").encode())
     typer.echo(f"the ledger has the office's new key {office.public_key.hex()}")
     tell_code(folder, code)
-    if office.is_trading:
+    if office.settings.is_trading:
         typer.echo("restart the node with the new passphrase, or new members get no agent")
 
 
@@ -105,7 +105,7 @@ def approve(
 
     Example: `gridpact community approve node m7 ada.key`
     """
-    from gridpact.community.membership.keys import approve_key
+    from gridpact.community.actions.voting import approve_key
 
     approve_key(folder, member, _read_key(public_key, "KEY"))
     typer.echo("approved; the office puts the key in force with `gridpact community members`")
@@ -113,7 +113,7 @@ def approve(
 
 def _read_key(text: str, where: str) -> bytes:
     """Read a public key from its hexadecimal digits, or from the file that has the key."""
-    from gridpact.community.membership.keys import parse_public_key
+    from gridpact.community.views.members import parse_public_key
     from gridpact.node.signer.keyfile import public_key
 
     hint = Problem(where, "give 64 hexadecimal digits, or the file that has the key")

@@ -17,8 +17,8 @@ from gridpact.core.errors import InputError, Problem
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from gridpact.community.trading.creation import Founding
-    from gridpact.community.trading.validators import Consortium
+    from gridpact.community.actions.founding import Founding
+    from gridpact.community.views.market import Consortium
     from gridpact.ledger.rules.genesis import Genesis
 
 _TRADING, _VALIDATORS = "Trading", "Validators"
@@ -140,17 +140,19 @@ def list_given(command: typer.Context) -> set[str]:
     return {name for name, source in sources.items() if source and source.name != "DEFAULT"}
 
 
-def check_options(command: typer.Context, *, is_trading: bool = True) -> Iterator[Problem]:
+def check_options(command: typer.Context, market: str) -> Iterator[Problem]:
     """Report options that are wrong, or that were given and would have no effect."""
+    from gridpact.community.modes.lookup import find_mode
     from gridpact.core.model.certificate_schemes import SCHEMES
 
     given, values = list_given(command), command.params
+    has_terms = "terms" in find_mode(market).setting_keys
     for option in command.command.params:
         if option.name not in given:
             continue
-        if option.name == "key" and is_trading:
+        if option.name == "key" and has_terms:
             yield Problem("--key", "applies only to sharing; leave it out")
-        elif getattr(option, "rich_help_panel", None) in {_TRADING, _VALIDATORS} and not is_trading:
+        elif getattr(option, "rich_help_panel", None) in {_TRADING, _VALIDATORS} and not has_terms:
             yield Problem(option.opts[0], "applies only if members trade; add --market auction")
         elif option.name in {"host", "port"} and not values["validator"]:
             yield Problem(option.opts[0], "applies only with --validator; leave it out")
@@ -164,8 +166,8 @@ def check_options(command: typer.Context, *, is_trading: bool = True) -> Iterato
 
 def read_founding(command: typer.Context, market: str) -> Founding:
     """Return the settings of a new market from a command's options, or raise InputError."""
-    from gridpact.community.trading.creation import Founding
-    from gridpact.community.trading.validators import Consortium
+    from gridpact.community.actions.founding import Founding
+    from gridpact.community.views.market import Consortium
     from gridpact.node.candidacy import read_candidate
 
     values = SimpleNamespace(**command.params)
@@ -210,7 +212,7 @@ def _parse_speed(text: str | None) -> int | None:
 
 def describe_market(genesis: Genesis) -> Iterator[str]:
     """Describe a new market and its terms."""
-    from gridpact.community.trading.terms import format_terms, warn_of_low_prices
+    from gridpact.community.views.market import format_terms, warn_of_low_prices
 
     market, terms = genesis.markets[0], genesis.terms[0]
     kind = "market" if genesis.rehearsal is None else "rehearsal"
@@ -253,7 +255,7 @@ def describe_validators(consortium: Consortium) -> Iterator[str]:
 def describe_nodes(folder: Path, consortium: Consortium, genesis: Genesis) -> Iterator[str]:
     """Describe the commands that start a new ledger's nodes."""
     from gridpact.community.office import node_command
-    from gridpact.community.trading.validators import locate_local_validators
+    from gridpact.community.views.market import locate_local_validators
     from gridpact.ledger.app.genesis_files import genesis_hash
 
     node = node_command(folder, genesis)

@@ -26,9 +26,9 @@ from gridpact.core.registry import MARKETS
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from gridpact.community.actions.succession.plan import Destination, Plan
     from gridpact.community.office import Office
-    from gridpact.community.succession.plan import Destination, Plan
-    from gridpact.community.trading.validators import Consortium
+    from gridpact.community.views.market import Consortium
     from gridpact.ledger.rules.genesis import Genesis
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -90,8 +90,8 @@ def move(
 
     Example: `gridpact community move sonnfeld --market auction --start 2026-12-01`
     """
+    from gridpact.community.actions.succession.rehearsal import is_copy
     from gridpact.community.office import is_moving
-    from gridpact.community.succession.rehearsal import is_copy
 
     given = options.list_given(command)
     if stop_trading:
@@ -129,8 +129,8 @@ def _list_choices(command: typer.Context) -> list[str]:
 def _continue(
     command: typer.Context, folder: Path, passphrase_file: Path | None, *, dry_run: bool
 ) -> None:
+    from gridpact.community.actions.succession.move import read_options, replace_validators
     from gridpact.community.office import command_line, lock_folder
-    from gridpact.community.succession.move import read_options, replace_validators
 
     begun, choices = read_options(folder), _list_choices(command)
     if is_replacing := command.params["replace_validators"]:
@@ -171,8 +171,8 @@ def _continue(
 
 
 def _stop_trading(office: Office, given: set[str]) -> None:
+    from gridpact.community.actions.succession.plan import require_movable
     from gridpact.community.office import node_command
-    from gridpact.community.succession.plan import require_movable
     from gridpact.core.files import write_atomically
     from gridpact.operations.tariffs import STOPPED
 
@@ -197,12 +197,12 @@ def _begin(
     *,
     dry_run: bool,
 ) -> None:
-    from gridpact.community.succession.move import begin_move, require_idle
-    from gridpact.community.succession.plan import plan_move, require_movable
-    from gridpact.community.succession.rehearsal import make_copy, require_copy
+    from gridpact.community.actions.succession.move import begin_move, require_idle
+    from gridpact.community.actions.succession.plan import plan_move
+    from gridpact.community.actions.succession.rehearsal import make_copy, require_copy
+    from gridpact.community.modes.lookup import get_mode
 
-    if office.settings.has_contracts:
-        require_movable(office)  # no choice of options would help
+    get_mode(office).require_movable()  # no choice of options would help
     destination = _read_destination(command, office)
     if destination.founding.rehearsal_speed is not None and copy is None:
         require_copy(office)
@@ -237,18 +237,18 @@ def _hand_over(folder: Path, consortium: Consortium, genesis: Genesis, key: Sign
 
 
 def _read_destination(command: typer.Context, office: Office) -> Destination:
+    from gridpact.community.actions.succession.plan import Destination
     from gridpact.community.settings import SHARING
-    from gridpact.community.succession.plan import Destination
 
     given, present = options.list_given(command), office.settings.market
     market = command.params["market"] or present
     if market == SHARING:
         text = "name the market in which members will trade, such as auction"
         raise InputError([Problem("--market", text)])
-    if problems := list(options.check_options(command)):
+    if problems := list(options.check_options(command, market)):
         raise InputError(problems)
     founding = options.read_founding(command, market)
-    if office.is_trading and "slot_minutes" not in given:
+    if "slot_minutes" not in given:
         founding = dataclasses.replace(founding, slot_minutes=office.market.slot_length_s // 60)
     keeps_market = market == present and not given & _MARKET_OPTIONS
     scheme = command.params["certificates"] or ""
@@ -256,19 +256,17 @@ def _read_destination(command: typer.Context, office: Office) -> Destination:
 
 
 def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[str]:
-    from gridpact.community.periods.issue_log import issued_documents
+    from gridpact.community.modes.lookup import get_mode
+    from gridpact.community.views.documents import issued_documents
     from gridpact.core.text.amounts import counted
 
     if destination.keeps_market:
         yield f"{office.market.mechanism} continues with its terms, orders and open slots"
     else:
         yield from options.describe_market(plan.genesis)
-        if not office.is_trading:
-            yield "the slot length is permanent; set --slot-minutes to that of your meter files"
-        how = "pro rata" if office.is_trading else "with the present key and prices"
-        yield f"days that are not traded before {plan.genesis.terms[0].first_day} are shared {how}"
+        yield from get_mode(office).describe_move(plan.genesis.terms[0].first_day)
     yield from options.describe_validators(destination.founding.consortium)
-    members = sum(key.startswith("account/") for key in office.entries)
+    members = office.entries.count("account")
     documents = len(issued_documents(office))
     yield (
         f"carries over {counted(members, 'member')}, {counted(documents, 'document')} "
@@ -281,7 +279,11 @@ def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[
 
 def _finish(folder: Path, key: SigningKey) -> bool:
     """Finish a committed move; return False if the office's validator must be started first."""
-    from gridpact.community.succession.move import awaits_validators, finish_move, install_files
+    from gridpact.community.actions.succession.move import (
+        awaits_validators,
+        finish_move,
+        install_files,
+    )
 
     install_files(folder)
     if awaits_validators(folder):

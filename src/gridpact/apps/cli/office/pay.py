@@ -104,7 +104,7 @@ def pay(
     """
     from gridpact.apps.cli.office import pay_report as output
     from gridpact.community.actions import payments
-    from gridpact.community.payments.balances import unconfirmed_refunds
+    from gridpact.community.views.money import unconfirmed_refunds
 
     books = bool(files or meant or ignored or duplicates)
     if sum(map(bool, (books, undone, refunds, waived, missing, list_open, list_all))) > 1:
@@ -157,8 +157,8 @@ def pay(
 
 def _list_entries(office: Office, *, only_unmatched: bool) -> Output:
     from gridpact.apps.cli.office.pay_report import encode_question
-    from gridpact.community.payments.balances import entries_of
-    from gridpact.community.payments.bookings import list_unmatched
+    from gridpact.community.actions.bookings import list_unmatched
+    from gridpact.community.views.money import entries_of
 
     if not only_unmatched:
         entries = list(entries_of(office).values())
@@ -181,7 +181,7 @@ def _split_assignments(values: Iterable[str]) -> tuple[list[str], dict[str, str]
 def _make_printer(office: Office) -> Printer:
     from gridpact.apps.cli.office.pay_report import Printer
     from gridpact.community.office import command_line
-    from gridpact.community.payments.balances import account_items
+    from gridpact.community.views.money import account_items
 
     again = command_line("pay", office.folder)
     return Printer(account_items(office), office.settings.currency, again)
@@ -198,7 +198,7 @@ def _report_entries(office: Office, entries: Sequence[Entry], prefix: str, if_em
 def _create_files(runner: Runner) -> Output:
     """Write SEPA files for direct debits and payouts; report them and any omitted payments."""
     from gridpact.community.actions.payments import CreateBankFiles
-    from gridpact.community.payments.balances import unconfirmed_refunds
+    from gridpact.community.views.money import unconfirmed_refunds
 
     written, left_out = runner.run(CreateBankFiles()).result
     refunds = unconfirmed_refunds(runner.office)

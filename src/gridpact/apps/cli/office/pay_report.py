@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.bookings import Outcome
 from gridpact.community.database.bank import State
-from gridpact.community.payments.bookings import Outcome
 from gridpact.core.text.amounts import counted
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from gridpact.community.actions.bookings import Question, Report
     from gridpact.community.banking import OpenItem
     from gridpact.community.database.bank import Entry
-    from gridpact.community.payments.bookings import Question, Report
 
 _OUTCOMES = {
     Outcome.BOOKED: "booked",

@@ -44,6 +44,7 @@ def import_(
     from gridpact.apps.cli.office.amounts import print_amounts
     from gridpact.apps.cli.simulation.init import profile_keys
     from gridpact.community.actions.readings import ImportReadings
+    from gridpact.community.modes.lookup import get_mode
     from gridpact.community.office import command_line
     from gridpact.core.text.amounts import counted, energy_text
 
@@ -73,7 +74,7 @@ def import_(
         typer.echo("members consumed {} and fed in {}".format(*sums))
     span = f", {plan.days[0]} to {plan.days[-1]}" if plan.days else ""
     days = counted(len(plan.days), "day")
-    progress = "complete" if office.is_trading else "settled"
+    progress = get_mode(office).imported_state
     typer.echo(f"{days} with new readings{span}; {len(plan.settled)} {progress}")
     if dry_run:
         typer.echo(DRY_RUN)

@@ -20,12 +20,11 @@ def schedule(
 
     Example: `gridpact community schedule sonnfeld "Ada Moser"`
     """
-    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.views.members import person_named, read_people
     from gridpact.operations.agents.contract import list_schedule, require_schedule
-    from gridpact.operations.view import EntriesView
 
     office = open_office(folder, None)
     require_schedule(office.market.mechanism)
     person = person_named(read_people(folder), member, "MEMBER")
-    entries = list_schedule(EntriesView(office.genesis, office.entries), person.id, office.now_s())
+    entries = list_schedule(office.view, person.id, office.now_s())
     print_schedule(entries, office.settings.zone, as_json=as_json)

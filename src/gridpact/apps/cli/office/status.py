@@ -16,14 +16,18 @@ def status(folder: Folder) -> None:
 
     Example: `gridpact community status sonnfeld`
     """
-    from gridpact.community.membership.directory import read_people
-    from gridpact.community.membership.erasure import describe_erasures
-    from gridpact.community.membership.keys import holds_own_key
-    from gridpact.community.payments.balances import open_lines
-    from gridpact.community.periods.market_days import list_unbilled_days
-    from gridpact.community.readings.gaps import days_with_readings, not_yet_active, waiting_days
-    from gridpact.community.readings.inbox import describe_held, list_held
-    from gridpact.community.readings.quality import find_marks
+    from gridpact.community.modes.lookup import get_mode
+    from gridpact.community.views.erasure import describe_erasures
+    from gridpact.community.views.members import holds_own_key, read_people
+    from gridpact.community.views.money import open_lines
+    from gridpact.community.views.readings import (
+        days_with_readings,
+        describe_held,
+        find_marks,
+        list_held,
+        not_yet_active,
+        waiting_days,
+    )
     from gridpact.core.text.amounts import counted
 
     office = open_office(folder)
@@ -31,17 +35,9 @@ def status(folder: Folder) -> None:
     people = read_people(folder)
     members = [person for person in people if not person.is_forgotten]
     typer.echo(f"{office.settings.name}: {counted(len(members), 'member')}")
-    if office.is_trading:
-        from gridpact.community.trading.status import describe_market
-
-        for line in describe_market(office, people):
-            typer.echo(line)
-    if office.settings.has_contracts:
-        from gridpact.community.contracts.listing import describe_contracts
-
-        for line in describe_contracts(office, people, clock.today(office)):
-            typer.echo(line)
-    if settled := [*days, *list_unbilled_days(office)]:
+    for line in get_mode(office).describe_status(people, clock.today(office)):
+        typer.echo(line)
+    if settled := [*days, *get_mode(office).list_unbilled_days()]:
         periods = counted(len(office.issued_periods()), "period")
         typer.echo(f"last settled day: {max(settled)}; documents of {periods}")
     waiting = waiting_days(office, people, days_with_readings(office))

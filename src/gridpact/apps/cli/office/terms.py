@@ -50,8 +50,7 @@ def terms(
     from gridpact.apps.cli.validators.proposals import print_proposals
     from gridpact.community.actions.terms import ChangeTerms
     from gridpact.community.office import SETTINGS
-    from gridpact.community.tariffs.prices import cents_text
-    from gridpact.community.trading.terms import warn_of_low_prices
+    from gridpact.community.views.market import cents_text, warn_of_low_prices
     from gridpact.node.duty_key import has_duties
 
     if first_day is not None and not changes:
@@ -81,7 +80,7 @@ def terms(
 
 
 def _print_terms(history: Sequence[MarketTerms]) -> None:
-    from gridpact.community.trading.terms import format_terms
+    from gridpact.community.views.market import format_terms
 
     previous: dict[str, str] = {}
     for dated in history:

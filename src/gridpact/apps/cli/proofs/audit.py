@@ -21,6 +21,8 @@ from gridpact.apps.cli.output import (
 )
 from gridpact.core.errors import InputError, Problem, hash_from
 from gridpact.core.files import write_atomically
+from gridpact.ledger.kernel.key_parts import parse_last_part
+from gridpact.ledger.kernel.state import owner_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -282,7 +284,7 @@ def prove(
             return
         proof = provers[selected[0]][1](store)
         if (bill or carbon or use) and not day and proof.state is not None:
-            last_day = proof.state.key.rpartition("/")[2]
+            last_day = parse_last_part(proof.state.key)
             typer.echo(f"proving {last_day}, the last day; choose another with --day", err=True)
         proof = with_genesis(proof, store.genesis)
         changed = _describe_correction(store, proof, output)
@@ -325,7 +327,7 @@ def _describe_correction(store: LedgerStore, proof: ProofFile, output: Path) -> 
 
     if proof.state is None or not proof.state.key.startswith("bill/"):
         return ""
-    _, participant, day = proof.state.key.split("/")
+    participant, day = owner_of(proof.state.key), parse_last_part(proof.state.key)
     wanted = credit_key(participant, day)
     note = next(
         (entry.value for key, entry in store.read_entries(only="credit") if key == wanted), None

@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING
 import typer
 
 from gridpact.apps.cli.proofs.exact_text import grams, money, time_text
+from gridpact.ledger.kernel.key_parts import parse_bill_key, parse_last_part
+from gridpact.ledger.kernel.state import owner_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -80,7 +82,7 @@ def print_statement(statement: Statement, currency: str) -> None:
         if isinstance(value, CarbonStatement):
             typer.echo(CARBON_WORDS if stated else ELSEWHERE_WORDS)
     _print_lines(statement, sign)
-    if isinstance(value, Bill) and _PERIOD.fullmatch(statement.key.split("/")[2]):
+    if isinstance(value, Bill) and _PERIOD.fullmatch(parse_bill_key(statement.key).name):
         typer.echo("later corrections appear on the bills of later periods")
     elif isinstance(value, Bill):
         typer.echo(
@@ -99,7 +101,7 @@ def credit_command(ledger: str, bill: str, output: str) -> str:
     """
     from gridpact.ledger.rules.keys import credit_key
 
-    _, participant, day = bill.split("/")
+    participant, day = owner_of(bill), parse_last_part(bill)
     key = shlex.quote(credit_key(participant, day))
     return f"gridpact prove {shlex.quote(ledger)} --state {key} -o {shlex.quote(output)}"
 
@@ -125,7 +127,7 @@ def _print_bill(key: str, bill: Bill, currency: str) -> int:
     Returns:
         The sign applied to the amounts: 1 if the participant receives the total, else -1.
     """
-    _, participant, day = key.split("/")
+    participant, day = owner_of(key), parse_last_part(key)
     typer.echo(f"bill of {participant} for {day} as issued: {due_text(bill.total_nano, currency)}")
     sign = 1 if bill.total_nano > 0 else -1
     _print_parts(bill, sign)
@@ -134,7 +136,7 @@ def _print_bill(key: str, bill: Bill, currency: str) -> int:
 
 def _print_credit(key: str, credit: CreditNote, currency: str) -> int:
     """Print the corrected bill and its changes; return the sign as `_print_bill` does."""
-    _, participant, day = key.split("/")
+    participant, day = owner_of(key), parse_last_part(key)
     corrected_nano = credit.billed_nano + credit.change.total_nano
     typer.echo(
         f"corrected bill of {participant} for {day}: {due_text(corrected_nano, currency)}\n"

@@ -6,6 +6,9 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
+from gridpact.ledger.kernel.key_parts import parse_last_part
+from gridpact.ledger.kernel.state import owner_of
+
 if TYPE_CHECKING:
     from gridpact.core.model.certificates import DailyUse, MeasuredDay, Origin, Retired, UseLine
 
@@ -24,7 +27,7 @@ def use_texts(key: str, use: DailyUse, lines: Sequence[UseLine]) -> Iterator[str
     from gridpact.ledger.certificates.hourly_matching import matched_permille
     from gridpact.ledger.settlement.carbon import covered_wh
 
-    _, participant, day = key.split("/")
+    participant, day = owner_of(key), parse_last_part(key)
     permille = matched_permille([use])
     share = "" if permille is None else f", {permille // 10}.{permille % 10} % of it"
     retired = [line.retired for line in lines if line.retired is not None]
@@ -79,7 +82,7 @@ def measured_texts(key: str, measured: MeasuredDay) -> Iterator[str]:
     from gridpact.apps.cli.proofs.exact_text import time_text
     from gridpact.core.model.certificates import SHARED
 
-    _, participant, day = key.split("/")
+    participant, day = owner_of(key), parse_last_part(key)
     yield f"final readings of {participant} on {day}; times are those of this computer's zone:"
     for index, start_s in enumerate(measured.starts_s):
         texts = [

@@ -153,7 +153,7 @@ def _verify_entry(
         sources: proofs of other bills in that document.
     """
     from gridpact.apps.cli.proofs.statement_text import plain, print_statement
-    from gridpact.community.periods.proof_comparison import compare_with_proof
+    from gridpact.community.views.proof_comparison import compare_with_proof
     from gridpact.core.model import Verdict
     from gridpact.ledger.app.anchor_proofs import check_anchored, read_anchored
     from gridpact.ledger.app.proof_values import currency_of, open_claim

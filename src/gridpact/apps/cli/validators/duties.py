@@ -8,9 +8,9 @@ from pathlib import Path
 
 from gridpact.apps.cli.office.commands import open_key, unlock_office_key
 from gridpact.apps.cli.output import progress_bar
+from gridpact.community.actions.office_key import unseal_duty_key
 from gridpact.community.agents import office_agents
 from gridpact.community.office import LEDGER, SETTINGS, Office, node_command
-from gridpact.community.office_key import unseal_duty_key
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.terms import get_terms
@@ -53,7 +53,7 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
         LedgerStore.open(folder / LEDGER, writable=False).close()
     # A validator must start even if its ledger and the office's records disagree: it may first
     # have to fetch the ledger, and the commands that repair the records need it.
-    office = Office.open(folder, with_archive=False) if has_office and not is_validator else None
+    office = Office.open_live(folder) if has_office and not is_validator else None
     if office is not None and is_stepped(office.genesis):
         command = node_command(folder, office.genesis)
         text = f"this rehearsal has a stepped clock; advance it with `{command}`"
@@ -73,7 +73,7 @@ def advance_rehearsal(folder: Path, until: datetime, passphrase_file: Path | Non
     Raises:
         InputError: the clock is not stepped, a node runs already, or the key cannot be opened.
     """
-    office = Office.open(folder, with_archive=False)
+    office = Office.open_live(folder)
     if not is_stepped(office.genesis):
         text = "only the clock of a community founded with `--rehearsal stepped` can be advanced"
         raise InputError([Problem(str(folder), text)])

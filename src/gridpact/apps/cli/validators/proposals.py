@@ -13,7 +13,7 @@ from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
-    from gridpact.community.governance.summaries import ProposalSummary
+    from gridpact.community.views.proposals import ProposalSummary
     from gridpact.node.signer.keyfile import SigningKey
 
 proposal = typer.Typer(
@@ -77,8 +77,8 @@ def new(
     Example: `gridpact proposal new sonnfeld --term network_fee=4 --from 2027-04-01`
     """
     from gridpact.apps.cli.office.market_options import parse_assignments
-    from gridpact.community.governance.drafts import ProposalDraft
-    from gridpact.community.governance.voting import submit_proposal
+    from gridpact.community.actions.voting import submit_proposal
+    from gridpact.community.views.proposals import ProposalDraft
     from gridpact.node.candidacy import read_candidate
 
     draft = ProposalDraft(
@@ -102,7 +102,7 @@ def list_(folder: Folder, as_json: Json = False) -> None:
 
     Example: `gridpact proposal list sonnfeld`
     """
-    from gridpact.community.governance.summaries import summarize_proposals
+    from gridpact.community.views.proposals import summarize_proposals
     from gridpact.node.candidacy import require_started
     from gridpact.node.replica.folders import LEDGER
     from gridpact.operations.view import read_ledger
@@ -118,7 +118,7 @@ def approve(folder: Folder, number: Number, key: Key = None, as_json: Json = Fal
 
     Example: `gridpact proposal approve stadtwerk 1`
     """
-    from gridpact.community.governance.voting import cast_vote
+    from gridpact.community.actions.voting import cast_vote
 
     summary = cast_vote(folder, _open_key(folder, key), number, approves=True)
     print_proposals([summary], as_json=as_json)
@@ -130,7 +130,7 @@ def reject(folder: Folder, number: Number, key: Key = None, as_json: Json = Fals
 
     Example: `gridpact proposal reject stadtwerk 1`
     """
-    from gridpact.community.governance.voting import cast_vote
+    from gridpact.community.actions.voting import cast_vote
 
     summary = cast_vote(folder, _open_key(folder, key), number, approves=False)
     print_proposals([summary], as_json=as_json)

@@ -10,9 +10,9 @@ from litestar.exceptions import NotAuthorizedException
 
 from gridpact.apps.web.api.problems import describe_rejection
 from gridpact.apps.web.data.forecast import ForecastHour, forecast
-from gridpact.apps.web.data.history.types import Totals
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
+from gridpact.community.views.energy.types import Totals
 
 PATH = "/api/household"
 

@@ -19,6 +19,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Privacy
+from gridpact.ledger.kernel.key_parts import parse_namespace
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -109,7 +110,7 @@ def _require_public(keys: Sequence[str]) -> None:
     problems = [
         Problem(f"keys[{index}]", f"{key!r} is not public; allowed: {', '.join(sorted(PUBLIC))}")
         for index, key in enumerate(keys)
-        if key.partition("/")[0] not in PUBLIC
+        if parse_namespace(key) not in PUBLIC
     ]
     if problems:
         raise InputError(problems)

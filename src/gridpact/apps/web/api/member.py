@@ -27,6 +27,7 @@ from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_bytes
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Account, Privacy, account_key
+from gridpact.ledger.kernel.key_parts import parse_last_part
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.operations.agents.contract import MemberView, is_visible, list_schedule
@@ -116,7 +117,7 @@ def _build_account(ledger: StoreView, member: str) -> messages.Account:
     sides: dict[Side, messages.SideName] = {Side.BID: "bid", Side.OFFER: "offer"}
     orders = [
         messages.Order(
-            int(_get_suffix(key)),
+            int(parse_last_part(key)),
             order.nonce,
             sides[order.side],
             order.energy_wh,
@@ -127,7 +128,7 @@ def _build_account(ledger: StoreView, member: str) -> messages.Account:
     ]
     trades = [
         messages.Trade(
-            int(_get_suffix(key)), sides[trade.side], trade.energy_wh, trade.payment_nano
+            int(parse_last_part(key)), sides[trade.side], trade.energy_wh, trade.payment_nano
         )
         for key, stored in view.scan(f"contracts/{member}/{market}/", SlotContracts).items()
         for trade in stored.contracts
@@ -135,7 +136,7 @@ def _build_account(ledger: StoreView, member: str) -> messages.Account:
     days = [
         messages.DayTotals(day, bill.bought_wh, bill.sold_wh, bill.total_nano)
         for key, bill in view.scan(f"bill/{member}/", Bill).items()
-        if _DAY.fullmatch(day := _get_suffix(key))
+        if _DAY.fullmatch(day := parse_last_part(key))
     ]
     balance_nano = account.available_nano + account.escrow_nano
     return messages.Account(
@@ -161,14 +162,10 @@ def _build_state(view: StoreView, member: str) -> MemberState:
         age_s = (1 if is_public else HISTORY_DAYS) * SECONDS_PER_DAY
         first_day = datetime.fromtimestamp(now_s - age_s, UTC).date().isoformat()
         for key in view.keys(name if is_public else f"{name}/{member}"):
-            suffix = _get_suffix(key)
+            suffix = parse_last_part(key)
             is_past = (_SLOT.fullmatch(suffix) and int(suffix) < first_slot_s) or (
                 _DAY.fullmatch(suffix) and suffix < first_day
             )
             if not is_past and is_visible(key, member):
                 entries[key] = view.store.encoded_value(key) or b""
     return MemberState(genesis_to_bytes(view.genesis), now_s, entries)
-
-
-def _get_suffix(key: str) -> str:
-    return key.rpartition("/")[2]

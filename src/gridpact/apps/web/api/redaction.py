@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.core.codec import Wire
 from gridpact.core.model import SharedEnergy, SlotState
+from gridpact.ledger.kernel.key_parts import parse_namespace, parse_start_s
 
 _WITHOUT_ENERGY = {"clock", "rules", "voting", "party", "metering", "terms", "schedule", "tariff"}
 _SLOT_SUMS = set(SlotState.__struct_fields__) - {"phase", "opened_phase", "tariff", "archive"}
@@ -31,10 +32,10 @@ def _redact_entry(folder: MarketFolder, key: str, value: Wire | None) -> Wire | 
     if isinstance(value, SlotState):  # A meter needs the phase and the tariff to place an order.
         return replace(value, archive=b"", **dict.fromkeys(_SLOT_SUMS, 0))
     if isinstance(value, SharedEnergy):
-        start_s = int(key.rpartition("/")[2])
+        start_s = parse_start_s(key)
         day = datetime.fromtimestamp(start_s, folder.read_time(start_s).tzinfo).date()
         sums = (start_s, value.need_wh, value.surplus_wh, value.shared_wh)
         slots = folder.history.read_public_slots(day)
         if sums in {(s.start_s, s.import_wh, s.export_wh, s.bought_wh) for s in slots}:
             return replace(value, contracted_wh=0)
-    return value if key.partition("/")[0] in _WITHOUT_ENERGY else None
+    return value if parse_namespace(key) in _WITHOUT_ENERGY else None

@@ -7,11 +7,10 @@ from datetime import date, datetime
 from statistics import fmean
 from typing import TYPE_CHECKING
 
-from gridpact.apps.web.data.public_sums import MEMBERS_MIN
-from gridpact.community.contracts.records import list_contracts
-from gridpact.community.contracts.savings import add_vat, get_vat_permille
-from gridpact.community.tariffs.prices import get_price
-from gridpact.community.tariffs.time_of_day import STEP_S
+from gridpact.community.views.contracts.queries import list_contracts
+from gridpact.community.views.contracts.savings import add_vat, get_vat_permille
+from gridpact.community.views.energy.public_sums import MEMBERS_MIN
+from gridpact.community.views.market import STEP_S, get_price
 from gridpact.core.errors import InputError
 from gridpact.core.model import FeePayer, Phase, SlotState, SlotTariff
 from gridpact.core.units import SECONDS_PER_HOUR
@@ -21,8 +20,8 @@ from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.settlement.network_fees import price_limits
 
 if TYPE_CHECKING:
-    from gridpact.apps.web.data.snapshot import Snapshot
     from gridpact.community.settings import Settings
+    from gridpact.community.views.snapshot import Snapshot
     from gridpact.operations.view import LedgerView
 
 
@@ -70,7 +69,7 @@ class ExpectedPrices:
             except InputError:
                 return None
             with_vat += vat.rate_permille / 1000
-            if not settings.is_trading:
+            if settings.has_own_prices(day):
                 comparison = settings.get_comparison(day)  # it includes VAT already
                 local = self._get_agreed_price(settings, time) * with_vat + comparison.network_fee
                 return round(local), comparison.retail

@@ -11,7 +11,7 @@ from datetime import date, datetime, timedelta, tzinfo
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.data.expected_prices import ExpectedPrices, average_contract_prices
-from gridpact.apps.web.data.history.types import Slot
+from gridpact.community.views.energy.types import Slot
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.operations.agents.forecast import predict_from_recent_days
 

@@ -7,16 +7,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from secrets import token_urlsafe
 from threading import Event, Lock, Thread
-from typing import TYPE_CHECKING
 
+from gridpact.community.actions.office_key import check_key
 from gridpact.community.office import Office, lock_folder
-from gridpact.community.office_key import check_key
+from gridpact.community.views.snapshot import CommunitySource
 from gridpact.core.errors import GridpactError, InputError, Problem, Translatable
 from gridpact.core.text.translation import Message
 from gridpact.node.signer.keyfile import SigningKey
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 Work = Callable[[Callable[[int, int], None]], "JobResult"]
 """The function of a job, which receives a progress callback (done, total)."""
@@ -67,13 +64,13 @@ class Job:
 class Jobs:
     """Runs the operations that change a community. Any thread may call its methods."""
 
-    def __init__(self, folder: Path, key: SigningKey | None) -> None:
+    def __init__(self, source: CommunitySource, key: SigningKey | None) -> None:
         """Create the runner for a community folder.
 
         Args:
             key: the office key; without it, the server is read-only.
         """
-        self._folder, self._key = folder, key
+        self._source, self._key = source, key
         self._jobs: list[Job] = []
         """The ended, running and waiting jobs in that order. It is replaced, and never changed."""
         self._adding, self._writing = Lock(), Lock()
@@ -123,8 +120,8 @@ class Jobs:
             InputError: the server is read-only, or a command holds the lock for too long.
         """
         key = self.require_key()
-        with self._writing, lock_folder(self._folder):
-            office = Office.open(self._folder)
+        with self._writing, lock_folder(self._source.folder):
+            office = self._source.open_office()
             check_key(office.folder)
             if key.public != office.public_key:
                 text = Message(

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from gridpact.apps.demo.village import match_households
 from gridpact.apps.web.folder import MarketFolder
+from gridpact.lab.demo_village.village import match_households
 
 
 class Home(NamedTuple):

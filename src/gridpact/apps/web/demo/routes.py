@@ -11,7 +11,6 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.demo.village import read_registers_wh
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.api.problems import describe_rejection
 from gridpact.apps.web.auth import start_session
@@ -20,6 +19,7 @@ from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
+from gridpact.lab.demo_village.village import read_registers_wh
 from gridpact.simulation.live import MeterRegisters
 
 _ROLES = {"office": Role.OPERATOR, "auditor": Role.AUDITOR}

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from gridpact.apps.web.data.public_sums import MEMBERS_MIN
 from gridpact.apps.web.market.privacy import Quote
+from gridpact.community.views.energy.public_sums import MEMBERS_MIN
 from gridpact.core.codec import decode
 from gridpact.core.errors import invariant
 from gridpact.core.model import Phase, Side, SlotContracts, SlotOrders, SlotState, Verdict

@@ -8,11 +8,11 @@ from itertools import groupby
 
 from gridpact.apps.web.charts.plot import Anchor, Plot, Point, choose_ticks
 from gridpact.apps.web.data.forecast import ForecastHour
-from gridpact.apps.web.data.history.types import Slot
 from gridpact.apps.web.market.day import MarketDay
 from gridpact.apps.web.market.grid import compute_power_w
 from gridpact.apps.web.market.privacy import Step
 from gridpact.apps.web.market.reader import Curves
+from gridpact.community.views.energy.types import Slot
 from gridpact.core.model import CarbonRules, Side
 from gridpact.core.text.translation import Translator
 from gridpact.core.units import MICRO_PER_CENT, WH_PER_KWH

@@ -7,12 +7,13 @@ from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta, timezone, tzinfo
 from typing import NamedTuple
 
-from gridpact.apps.web.data.history.types import Slot
 from gridpact.apps.web.market.auction import Auction
 from gridpact.apps.web.market.privacy import is_anonymous
+from gridpact.community.views.energy.types import Slot
 from gridpact.core.model import Clock, Phase, Side, SlotState, SlotTariff
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.ledger.days.types import midnight_s
+from gridpact.ledger.kernel.key_parts import parse_start_s
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.terms import is_date
 from gridpact.operations.view import StoreView
@@ -82,7 +83,7 @@ def read_slot_states(view: StoreView, now_s: int) -> dict[int, SlotState]:
     for time_s in (min(closed_s, now_s), closed_s):
         first, last = (max(0, time_s + sign * LONGEST_DAY_S) // _PREFIX_S for sign in (-1, 1))
         slots = {
-            int(key.rpartition("/")[2]): slot
+            parse_start_s(key): slot
             for prefix in range(first, last + 1)
             for key, slot in view.scan(f"slot/{market}/{prefix}", SlotState).items()
         }

@@ -9,12 +9,12 @@ from typing import NamedTuple
 
 import numpy as np
 
-from gridpact.apps.web.data.history.types import Slot
-from gridpact.apps.web.data.public_sums import MEMBERS_MIN
 from gridpact.apps.web.market.map.drawing import Flow, Place
 from gridpact.apps.web.market.map.plan import draw_plan
 from gridpact.apps.web.market.map.streets import build_streets
 from gridpact.apps.web.market.privacy import ELSEWHERE, group_by_street
+from gridpact.community.views.energy.public_sums import MEMBERS_MIN
+from gridpact.community.views.energy.types import Slot
 from gridpact.core.model.grid import Network
 from gridpact.core.units import SECONDS_PER_HOUR, W_PER_MW
 from gridpact.energy.grid import GridModel, lagging_q_var, load_at_buses

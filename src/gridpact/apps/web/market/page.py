@@ -8,7 +8,6 @@ from datetime import datetime
 from typing import NamedTuple, cast
 
 from gridpact.apps.web.charts.plot import Plot
-from gridpact.apps.web.data.history.types import Slot
 from gridpact.apps.web.market import charts
 from gridpact.apps.web.market.day import MarketDay
 from gridpact.apps.web.market.grid import GridSlot, compute_power_w
@@ -16,6 +15,7 @@ from gridpact.apps.web.market.map.drawing import Drawing, draw_slot, format_load
 from gridpact.apps.web.market.reader import MarketState
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.apps.web.templating import get_price_unit
+from gridpact.community.views.energy.types import Slot
 from gridpact.core.text.translation import Translator
 from gridpact.core.units import MICRO_PER_CENT
 

@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
-from gridpact.apps.web.data.public_sums import MEMBERS_MIN
+from gridpact.community.views.energy.public_sums import MEMBERS_MIN
 from gridpact.core.units import MICRO_PER_CENT
 
 ELSEWHERE = ""

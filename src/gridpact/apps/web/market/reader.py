@@ -10,7 +10,6 @@ from threading import Lock
 from typing import NamedTuple
 
 from gridpact.apps.web.data.forecast import ForecastHour, forecast
-from gridpact.apps.web.data.history.types import Slot
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.market.auction import Auction, Trade, find_clearing_block, read_auction
 from gridpact.apps.web.market.day import (
@@ -22,6 +21,7 @@ from gridpact.apps.web.market.day import (
 )
 from gridpact.apps.web.market.grid import Grid, GridSlot, Home
 from gridpact.apps.web.market.privacy import Step, find_street, merge_quotes
+from gridpact.community.views.energy.types import Slot
 from gridpact.core.errors import InputError
 from gridpact.core.log import get_logger
 from gridpact.core.model import CarbonRules, Clock, Phase, Side, SlotState
@@ -29,7 +29,7 @@ from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.grid import load_network
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.keys import CLOCK
+from gridpact.ledger.rules.keys import CLOCK, metering_key
 from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, get_terms
 from gridpact.operations.carbon import read_buses
 
@@ -99,8 +99,8 @@ class MarketReader:
         with self._folder.read_ledger() as view:
             clock, market = view.get(CLOCK, Clock), view.genesis.markets[0]
             # Most blocks of a market bring orders or readings, which count from the next phase on.
-            is_trading = clock is not None and any(clock.closed_s)
-            progress = clock, None if is_trading else view.store.height()
+            has_closed_slots = clock is not None and any(clock.closed_s)
+            progress = clock, None if has_closed_slots else view.store.height()
         version = progress, int(now.timestamp()) // min(market.slot_length_s, AGE_MAX_S)
         if self._lock.acquire(blocking=self._state is None):
             try:
@@ -296,7 +296,7 @@ class MarketReader:
             addresses = {p.id: p.member.party.street for p in folder.community.read().members}
         else:
             with folder.read_ledger() as view:
-                addresses = {key.partition("/")[2]: "" for key in view.keys("metering/")}
+                addresses = dict.fromkeys(view.list_names(metering_key("")), "")
         return {
             member: Home(address or member, find_street(address), buses.get(member, ""))
             for member, address in addresses.items()

@@ -13,7 +13,7 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, only
-from gridpact.community.membership.types import Person
+from gridpact.community.member_types import Person
 
 MEMBERS_ONLY = [only(Role.MEMBER)]
 Arguments = TypeVarTuple("Arguments")

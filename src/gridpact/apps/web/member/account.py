@@ -29,9 +29,9 @@ from gridpact.apps.web.passkeys.store import list_passkeys
 from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
-from gridpact.community.invoicing.pdf import format_address
-from gridpact.community.membership.export import export_member
 from gridpact.community.office import LEDGER
+from gridpact.community.views.documents import format_address
+from gridpact.community.views.member_export import export_member
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE

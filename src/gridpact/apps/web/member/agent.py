@@ -15,8 +15,8 @@ from gridpact.apps.web.request_context import RequestContext, WebRequest, get_co
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.member_devices import ReplaceInstructions
 from gridpact.community.agents import may_sign_for, read_instructions
-from gridpact.community.membership.keys import holds_own_key
 from gridpact.community.office import Office
+from gridpact.community.views.members import holds_own_key
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.core.log import get_logger
 from gridpact.core.registry import MARKETS
@@ -89,7 +89,7 @@ def change_instructions(request: WebRequest, changes: Mapping[str, Any], form: F
     try:
         # Only the member's key signs, so this need not wait while the office closes a period.
         with _changing:
-            replace(Office.open(context.folder.path))
+            replace(context.community.source.open_office())
     except GridpactError as error:
         # The reason can name the server's files or other members, so only the log gets it.
         _log.error("cannot store a member's instructions", member=person.id, reason=str(error))

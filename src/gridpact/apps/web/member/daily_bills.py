@@ -76,13 +76,11 @@ def send_proof(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
 def list_daily_bills(context: RequestContext) -> list[DailyBill]:
     """Return the signed-in member's bills, newest first, each correction before its original."""
     with context.folder.read_ledger() as view:
-        bills = view.scan(bill_key(context.member, ""), Bill)
-        notes = view.scan(credit_key(context.member, ""), CreditNote)
-    rows = [
-        DailyBill(key.rpartition("/")[2], False, bill.total_nano) for key, bill in bills.items()
-    ]
+        bills = view.scan_by_name(bill_key(context.member, ""), Bill)
+        notes = view.scan_by_name(credit_key(context.member, ""), CreditNote)
+    rows = [DailyBill(day, False, bill.total_nano) for day, bill in bills.items()]
     rows += [
-        DailyBill(key.rpartition("/")[2], True, note.billed_nano + note.change.total_nano)
-        for key, note in notes.items()
+        DailyBill(day, True, note.billed_nano + note.change.total_nano)
+        for day, note in notes.items()
     ]
     return sorted(rows, reverse=True)

@@ -7,11 +7,11 @@ from datetime import date, datetime
 from typing import NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot
-from gridpact.apps.web.data.history.types import Slot, SlotQuality, Totals, add_totals
 from gridpact.apps.web.member.energy_chart import draw_day, draw_days, sum_slots
 from gridpact.apps.web.member.periods import Length, Period
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.office import INTERVAL_S
+from gridpact.community.views.energy.types import Slot, SlotQuality, Totals, add_totals
 from gridpact.core.units import SECONDS_PER_HOUR
 
 _UG_PER_MG = 1000

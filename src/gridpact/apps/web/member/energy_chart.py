@@ -8,8 +8,14 @@ from datetime import date, datetime, time, timedelta
 from typing import NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
-from gridpact.apps.web.data.history.types import Slot, SlotQuality, Totals, add_totals, sum_by_month
 from gridpact.apps.web.member.periods import Period
+from gridpact.community.views.energy.types import (
+    Slot,
+    SlotQuality,
+    Totals,
+    add_totals,
+    sum_by_month,
+)
 from gridpact.core.text.translation import Energy, Translator
 from gridpact.core.units import SECONDS_PER_HOUR, WH_PER_KWH
 

@@ -8,12 +8,12 @@ from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.data.history.types import SlotQuality
 from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person
 from gridpact.apps.web.member.periods import Period
 from gridpact.apps.web.rendering import download
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.preview_pages import csv_bytes
+from gridpact.community.csv_files import csv_bytes
+from gridpact.community.views.energy.types import SlotQuality
 from gridpact.core.text.translation import Message
 from gridpact.core.units import WH_PER_KWH
 

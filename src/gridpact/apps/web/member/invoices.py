@@ -13,19 +13,22 @@ from stdnum import iban
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.checker import checker_page
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
 from gridpact.apps.web.member.payment_state import PaymentState, describe_payment, sum_open
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.database.invoices import ClosedBill
-from gridpact.community.invoicing.labels import name_kind
-from gridpact.community.invoicing.payment_code import draw_payment_code
-from gridpact.community.invoicing.pdf import page_of
-from gridpact.community.invoicing.types import Document
-from gridpact.community.periods.issue_log import DOCUMENTS
-from gridpact.community.periods.pdf_files import repair_bics
-from gridpact.community.periods.verification import verify_document
+from gridpact.community.invoicing import Document
+from gridpact.community.views.documents import (
+    DOCUMENTS,
+    draw_payment_code,
+    issued_documents,
+    name_kind,
+    page_of,
+    repair_bics,
+)
+from gridpact.community.views.snapshot import Snapshot
+from gridpact.community.views.verification import verify_document
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
 from gridpact.ledger.kernel.proofs import ProofError
@@ -104,10 +107,11 @@ def send_document(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
     context = get_context(request)
     snapshot, number = context.community.read(), name.removesuffix(".pdf")
     is_office = context.role is Role.OPERATOR
-    for member in snapshot.documents if is_office else [require_person(context).id]:
-        for period, bill in snapshot.documents[member]:
+    member = "" if is_office else require_person(context).id
+    for period, owner, document in issued_documents(snapshot.office):
+        if document.number == number and (is_office or owner == member):
             path = context.folder.path / DOCUMENTS / period / f"{number}.pdf"
-            if any(document.number == number for document in bill.documents) and path.is_file():
+            if path.is_file():
                 return download(path.read_bytes(), path.name, "application/pdf", inline=True)
     raise NotFoundException  # also for others' invoices, so that numbers cannot be probed
 
@@ -136,7 +140,7 @@ def list_rows(context: RequestContext) -> list[InvoiceRow]:
         InvoiceRow(
             document, bill, name_kind(document), describe_payment(snapshot, member, document)
         )
-        for _, bill in snapshot.documents[member]
+        for _, bill in snapshot.list_bills(member)
         for document in bill.documents
     ]
     return sorted(rows, key=lambda row: row.document.last_day)[::-1]

@@ -5,10 +5,10 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import NamedTuple
 
-from gridpact.apps.web.data.history.types import Totals
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.member.agent import change_instructions, format_input, read_agent
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.views.energy.types import Totals
 from gridpact.core.model import FeePayer, Phase, Settlement, SlotState
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT

@@ -10,7 +10,6 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromQuery
 
-from gridpact.apps.web.data.history.types import Totals
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.member.access import MEMBERS_ONLY, call_market, find_last_day, find_person
 from gridpact.apps.web.member.best_time import find_best_time
@@ -22,6 +21,7 @@ from gridpact.apps.web.member.periods import Length
 from gridpact.apps.web.member.supply.signing import open_reader
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.views.energy.types import Totals
 from gridpact.core.text.translation import Message
 
 

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.community.database.bank import State
-from gridpact.community.invoicing.labels import name_set_off
-from gridpact.community.invoicing.types import Document
-from gridpact.community.payments.balances import Due
-from gridpact.community.payments.direct import DirectItem
+from gridpact.community.invoicing import Document
+from gridpact.community.views.documents import name_set_off
+from gridpact.community.views.money import DirectItem, Due
+from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
@@ -34,7 +33,7 @@ class PaymentState(NamedTuple):
 
 def describe_payment(snapshot: Snapshot, member: str, document: Document) -> PaymentState:
     """Return the state of one of a member's documents, as far as the bank's entries are booked."""
-    own = (other for _, bill in snapshot.documents[member] for other in bill.documents)
+    own = (other for _, bill in snapshot.list_bills(member) for other in bill.documents)
     if any(other.cancels == document.number for other in own):
         return PaymentState(_CANCELLED, "", [])
     if document.is_direct:
@@ -51,7 +50,7 @@ def describe_payment(snapshot: Snapshot, member: str, document: Document) -> Pay
 
 def sum_open(snapshot: Snapshot, member: str) -> tuple[int, int]:
     """Return the open cents that a member owes and is owed, including invoices paid to sellers."""
-    own = {doc.reference for _, bill in snapshot.documents[member] for doc in bill.documents}
+    own = {doc.reference for _, bill in snapshot.list_bills(member) for doc in bill.documents}
     amounts = [due.cents for due in snapshot.dues if due.item.reference in own]
     amounts += [item.open_cents for name, item in snapshot.direct_items.items() if name in own]
     return sum(max(cents, 0) for cents in amounts), sum(max(-cents, 0) for cents in amounts)

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from gridpact.core.codec import WireType
 from gridpact.core.model import Phase, Side, SlotContracts, SlotOrders, SlotState
 from gridpact.core.model.microgrids import Agreement, SlotBid
+from gridpact.ledger.kernel.key_parts import parse_start_s
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.markets.bilateral.acceptance import BindingOffers
 from gridpact.markets.bilateral.offers import BINDING_OFFERS, OFFERS, OpenOffers
@@ -98,7 +99,7 @@ class _Reader:
 
     def _scan(self, namespace: str, wire_type: type[WireType]) -> dict[int, WireType]:
         entries = self._view.scan(f"{namespace}/{self._member}/{self._market}/", wire_type)
-        return {int(key.rpartition("/")[2]): value for key, value in entries.items()}
+        return {parse_start_s(key): value for key, value in entries.items()}
 
     def _build(
         self, start_s: int, side: Side, energy_wh: int, limit: int | None = None, slots: int = 1

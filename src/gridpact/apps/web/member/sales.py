@@ -18,21 +18,21 @@ from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.payments import MarkDirectInvoice
-from gridpact.community.books import sales_letter
-from gridpact.community.books.pdf import write_pdf
-from gridpact.community.books.sales import (
+from gridpact.community.views.books import sales_letter
+from gridpact.community.views.books.pdf import write_pdf
+from gridpact.community.views.books.sales import (
     PERIOD,
     SalesStatement,
     compute_sales_statements,
     group_by_seller,
 )
-from gridpact.community.payments.direct import read_direct_items
-from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.community.views.documents import DOCUMENTS
+from gridpact.community.views.money import read_direct_items
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from gridpact.community.invoicing.types import Party
+    from gridpact.community.invoicing import Party
 
 PATH = "/me/sales"
 

@@ -13,10 +13,10 @@ from litestar import Response, get, post
 from litestar.response import Redirect, Stream
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.office import LEDGER
+from gridpact.community.views.snapshot import Snapshot
 from gridpact.node.storage.backup import copy_ledger
 from gridpact.node.storage.store import DATABASE, GENESIS
 

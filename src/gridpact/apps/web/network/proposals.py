@@ -17,10 +17,16 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.forms import Form, build_form, get_form
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
-from gridpact.community.governance.drafts import REASON_MAX, ROLES, ProposalDraft
-from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
-from gridpact.community.governance.voting import cast_vote, find_own_seat, submit_proposal
-from gridpact.community.trading.terms import format_terms
+from gridpact.community.actions.voting import cast_vote, submit_proposal
+from gridpact.community.views.market import format_terms
+from gridpact.community.views.proposals import (
+    REASON_MAX,
+    ROLES,
+    ProposalDraft,
+    ProposalSummary,
+    find_own_seat,
+    summarize_proposals,
+)
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Party
@@ -28,6 +34,7 @@ from gridpact.core.model import Role as PartyRole
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.rules.interfaces import RULES_VERSION, rules_version
+from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.candidacy import Candidate, read_candidate
@@ -162,10 +169,8 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
         personal, former = PartyRole.MEMBER | PartyRole.METER, {seat.name for seat in seats.former}
         parties = [
             name
-            for key, party in view.scan("party/", Party).items()
-            if (name := key.partition("/")[2]) not in former
-            and party.roles
-            and not party.roles & personal
+            for name, party in view.scan_by_name(party_key(""), Party).items()
+            if name not in former and party.roles and not party.roles & personal
         ]
     kind = form.values.get("kind", "")
     return render(

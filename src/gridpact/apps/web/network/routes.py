@@ -14,7 +14,7 @@ from gridpact.apps.web.network.validators import read_validators
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
-from gridpact.community.governance.summaries import summarize_proposals
+from gridpact.community.views.proposals import summarize_proposals
 from gridpact.consensus.engines import ENGINES
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.duty_key import has_duties

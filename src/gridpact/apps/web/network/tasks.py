@@ -5,7 +5,7 @@ from __future__ import annotations
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.network.proposals import PATH
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.governance.voting import list_awaiting_vote
+from gridpact.community.views.proposals import list_awaiting_vote
 from gridpact.core.text.translation import Message
 
 _AUDIT_FAILED = Task(

@@ -9,16 +9,15 @@ from litestar import Response, get
 from litestar.handlers import HTTPRouteHandler
 from litestar.params import FromQuery
 
-from gridpact.apps.web.data.history.types import Totals, sum_by_month
 from gridpact.apps.web.office.members.listing import list_tabs
 from gridpact.apps.web.office.members.rows import list_rows
-from gridpact.apps.web.office.payments.finances import get_finances
 from gridpact.apps.web.office.readings.calendar import build_month
 from gridpact.apps.web.office.reports.money import list_months, plot_money, summarize_bank_account
 from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.books.cash_flow import shift_month
+from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
+from gridpact.community.views.books.cash_flow import shift_month
+from gridpact.community.views.energy.types import Totals, sum_by_month
 
 _MEMBER_ROWS = 7
 _URGENCY = {"bad": 0, "ok": 1, "wait": 2}

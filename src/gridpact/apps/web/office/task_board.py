@@ -7,7 +7,6 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from datetime import datetime
 from threading import Lock
 
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.network import tasks as network
 from gridpact.apps.web.office.billing import tasks as billing
@@ -17,7 +16,8 @@ from gridpact.apps.web.office.payments import tasks as payments
 from gridpact.apps.web.office.readings import tasks as readings
 from gridpact.apps.web.office.settings import tasks as settings
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.readings.inbox import list_held
+from gridpact.community.views.readings import list_held
+from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import GridpactError
 
 COUNT_WAIT_S = 0.1
@@ -54,7 +54,7 @@ class TaskBoard:
         snapshot, now = self._folder.community.read(), self._folder.read_time(wall_s)
         # A market makes days final without the office, so the hour is part of the version.
         # Steps on contracts change only the ledger.
-        marks = snapshot.marks if snapshot.office.settings.has_contracts else snapshot.office_marks
+        marks = snapshot.office_marks if self._folder.has_market else snapshot.marks
         version = marks, now.date(), now.hour, list_held(self._folder.path)
         with self._listing:
             if self._slow[0] != version:

@@ -16,13 +16,13 @@ from gridpact.apps.web.forms import Form
 from gridpact.apps.web.office.settings.fields import Group, list_fields, read_values
 from gridpact.apps.web.office.settings.market_fields import read_terms, reject_terms
 from gridpact.apps.web.setup.steps import DEFAULTS, FORMS, TRADING, ZONES, build_groups
+from gridpact.community.actions.founding import Founding, create_trading_community, preview_terms
+from gridpact.community.actions.office_key import new_code
+from gridpact.community.actions.settings_file import edit_settings, parse_settings
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles, read_profile
 from gridpact.community.office import KEY, create
-from gridpact.community.office_key import new_code
 from gridpact.community.settings import CONTRACTS, PROFILE_FILE, example
-from gridpact.community.settings_file import edit_settings, parse_settings
-from gridpact.community.trading.creation import Founding, create_trading_community, preview_terms
-from gridpact.community.trading.terms import KEYS as TERMS
+from gridpact.community.views.market import KEYS as TERMS
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
 from gridpact.markets.sharing.rules import KEYS, SharingKey
@@ -181,20 +181,20 @@ class Wizard:
     def _check_prices(self, form: Form, translator: Translator) -> None:
         """Check the prices in combination, as the creation of the folder will."""
         answers = self.read_answers(translator)
-        is_trading = answers["model"] == TRADING
-        if is_trading:
+        model = answers["model"]
+        if model == TRADING:
             read_terms(self.list_groups("prices", translator), form)
         try:
             with TemporaryDirectory() as temporary:
                 self._write_profile(Path(temporary))
                 settings = parse_settings(self._write_settings(answers), Path(temporary))
-            if is_trading and form.is_valid:
+            if model == TRADING and form.is_valid:
                 preview_terms(_build_founding(answers), settings)
         except InputError as error:
             problem = error.problems[0]
-            if answers["model"] == CONTRACTS:
+            if model == CONTRACTS:
                 form.problems.append(problem)
-            elif not is_trading:
+            elif model != TRADING:
                 form.reject("delivered", Problem("", problem.message_source))
             elif problem.where == "--start":
                 form.reject("start", Message("Choose a day in this century that has not passed."))

@@ -187,7 +187,7 @@ def _dutch_details(narrative: str) -> dict[str, str]:
     codes: dict[str, str] = (
         {} if before.strip() else dict(zip(pieces[::2], pieces[1::2], strict=True))
     )
-    iban, _, name = (codes.get("CNTP", "") + "//").split("/")[:3]
+    iban, _, name, *_ = (codes.get("CNTP", "") + "//").split("/")
     values = {
         "name": codes.get("NAME", name),
         "iban": codes.get("IBAN", iban),

@@ -7,7 +7,7 @@ out of order, so the rule itself must reject the invalid ones.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -74,7 +74,9 @@ class MasterLedger(LedgerStore):
             apply_register_chain(Claimed(RULES, draft, name, b""), body, None)
             draft.commit()
 
-    def entries(self) -> Iterator[tuple[str, Entry]]:
+    def entries(
+        self, known: Mapping[str, Entry] | None = None, encoded: Container[str] = ()
+    ) -> Iterator[tuple[str, Entry]]:
         """Return all state entries."""
         return iter(self.state.entries.items())
 

@@ -11,9 +11,9 @@ from tests.support.contract_market import POINTS, TABLE
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community import clock
+from gridpact.community.actions.settings_file import edit_settings, parse_settings
 from gridpact.community.office import Office
 from gridpact.community.settings import CONTRACTS, example
-from gridpact.community.settings_file import edit_settings, parse_settings
 from gridpact.core.errors import InputError
 
 

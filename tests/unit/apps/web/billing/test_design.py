@@ -11,11 +11,11 @@ from pypdf import PdfReader
 from tests.support.community_folder import KEY, TODAY, unlock
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.community.backup import back_up
+from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.invoicing.logo import BYTES_MAX, convert_logo
 from gridpact.community.office import Office
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close
 from gridpact.community.periods.design import DESIGN, LOGOS, read_design
 from gridpact.core.errors import InputError
 

@@ -20,9 +20,9 @@ from tests.support.community_folder import (
 )
 from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
 
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.invoicing import Document
 from gridpact.community.office import Office
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 
 

@@ -10,8 +10,8 @@ from tests.support.community_folder import KEY, TODAY, day_file, set_email, take
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 from tests.unit.community.periods.test_mail import MailServer
 
+from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.office import SETTINGS, Office
-from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.design import Design, save_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 

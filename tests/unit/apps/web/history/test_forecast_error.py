@@ -6,11 +6,11 @@ import numpy as np
 from tests.support.searches import search
 from tests.support.small_village import shrink_village
 
-from gridpact.apps.demo.founding import found_village
-from gridpact.apps.demo.history import write_history
-from gridpact.apps.demo.village import ZONE
 from gridpact.apps.web.data.forecast import forecast
 from gridpact.energy.tables.calendar import days_between
+from gridpact.lab.demo_village.founding import found_village
+from gridpact.lab.demo_village.history import write_history
+from gridpact.lab.demo_village.village import ZONE
 
 
 def measure_hours(history, day):

@@ -8,8 +8,8 @@ from tests.support.community_folder import new_office, take
 from tests.unit.apps.web.history.conftest import ZONE
 
 from gridpact.apps.web.data.forecast import forecast
-from gridpact.apps.web.data.history.day_table import DayTable, list_slots
-from gridpact.apps.web.data.public_sums import sum_public_rows
+from gridpact.community.views.energy.day_table import DayTable, list_slots
+from gridpact.community.views.energy.public_sums import sum_public_rows
 
 POINTS = [f"AT{number:031}" for number in range(10)]
 DAY = date(2026, 6, 1)

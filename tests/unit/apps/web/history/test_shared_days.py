@@ -16,14 +16,14 @@ from tests.unit.apps.web.history.conftest import (
     import_days,
 )
 
-from gridpact.apps.web.data.history import cache
-from gridpact.apps.web.data.history.types import add_totals, sum_by_month
-from gridpact.community.backup import back_up
-from gridpact.community.membership.erasure import forget
+from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.actions.bookings import book
+from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.office import KEY, LEDGER
-from gridpact.community.payments.bookings import book
-from gridpact.community.periods.close import close, end_days
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.energy import cache
+from gridpact.community.views.energy.types import add_totals, sum_by_month
 from gridpact.core.errors import InputError
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.signer.keyfile import unlock

@@ -7,9 +7,9 @@ from random import Random
 import pytest
 from tests.unit.energy.grid.small_grids import cable, chain, network
 
-from gridpact.apps.web.data.history.types import Slot, SlotQuality
 from gridpact.apps.web.market.grid import FRAMES, Grid, Home
 from gridpact.apps.web.market.map.drawing import HOMES_MAX, draw_slot
+from gridpact.community.views.energy.types import Slot, SlotQuality
 from gridpact.core.text.translation import Translator
 
 

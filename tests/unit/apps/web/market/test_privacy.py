@@ -7,14 +7,14 @@ from random import Random
 import numpy as np
 import pytest
 
-from gridpact.apps.web.data.history.day_table import DayTable, list_slots
-from gridpact.apps.web.data.history.types import Slot, SlotQuality
-from gridpact.apps.web.data.public_sums import sum_public_rows
 from gridpact.apps.web.market import privacy
 from gridpact.apps.web.market.auction import Auction
 from gridpact.apps.web.market.day import hide_deviations
 from gridpact.apps.web.market.grid import sum_streets
 from gridpact.apps.web.market.privacy import ELSEWHERE, Quote, Step, group_by_street, merge_quotes
+from gridpact.community.views.energy.day_table import DayTable, list_slots
+from gridpact.community.views.energy.public_sums import sum_public_rows
+from gridpact.community.views.energy.types import Slot, SlotQuality
 from gridpact.core.model import Side
 
 SEEDS = range(300)

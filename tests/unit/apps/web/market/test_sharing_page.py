@@ -7,11 +7,11 @@ from tests.support.community_folder import join as register
 from tests.support.community_folder import take, with_sender
 
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.data.history.day_table import BOUGHT, EXPORT, IMPORT, DayTable
-from gridpact.apps.web.data.public_sums import sum_public_rows
 from gridpact.apps.web.sites import open_site
 from gridpact.community.office import Office, create
 from gridpact.community.settings import example
+from gridpact.community.views.energy.day_table import BOUGHT, EXPORT, IMPORT, DayTable
+from gridpact.community.views.energy.public_sums import sum_public_rows
 from gridpact.markets.sharing.rules import SharingKey
 
 POINTS = [f"AT{number:031}" for number in range(10)]

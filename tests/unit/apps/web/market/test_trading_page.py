@@ -12,8 +12,6 @@ from tests.support import trading_community as small
 from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import run, scenario_in, with_feeder
 
-from gridpact.apps.demo.founding import found_village
-from gridpact.apps.demo.village import ZONE, list_households
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.demo.scenario_site import live_site
 from gridpact.apps.web.market import reader
@@ -22,6 +20,8 @@ from gridpact.apps.web.sites import open_site
 from gridpact.core.codec import decode
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import Phase, SharedEnergy, Side, SlotState
+from gridpact.lab.demo_village.founding import found_village
+from gridpact.lab.demo_village.village import ZONE, list_households
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.operations.view import read_ledger
 

@@ -13,10 +13,10 @@ from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.web.data.device_store import DeviceReading
-from gridpact.apps.web.data.history.types import Slot, SlotQuality
 from gridpact.apps.web.member.energy_chart import draw_day
+from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.office import SETTINGS, Office
-from gridpact.community.readings.importer import import_of
+from gridpact.community.views.energy.types import Slot, SlotQuality
 from gridpact.core.text.translation import Translator
 
 VIENNA = ZoneInfo("Europe/Vienna")

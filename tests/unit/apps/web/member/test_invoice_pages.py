@@ -12,16 +12,16 @@ from tests.support.community_folder import ADA, BOOKED, KEY, SUN, TODAY, join, s
 from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.apps.web.data.snapshot import CommunitySource
 from gridpact.apps.web.member import invoices
 from gridpact.apps.web.member.payment_state import describe_payment
+from gridpact.community.actions.bookings import book, write_off
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close
 from gridpact.community.office import Office
 from gridpact.community.payments.batches import prepare
-from gridpact.community.payments.bookings import book, write_off
-from gridpact.community.periods.cancellation import cancel
-from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import read_bills
-from gridpact.community.periods.verification import verify_document
+from gridpact.community.views.snapshot import CommunitySource
+from gridpact.community.views.verification import verify_document
 from gridpact.ledger.kernel.proofs import ProofError
 
 IBAN = "AT483200000012345864"

@@ -14,12 +14,13 @@ from tests.support.tariff_settings import edit_settings
 from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
 from tests.unit.apps.web.office_client import clicking, words_of
 
-from gridpact.community.contracts import actions, notices
+from gridpact.community.actions import contract_steps as actions
+from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.contracts import notices
 from gridpact.community.contracts.listing import describe_contracts
-from gridpact.community.contracts.records import list_contracts
+from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods.close import close, end_days
 from gridpact.core.errors import InputError, Problem
 from gridpact.node.signer.keyfile import unlock
 
@@ -200,7 +201,7 @@ def test_the_saving_is_computed_beside_existing_contracts_with_the_sellers_vat(s
 
 
 def test_no_saving_is_shown_without_enough_readings(served):
-    with patch("gridpact.community.contracts.savings.DAYS_MIN", 9):
+    with patch("gridpact.community.views.contracts.savings.DAYS_MIN", 9):
         text = read(served, CYD, "/me/contracts")
     assert "Too few readings" in text
     assert "would have" not in text

@@ -20,10 +20,11 @@ from tests.support.web_forms import read_errors, read_form, submit
 from tests.unit.apps.web.office_client import clicking, ended, words_of
 
 from gridpact.community import clock
-from gridpact.community.contracts.records import find_contract, list_contracts
-from gridpact.community.membership.erasure import forget
+from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.issuance.close import close
+from gridpact.community.contracts.records import find_contract
+from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods.close import close
 from gridpact.node.signer.keyfile import unlock
 
 PATH = "/office/contracts"

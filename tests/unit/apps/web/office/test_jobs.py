@@ -20,12 +20,12 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.forms import build_form
 from gridpact.apps.web.office import progress
 from gridpact.community.actions import billing, entries
-from gridpact.community.books.entries import list_entries
-from gridpact.community.books.records import read_records
 from gridpact.community.database.requests import select_requests
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.books.entries import list_entries
+from gridpact.community.views.books.records import read_records
 from gridpact.core.errors import StoreError
 
 CASH, CANCEL = "/office/payments/cash", "/office/documents/2026-0001/cancel"

@@ -13,7 +13,7 @@ from tests.support.community_folder import (
 )
 from tests.unit.apps.web.office_client import clicking, ended, send_files, words_of
 
-from gridpact.community.backup import back_up
+from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.office import Office
 
 

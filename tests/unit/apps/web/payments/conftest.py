@@ -11,8 +11,8 @@ import pytest
 from tests.support.sepa_office import TABLE, build_office, close_month
 from tests.unit.apps.web.office_client import clicking
 
-from gridpact.community.books.records import read_records
 from gridpact.community.office import Office
+from gridpact.community.views.books.records import read_records
 
 TODAY = date(2026, 7, 20)
 

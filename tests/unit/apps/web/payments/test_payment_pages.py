@@ -17,11 +17,11 @@ from tests.unit.community.banking.test_sepa import checked
 from tests.unit.community.periods.test_mail import MailServer
 
 from gridpact.apps.web.office.payments import listing
-from gridpact.community.books.records import read_records
-from gridpact.community.books.result import compute_result
 from gridpact.community.database.journal import Account
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import account_items, booked_until
+from gridpact.community.views.books.records import read_records
+from gridpact.community.views.books.result import compute_result
 from gridpact.ledger.kernel import Account as LedgerAccount
 from gridpact.ledger.kernel import account_key
 

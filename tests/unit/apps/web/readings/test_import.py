@@ -15,12 +15,12 @@ from tests.unit.apps.cli.office.test_import import ambiguous_file
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 
 from gridpact.apps.web.data import uploads
-from gridpact.apps.web.data.snapshot import CommunitySource
 from gridpact.apps.web.office.readings.tasks import list_tasks
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
 from gridpact.apps.web.sites import open_site
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.office import Office
+from gridpact.community.views.snapshot import CommunitySource
 
 PATH, DAY, LATER_S = "/office/readings", date(2026, 12, 2), 4_000_000_000
 IMPORT = "Import readings"

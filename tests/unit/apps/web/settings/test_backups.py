@@ -14,8 +14,8 @@ from tests.unit.apps.web.office_client import ended, words_of
 
 from gridpact.apps.web.office.settings.backups import run_due_backup
 from gridpact.apps.web.office.settings.tasks import list_tasks
-from gridpact.community.backup import list_backups
-from gridpact.community.backup_schedule import read_schedule
+from gridpact.community.actions.backups.folders import list_backups
+from gridpact.community.actions.backups.schedule import read_schedule
 from gridpact.community.demo_guard import DEMO
 from gridpact.community.office import SETTINGS, Office
 

@@ -10,9 +10,9 @@ from tests.unit.apps.web.office_client import clicking, words_of
 from tests.unit.community.periods.test_mail import MailServer
 
 from gridpact.apps.web.duties import build_roster
+from gridpact.community.actions.office_key import replace_key
 from gridpact.community.mail_password import read_mail_password
 from gridpact.community.office import KEY, LEDGER, Office
-from gridpact.community.office_key import replace_key
 from gridpact.community.settings import Mail
 from gridpact.node.signer import keyfile
 from gridpact.operations.view import read_ledger

@@ -18,8 +18,8 @@ from gridpact.apps.web.office.settings.market_fields import DESIGNS
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.apps.web.sites import open_site
+from gridpact.community.actions.office_key import recovered
 from gridpact.community.office import KEY, Office
-from gridpact.community.office_key import recovered
 from gridpact.core.registry import MARKETS
 from gridpact.node.signer.keyfile import unlock
 

@@ -17,11 +17,17 @@ from gridpact.apps.web.member.supply.reader import PATH, ContractReader, Row
 from gridpact.apps.web.member.supply.signing import Action, find_obstacle, open_reader, submit
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.contracts import actions, notices
-from gridpact.community.contracts.clauses import list_clauses
-from gridpact.community.contracts.pdf import render_contract
-from gridpact.community.contracts.records import find_holding
-from gridpact.community.contracts.savings import DAYS_MIN
+from gridpact.community.actions import contract_steps as actions
+from gridpact.community.views.contracts.queries import (
+    can_mail,
+    describe_right_to_leave,
+    describe_step,
+    find_holding,
+    list_clauses,
+    list_steps,
+    render_contract,
+)
+from gridpact.community.views.contracts.savings import DAYS_MIN
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT, QUANTITY_MAX
 from gridpact.ledger.supply.terms import compute_earliest_end, compute_earliest_price_change
@@ -158,7 +164,7 @@ def _has_pdf(reader: ContractReader, contract: SupplyContract) -> bool:
 
 def _can_mail(reader: ContractReader, contract: SupplyContract) -> bool:
     buyer = reader.people.get(contract.buyer)
-    return buyer is not None and notices.can_mail(reader.office, buyer)
+    return buyer is not None and can_mail(reader.office, buyer)
 
 
 def _list_earliest_days(reader: ContractReader, row: Row) -> dict[str, date]:
@@ -187,8 +193,8 @@ def _render_page(request: WebRequest, contract_id: str, form: Form) -> Response[
         {"how": "notice"} | {name: str(day) for name, day in earliest.items()} | form.values
     )
     steps = [
-        (step, notices.describe_step(contract, step, name, translator))
-        for step in notices.list_steps(contract)
+        (step, describe_step(contract, step, name, translator))
+        for step in list_steps(contract)
         for name in (reader.get_name(step.signature.party),)
     ]
     return render(
@@ -203,7 +209,7 @@ def _render_page(request: WebRequest, contract_id: str, form: Form) -> Response[
         point=find_holding(reader.person, terms.plant if row.is_seller else contract.point),
         steps=steps,
         coming_prices=[
-            (text, None if row.is_seller else notices.describe_right_to_leave(contract, step))
+            (text, None if row.is_seller else describe_right_to_leave(contract, step))
             for step, text in steps
             if step.kind == "price" and today < step.day <= contract.last_day
         ],

@@ -8,13 +8,17 @@ from typing import NamedTuple
 
 from litestar.exceptions import NotFoundException
 
-from gridpact.apps.web.data.snapshot import Snapshot
-from gridpact.community.contracts import notices
-from gridpact.community.contracts.actions import find_first_correctable_day
-from gridpact.community.contracts.records import list_contracts
-from gridpact.community.contracts.savings import add_vat, get_vat_permille
-from gridpact.community.membership.terms import point_id
-from gridpact.community.membership.types import Holding, Person
+from gridpact.community.member_types import Holding, Person
+from gridpact.community.views.contracts.queries import (
+    describe_step,
+    format_share,
+    list_contracts,
+    list_steps,
+)
+from gridpact.community.views.contracts.savings import add_vat, get_vat_permille
+from gridpact.community.views.members import point_id
+from gridpact.community.views.readings import find_first_correctable_day
+from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message, Translator
 from gridpact.ledger.supply.terms import compute_earliest_start
@@ -128,7 +132,7 @@ class ContractReader:
             is_seller,
             self.get_name(contract.buyer if is_seller else contract.seller),
             *_describe_state(contract, self.today.isoformat(), is_over=is_over),
-            notices.format_share(contract.terms.share_ppm, translator),
+            format_share(contract.terms.share_ppm, translator),
             first_day,
             None if contract.last_day == OPEN_END else last_day,
             is_over,
@@ -141,7 +145,7 @@ class ContractReader:
         since, news = (self.today - timedelta(days=NEWS_DAYS)).isoformat(), []
         for contract in (*self.own, *(offer for offer in self.offers if offer.buyer)):
             request = contract.get_end_request(self.today.isoformat())
-            for step in notices.list_steps(contract):
+            for step in list_steps(contract):
                 if step.kind == "offer":
                     is_news = not contract.accepted
                 elif step.kind == "request":
@@ -150,7 +154,7 @@ class ContractReader:
                 else:
                     is_news = since <= max(step.signature.day, min(step.day, contract.last_day))
                 if is_news and (party := step.signature.party) != self.person.id:
-                    text = notices.describe_step(contract, step, self.get_name(party), translator)
+                    text = describe_step(contract, step, self.get_name(party), translator)
                     news.append((step.signature.day, f"{PATH}/{contract.id}", text))
         return [(path, text) for _, path, text in sorted(news, key=lambda item: item[0])[::-1]]
 

@@ -35,7 +35,7 @@ FIELDS = (
     "payment",
     "reason",
 )
-"""The form fields for which `community.contracts.actions` reports errors that a member may see."""
+"""The form fields whose errors from a step on a contract a member may see."""
 _LOCKED = Message(
     "Nothing can be signed at the moment, because the organiser has to unlock the server first. "
     "Please tell the organiser. If a deadline is near, give your notice to the other party in "

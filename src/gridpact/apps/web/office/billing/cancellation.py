@@ -17,8 +17,8 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing import CancelDocument
 
 if TYPE_CHECKING:
-    from gridpact.apps.web.data.snapshot import Snapshot
     from gridpact.community.invoicing import Document
+    from gridpact.community.views.snapshot import Snapshot
 
 
 @get("/documents/{number:str}/cancel", sync_to_thread=True)

@@ -26,15 +26,15 @@ from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.types import Plan
-from gridpact.community.contracts.records import precedes_contracts
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing import Document, write_pdf
-from gridpact.community.periods.design import read_design, read_logo
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.views.documents import read_design, read_logo
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange
 
 if TYPE_CHECKING:
-    from gridpact.apps.web.data.snapshot import Snapshot
+    from gridpact.community.views.snapshot import Snapshot
 
 _latest_plans: dict[object, Plan[list[ClosedBill]]] = {}
 """Cache of the last preview, which would take seconds to draft for each request."""
@@ -67,14 +67,13 @@ def preview_period(request: WebRequest, name: FromPath[str]) -> Response[str]:
         status=200 if form.is_valid else 422,
         path=f"{PATH}/{name}",
         days=days,
-        has_contracts=office.settings.has_contracts,
         form=form,
         rows=rows,
         page=page,
         sums=sum_amounts(page.matches),
         totals=sum_documents(documents),
         plan=plan,
-        has_no_contract=precedes_contracts(office, name),
+        has_no_contract=get_mode(office).is_before_start(name),
         is_closed=name in snapshot.plans,
     )
 

@@ -19,12 +19,12 @@ from gridpact.apps.web.office.billing.amounts import (
     sum_documents,
 )
 from gridpact.apps.web.office.billing.mail import describe_delivery
-from gridpact.apps.web.office.billing.periods import PATH, Period, State, iterate_periods
+from gridpact.apps.web.office.billing.periods import PATH, Period, iterate_periods
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.periods.issue_log import DOCUMENTS
-from gridpact.community.periods.mail import by_hand, letters_of
+from gridpact.community.views.documents import DOCUMENTS, by_hand, letters_of
+from gridpact.community.views.periods import State
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -60,7 +60,6 @@ def show_period(request: WebRequest, name: FromPath[str]) -> Response[str]:
         request,
         "office/billing/period.html",
         period=period,
-        has_contracts=snapshot.office.settings.has_contracts,
         rows=rows,
         page=page,
         sums=sum_amounts(page.matches),

@@ -15,19 +15,12 @@ from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing import MarkDelivered, SendDocuments
 from gridpact.community.json_lists import read_list
-from gridpact.community.periods.issue_log import DOCUMENTS
-from gridpact.community.periods.mail import (
-    SENT,
-    Letter,
-    Sent,
-    address_of,
-    by_hand,
-    letters_of,
-)
+from gridpact.community.mail_server import address_of
+from gridpact.community.views.documents import DOCUMENTS, SENT, Letter, Sent, by_hand, letters_of
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from gridpact.apps.web.data.snapshot import Snapshot
+    from gridpact.community.views.snapshot import Snapshot
 
 
 class Delivery(NamedTuple):

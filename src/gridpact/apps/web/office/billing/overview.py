@@ -7,18 +7,19 @@ from typing import TYPE_CHECKING, NamedTuple
 from litestar import Response, get
 
 from gridpact.apps.web.office.billing.amounts import Totals, sum_documents
-from gridpact.apps.web.office.billing.periods import Period, State, iterate_periods, list_open_days
+from gridpact.apps.web.office.billing.periods import Period, iterate_periods
 from gridpact.apps.web.office.billing.tasks import list_tasks
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.periods.market_days import explain_open_days
-from gridpact.community.readings.quality import find_period_marks
+from gridpact.community.views.market import explain_open_days
+from gridpact.community.views.periods import State, list_open_days
+from gridpact.community.views.readings import find_period_marks
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from gridpact.apps.web.data.snapshot import Snapshot
+    from gridpact.community.views.snapshot import Snapshot
 
 
 class _Row(NamedTuple):
@@ -42,7 +43,6 @@ def list_periods(request: WebRequest) -> Response[str]:
         request,
         "office/billing/overview.html",
         rows=rows,
-        has_contracts=snapshot.office.settings.has_contracts,
         latest=issued[0] if issued else None,
         totals=Totals(*map(sum, zip(*(row.totals for row in issued), strict=True)))
         if issued

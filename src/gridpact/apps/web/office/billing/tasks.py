@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.apps.web.office.billing.periods import PATH, Period, State, iterate_periods
+from gridpact.apps.web.office.billing.periods import PATH, Period, iterate_periods
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.periods.mail import by_hand, letters_of
+from gridpact.community.views.documents import by_hand, letters_of
+from gridpact.community.views.periods import State
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from datetime import datetime
 
-    from gridpact.apps.web.data.snapshot import Snapshot
+    from gridpact.community.views.snapshot import Snapshot
 
 RECENT = 3
 """Number of recent periods that are checked for undelivered documents."""

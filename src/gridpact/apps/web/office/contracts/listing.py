@@ -9,19 +9,19 @@ from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.books.tables import write_csv, write_workbook
-from gridpact.community.contracts.grid_export import tabulate_shares
-from gridpact.community.contracts.listing import (
+from gridpact.community.views.books.tables import write_csv, write_workbook
+from gridpact.community.views.contracts.grid_export import tabulate_shares
+from gridpact.community.views.contracts.queries import (
     ContractRow,
+    describe_organiser_duties,
     list_contract_rows,
     list_seller_warnings,
+    render_contract,
 )
-from gridpact.community.contracts.pdf import render_contract
-from gridpact.community.contracts.supplier_duties import describe_organiser_duties
+from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 
 PATH = "/office/contracts"
@@ -37,11 +37,9 @@ _XLSX = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 
 
 def read_rows(request: WebRequest) -> tuple[Snapshot, list[ContractRow]]:
-    """Return the offers and contracts; these pages exist only in an organiser's market."""
+    """Return the offers and contracts."""
     context = get_context(request)
     snapshot = context.community.read()
-    if not snapshot.office.settings.has_contracts:
-        raise NotFoundException
     return snapshot, list_contract_rows(snapshot.office, snapshot.people.values(), context.today)
 
 

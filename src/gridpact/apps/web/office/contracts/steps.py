@@ -11,24 +11,25 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
 from gridpact.apps.web.actions import perform
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.contracts.listing import PATH, STATES, find_row, read_rows
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions import contract_steps as actions
 from gridpact.community.actions.contracts import SignContractStep
-from gridpact.community.contracts import actions
-from gridpact.community.contracts.clauses import suggest_notice_days
-from gridpact.community.contracts.listing import (
+from gridpact.community.member_types import Person
+from gridpact.community.office import Office
+from gridpact.community.views.contracts.queries import (
     ContractRow,
     describe_pending,
+    describe_step,
+    find_holding,
+    list_steps,
     list_warnings,
+    suggest_notice_days,
 )
-from gridpact.community.contracts.notices import describe_step, list_steps
-from gridpact.community.contracts.records import find_holding
-from gridpact.community.membership.terms import point_id
-from gridpact.community.membership.types import Person
-from gridpact.community.office import Office
+from gridpact.community.views.members import point_id
+from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.ledger.supply.types import REASON_LENGTH_MAX, SupplyContract

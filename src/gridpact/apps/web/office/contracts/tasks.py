@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.office.contracts.listing import PATH
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.contracts.listing import (
+from gridpact.community.views.contracts.queries import (
     check_organiser_account,
     list_contract_rows,
     list_seller_warnings,
 )
+from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 
 

@@ -14,8 +14,8 @@ from gridpact.apps.web.invitations import invite
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.invoicing.types import Party
-from gridpact.community.periods.mail import address_of, send_text
+from gridpact.community.invoicing import Party
+from gridpact.community.mail_server import address_of, send_text
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
 from gridpact.core.units import SECONDS_PER_DAY

@@ -18,8 +18,12 @@ from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.members.member_form import MemberForm, render_form, submit_form
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.members import ApproveApplication, RejectApplication
-from gridpact.community.membership.admission import (
+from gridpact.community.actions.members import (
+    ApproveApplication,
+    RejectApplication,
+    SwitchApplicationForm,
+)
+from gridpact.community.actions.registration.admission import (
     compose_mandate,
     propose_fields,
 )
@@ -28,9 +32,8 @@ from gridpact.community.membership.applications import (
     find_application,
     is_accepting,
     list_pending,
-    set_accepting,
 )
-from gridpact.community.membership.fields import count_points
+from gridpact.community.views.members import count_points
 from gridpact.core.text.translation import Message
 
 APPLICATIONS = f"{PATH}/applications"
@@ -55,13 +58,8 @@ def list_applications(request: WebRequest) -> Response[Any]:
 @post("/members/applications", sync_to_thread=True)
 def switch_form(request: WebRequest) -> Response[Any]:
     """Switch the public application form on or off."""
-    context, is_on = get_context(request), get_form(request).read_flag("is_on")
-    context.community.jobs.require_key()
-    set_accepting(context.folder.path, is_on=is_on)
-    text = (
-        Message("The application form is on.") if is_on else Message("The application form is off.")
-    )
-    return redirect(request, APPLICATIONS, text)
+    outcome = perform(request, SwitchApplicationForm(get_form(request).read_flag("is_on")))
+    return redirect(request, APPLICATIONS, outcome.summary)
 
 
 @get("/members/applications/{number:int}", sync_to_thread=True)

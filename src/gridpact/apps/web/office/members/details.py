@@ -12,19 +12,19 @@ from litestar import Response, get
 from litestar.params import FromPath
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
-from gridpact.apps.web.data.history.types import Totals, add_totals, sum_by_month
 from gridpact.apps.web.office.members.access import can_mail
 from gridpact.apps.web.office.members.instructions import fill_instructions, has_agents
 from gridpact.apps.web.office.members.labels import describe_value
 from gridpact.apps.web.office.members.lookup import find_member
 from gridpact.apps.web.office.members.rows import read_standings
-from gridpact.apps.web.office.payments.finances import read_finances
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.books.labels import KINDS, STATES
-from gridpact.community.books.statements import compute_account_statements
 from gridpact.community.membership.applications import find_approved
-from gridpact.community.membership.fields import LABELS, format_details, format_point
+from gridpact.community.views.books.labels import KINDS, STATES
+from gridpact.community.views.books.statements import compute_account_statements
+from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
+from gridpact.community.views.finances import read_finances
+from gridpact.community.views.members import LABELS, format_details, format_point
 from gridpact.core.text.translation import Energy, Message, Translator
 from gridpact.core.units import WH_PER_KWH
 from gridpact.energy.tables.calendar import LAST_DATE

@@ -15,11 +15,12 @@ from gridpact.apps.web.office.members.member_form import MemberForm, render_form
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members import EditMember, compute_version
+from gridpact.community.actions.registration.editing import end_membership
 from gridpact.community.actions.types import Outcome
-from gridpact.community.membership.editing import end_membership
-from gridpact.community.membership.fields import format_member, read_sites
-from gridpact.community.membership.types import Person
+from gridpact.community.member_types import Person
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
+from gridpact.community.views.members import format_member
 from gridpact.core.text.translation import Message
 
 
@@ -49,7 +50,7 @@ def _describe_editing(person: Person, form: Form) -> MemberForm:
 
 
 def _fill_form(office: Office, person: Person, changed: Person) -> Form:
-    fields = format_member(changed.member, read_sites(office, [person])[person.id])
+    fields = format_member(changed.member, get_mode(office).read_sites([person])[person.id])
     return Form(fields | {"version": compute_version(office, [person])})
 
 

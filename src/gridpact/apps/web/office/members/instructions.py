@@ -20,7 +20,7 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest
 from gridpact.community.actions.member_devices import ReplaceInstructions
 from gridpact.community.agents import read_instructions
-from gridpact.community.membership.types import Person
+from gridpact.community.member_types import Person
 from gridpact.community.office import Office
 from gridpact.core.errors import InputError
 from gridpact.core.registry import MARKETS
@@ -47,7 +47,7 @@ _DECIMALS = 4
 
 def has_agents(office: Office) -> bool:
     """Return whether agents trade for the community's members."""
-    return office.is_trading and bool(MARKETS[office.market.mechanism].agent)
+    return bool(MARKETS[office.market.mechanism].agent)
 
 
 def fill_instructions(office: Office, person: Person) -> Form:

@@ -21,10 +21,7 @@ from gridpact.community.actions.member_devices import (
     ReplaceMemberKey,
     RevokeMeterKey,
 )
-from gridpact.community.membership.keys import (
-    is_key_pending,
-    parse_public_key,
-)
+from gridpact.community.views.members import is_key_pending, parse_public_key
 from gridpact.core.text.translation import Message
 from gridpact.ledger.days.member_keys import KEY_DELAY_DAYS
 
@@ -83,7 +80,7 @@ def _render_keys(request: WebRequest, member_id: str, form: Form) -> Response[st
         status=200 if form.is_valid else 422,
         person=person,
         form=form,
-        has_meter=snapshot.office.is_trading and bool(person.member.holdings),
+        has_meter=get_context(request).folder.has_market and bool(person.member.holdings),
         is_local=is_local(get_context(request).address),
         is_pending=is_key_pending(snapshot.office, person),
         delay_days=KEY_DELAY_DAYS,

@@ -9,12 +9,12 @@ from urllib.parse import urlencode
 
 from litestar import Response, get
 
-from gridpact.apps.web.data.history.types import add_totals
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.members.rows import MemberRow, list_rows
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.membership.applications import list_pending
+from gridpact.community.views.energy.types import add_totals
 from gridpact.core.text.translation import Message
 
 PAGE_ROWS = 25

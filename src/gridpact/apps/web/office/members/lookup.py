@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from litestar.exceptions import NotFoundException
 
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.membership.types import Person
+from gridpact.community.member_types import Person
+from gridpact.community.views.snapshot import Snapshot
 
 PATH = "/office/members"
 

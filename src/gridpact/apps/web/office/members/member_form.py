@@ -15,10 +15,14 @@ from gridpact.apps.web.office.members import labels
 from gridpact.apps.web.office.members.preview import build_preview
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.registration.editing import Edit, list_buses
 from gridpact.community.actions.types import Action, Outcome
+from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import Application
-from gridpact.community.membership.editing import Edit, list_buses
-from gridpact.community.membership.fields import (
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import Office
+from gridpact.community.views.member_table import get_hints
+from gridpact.community.views.members import (
     LABELS,
     MEMBER_LABELS,
     POINT_LABELS,
@@ -26,9 +30,6 @@ from gridpact.community.membership.fields import (
     Fields,
     count_points,
 )
-from gridpact.community.membership.table_export import get_hints
-from gridpact.community.membership.types import Person
-from gridpact.community.office import Office
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -76,8 +77,6 @@ def render_form(request: WebRequest, use: MemberForm, form: Form) -> Response[st
             (status, labels.VAT_STATUSES.get(status, status))
             for status in _list_vat_statuses(office, form.values.get("vat", ""))
         ],
-        is_trading=office.is_trading,
-        has_contracts=office.settings.has_contracts,
         buses=[(bus, bus) for bus in ("", *list_buses(office))],
     )
 
@@ -130,7 +129,7 @@ def _list_vat_statuses(office: Office, current: str) -> list[str]:
     statuses = (
         status
         for status, rule in settings.general_profile.vat.items()
-        if not (settings.has_contracts and rule.category == "AE" and status != current)
+        if not (get_mode(office).issuer == "seller" and rule.category == "AE" and status != current)
     )
     return list(dict.fromkeys(("private", *statuses)))
 

@@ -16,13 +16,13 @@ from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.erasure import Erasure
 from gridpact.community.actions.members import EraseMember
 from gridpact.community.actions.types import Outcome
-from gridpact.community.membership.erasure import Erasure, list_obstacles
-from gridpact.community.membership.export import export_member
+from gridpact.community.views.erasure import list_obstacles
+from gridpact.community.views.member_export import export_member
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.seats import get_seats
-from gridpact.operations.view import EntriesView
 
 
 @get("/members/{member_id:str}/export", sync_to_thread=True)
@@ -66,9 +66,7 @@ def _render_erasure(request: WebRequest, member_id: str, form: Form) -> Response
         person=person,
         form=form,
         obstacles=list(list_obstacles(office, person)),
-        validators=get_seats(
-            office.genesis, EntriesView(office.genesis, office.entries)
-        ).list_connected(),
+        validators=get_seats(office.genesis, office.view).list_connected(),
         years=office.settings.general_profile.retention_years,
     )
 

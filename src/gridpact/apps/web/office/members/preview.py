@@ -9,18 +9,18 @@ from itertools import zip_longest
 from typing import NamedTuple
 
 from gridpact.apps.web.office.members.labels import Value, describe_value
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import (
+from gridpact.community.actions.registration.update import Update
+from gridpact.community.member_types import Member, key_of
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import Office
+from gridpact.community.views.members import (
     LABELS,
     Fields,
+    Site,
     format_details,
     format_point,
-    read_sites,
+    read_people,
 )
-from gridpact.community.membership.registration import Update
-from gridpact.community.membership.sites import Site
-from gridpact.community.membership.types import Member, key_of
-from gridpact.community.office import Office
 from gridpact.core.text.translation import Message
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice
@@ -75,7 +75,10 @@ class Preview:
 def build_preview(office: Office, update: Update) -> Preview:
     """Compare an update with the stored members."""
     people, currency = read_people(office.folder), office.settings.currency
-    known, old_sites = {person.id: person.member for person in people}, read_sites(office, people)
+    known, old_sites = (
+        {person.id: person.member for person in people},
+        get_mode(office).read_sites(people),
+    )
     new_sites = _plan_sites(office, old_sites, update)
     joined: list[Change] = []
     changed: list[Change] = []
@@ -103,8 +106,7 @@ def build_preview(office: Office, update: Update) -> Preview:
 def _plan_sites(office: Office, sites: dict[str, Site], update: Update) -> dict[str, Site]:
     """Return each member's plant and bus after an update; an empty cell removes no plant."""
     planned = defaultdict(Site, sites)
-    for person in update.people if office.settings.has_contracts else ():
-        planned[person.id] = Site(person.member.plant_w, is_household=person.member.is_household)
+    planned |= get_mode(office).read_sites(update.people)
     for member_id, bus in update.buses.items():
         planned[member_id] = planned[member_id]._replace(bus=bus)
     for person, instructions in update.instructions:

@@ -9,16 +9,16 @@ from threading import Lock
 from typing import Literal, NamedTuple, get_args
 from unicodedata import normalize
 
-from gridpact.apps.web.data.history.types import Totals
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.office.members.lookup import PATH
-from gridpact.apps.web.office.payments.finances import read_finances
-from gridpact.apps.web.office.payments.open_amounts import OpenAmount
 from gridpact.apps.web.request_context import RequestContext
-from gridpact.community.membership.fields import read_sites
-from gridpact.community.membership.sites import Site
-from gridpact.community.membership.types import Member, Person
-from gridpact.community.readings.completeness import assess_days
+from gridpact.community.member_types import Member, Person
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.views.completeness import assess_days
+from gridpact.community.views.energy.types import Totals
+from gridpact.community.views.finances import read_finances
+from gridpact.community.views.members import Site
+from gridpact.community.views.open_amounts import OpenAmount
+from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 
 Status = Literal["overdue", "missing", "pending", "upcoming", "active", "former"]
@@ -98,7 +98,10 @@ def _compute_standings(snapshot: Snapshot, today: date) -> dict[str, Standing]:
     amounts = defaultdict(list)
     for amount in read_finances(snapshot, today).open_amounts:
         amounts[amount.member].append(amount)
-    gaps, sites = _find_first_gaps(snapshot, today), read_sites(snapshot.office, snapshot.members)
+    gaps, sites = (
+        _find_first_gaps(snapshot, today),
+        get_mode(snapshot.office).read_sites(snapshot.members),
+    )
     can_debit, standings = bool(snapshot.office.settings.sender.creditor_id), []
     for person in snapshot.members:
         member, own, party = person.member, amounts[person.id], person.member.party

@@ -19,8 +19,8 @@ from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.types import Outcome
-from gridpact.community.membership.table_export import tabulate_members, write_csv, write_workbook
-from gridpact.community.membership.types import Person
+from gridpact.community.member_types import Person
+from gridpact.community.views.member_table import tabulate_members, write_csv, write_workbook
 from gridpact.core.errors import InputError
 
 _XLSX = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"

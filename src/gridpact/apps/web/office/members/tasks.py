@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.membership.applications import list_pending
+from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 
 

@@ -12,20 +12,19 @@ from litestar.params import FromPath
 from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.payments.entry_rows import describe_entry
-from gridpact.apps.web.office.payments.finances import get_finances
 from gridpact.apps.web.office.payments.listing import build_listing, spell_amount
-from gridpact.apps.web.office.payments.open_amounts import PATH, OpenAmount
 from gridpact.apps.web.office.payments.other_entries import read_cents, read_past_day
 from gridpact.apps.web.office.payments.tasks import list_tasks
 from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.payments import (
     ConfirmRefunds,
     RecordCashPayment,
     WriteOff,
     compute_item_digest,
 )
-from gridpact.community.books.cash_flow import summarize_month
+from gridpact.community.views.books.cash_flow import summarize_month
+from gridpact.community.views.open_amounts import PATH, OpenAmount
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

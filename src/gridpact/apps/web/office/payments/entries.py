@@ -18,9 +18,7 @@ from gridpact.apps.web.office.payments.entry_rows import (
     describe_entry,
     list_all_entries,
 )
-from gridpact.apps.web.office.payments.finances import get_finances
 from gridpact.apps.web.office.payments.listing import build_listing, spell_amount
-from gridpact.apps.web.office.payments.open_amounts import PATH
 from gridpact.apps.web.office.payments.other_entries import (
     describe_category_fields,
     fill_category,
@@ -28,11 +26,12 @@ from gridpact.apps.web.office.payments.other_entries import (
 )
 from gridpact.apps.web.office.payments.suggestions import search_items, suggest
 from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest
+from gridpact.apps.web.request_context import WebRequest, get_finances
 from gridpact.community.actions.entries import CategorizeEntry, ReverseEntry
 from gridpact.community.actions.payments import (
     UndoBookings,
 )
+from gridpact.community.views.open_amounts import PATH
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-from gridpact.apps.web.office.payments.open_amounts import PATH
 from gridpact.community.database.bank import PENDING, State
+from gridpact.community.views.open_amounts import PATH
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from datetime import date
 
-    from gridpact.apps.web.office.payments.finances import Finances, Subject
-    from gridpact.community.books.entries import EntryRow
     from gridpact.community.database.bank import Entry
+    from gridpact.community.views.books.entries import EntryRow
+    from gridpact.community.views.finances import Finances, Subject
 
 Group = Literal["unmatched", "members", "other", "excluded"]
 _OTHER_LABELS = {

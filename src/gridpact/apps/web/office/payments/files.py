@@ -10,18 +10,17 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.actions import perform, start
 from gridpact.apps.web.forms import get_form
-from gridpact.apps.web.office.payments.finances import Finances, get_finances
 from gridpact.apps.web.office.payments.listing import build_listing
-from gridpact.apps.web.office.payments.open_amounts import PATH
 from gridpact.apps.web.rendering import download, redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.payments import (
     CreateBankFiles,
     WithdrawBankFile,
 )
 from gridpact.community.actions.types import compute_digest
-from gridpact.community.payments.balances import FOLDER, batches_of
-from gridpact.community.payments.batches import find_batches
+from gridpact.community.views.finances import Finances
+from gridpact.community.views.money import FOLDER, batches_of, find_batches
+from gridpact.community.views.open_amounts import PATH
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

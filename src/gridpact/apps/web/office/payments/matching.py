@@ -10,15 +10,14 @@ from litestar.params import FromPath
 from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.office.payments.entries import render_entry
-from gridpact.apps.web.office.payments.finances import get_finances
 from gridpact.apps.web.office.payments.listing import build_listing, spell_amount
-from gridpact.apps.web.office.payments.open_amounts import PATH
 from gridpact.apps.web.office.payments.suggestions import suggest
 from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest
+from gridpact.apps.web.request_context import WebRequest, get_finances
 from gridpact.community.actions.payments import (
     BookPayments,
 )
+from gridpact.community.views.open_amounts import PATH
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

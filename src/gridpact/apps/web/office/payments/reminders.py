@@ -16,11 +16,9 @@ from pypdf import PdfWriter
 from gridpact.apps.web.actions import perform, start, start_job
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.office.payments.finances import Finances, get_finances
 from gridpact.apps.web.office.payments.listing import build_listing
-from gridpact.apps.web.office.payments.open_amounts import PATH
 from gridpact.apps.web.rendering import download, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, get_finances
 from gridpact.community.actions.reminders import (
     REASONS,
     Remind,
@@ -29,19 +27,21 @@ from gridpact.community.actions.reminders import (
     list_likely_payers,
 )
 from gridpact.community.actions.types import Progress
-from gridpact.community.books.letters import compose_reminder, name_reminder
-from gridpact.community.books.pdf import write_pdf
-from gridpact.community.books.reminders import (
+from gridpact.community.mail_server import address_of
+from gridpact.community.views.books.letters import compose_reminder, name_reminder
+from gridpact.community.views.books.pdf import write_pdf
+from gridpact.community.views.finances import Finances
+from gridpact.community.views.open_amounts import PATH
+from gridpact.community.views.reminders import (
     DAYS,
     DAYS_MAX,
     path_of,
 )
-from gridpact.community.periods.mail import address_of
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from gridpact.community.database.reminders import Reminder
+    from gridpact.community.views.money import Reminder
 
 REMINDERS = f"{PATH}/reminders"
 _PDF = "application/pdf"

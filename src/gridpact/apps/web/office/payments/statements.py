@@ -15,18 +15,17 @@ from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.forms import Form, build_form, get_form
 from gridpact.apps.web.office.payments.entry_rows import describe_entry
-from gridpact.apps.web.office.payments.finances import get_finances
 from gridpact.apps.web.office.payments.matching import UNMATCHED
-from gridpact.apps.web.office.payments.open_amounts import PATH
 from gridpact.apps.web.office.payments.questions import list_options, list_questions, read_answers
 from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
+from gridpact.community.actions.bookings import Outcome, Report
 from gridpact.community.actions.payments import (
     BookPayments,
     UndoImport,
 )
 from gridpact.community.actions.types import Outcome as ActionOutcome
-from gridpact.community.payments.bookings import Outcome, Report
+from gridpact.community.views.open_amounts import PATH
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

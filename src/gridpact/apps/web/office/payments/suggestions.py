@@ -6,15 +6,15 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.office.payments.entry_rows import ListedEntry, describe_entry
 from gridpact.apps.web.office.payments.listing import spell_amount
-from gridpact.community.payments.bookings import list_questions
+from gridpact.community.actions.bookings import list_questions
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from gridpact.apps.web.office.payments.finances import Finances
     from gridpact.community.banking import BankRow, Batch, OpenItem
     from gridpact.community.database.bank import Entry
+    from gridpact.community.views.finances import Finances
 
 ITEMS_SHOWN = 15
 _REASONS = (

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.apps.web.office.payments.finances import Finances, read_finances
-from gridpact.apps.web.office.payments.open_amounts import PATH
 from gridpact.apps.web.office.tasks import Task
+from gridpact.community.views.finances import Finances, read_finances
+from gridpact.community.views.open_amounts import PATH
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from datetime import datetime
 
-    from gridpact.apps.web.data.snapshot import Snapshot
+    from gridpact.community.views.snapshot import Snapshot
 
 
 def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:

@@ -6,7 +6,7 @@ from calendar import monthrange
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.readings.completeness import (
+from gridpact.community.views.completeness import (
     DayCoverage,
     assess_days,
     group_incomplete_days,
@@ -14,7 +14,7 @@ from gridpact.community.readings.completeness import (
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
-    from gridpact.apps.web.data.snapshot import Snapshot
+    from gridpact.community.views.snapshot import Snapshot
 
 
 class CalendarMonth(NamedTuple):

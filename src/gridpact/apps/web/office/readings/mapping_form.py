@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from gridpact.apps.web.office.readings.options import FORMAT_OPTIONS, list_options
-from gridpact.community.readings.meter_files import PointFinder
+from gridpact.community.views.readings import PointFinder
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import matches, recognise
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from gridpact.apps.web.forms import Form
-    from gridpact.community.membership.types import Member
+    from gridpact.community.member_types import Member
     from gridpact.energy.metering.types import ReadOptions
     from gridpact.energy.tables.table import Table
 

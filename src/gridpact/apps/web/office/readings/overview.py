@@ -19,18 +19,16 @@ from gridpact.apps.web.office.readings.options import FORMAT_OPTIONS
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.readings.completeness import Meter, find_first_day
-from gridpact.community.readings.gaps import spans_of
-from gridpact.community.readings.inbox import INBOX, list_held
-from gridpact.community.readings.settlement import awaits_files
-from gridpact.community.trading.status import list_overdue_work
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.views.completeness import Meter, find_first_day
+from gridpact.community.views.readings import INBOX, awaits_files, list_held, spans_of
 from gridpact.core.text.translation import DayRange
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-    from gridpact.apps.web.data.snapshot import Snapshot
+    from gridpact.community.views.snapshot import Snapshot
 
 
 @dataclass(slots=True)
@@ -133,7 +131,7 @@ def _list_meters(snapshot: Snapshot, month: CalendarMonth) -> list[MeterRow]:
 
 def _list_overdue(snapshot: Snapshot) -> list[_OverdueRow]:
     office = snapshot.office
-    work = list_overdue_work(office, snapshot.members) if office.is_trading else []
+    work = get_mode(office).list_overdue_work(snapshot.members)
     zone = office.settings.zone
     return [
         _OverdueRow(what, datetime.fromtimestamp(since_s, zone) if since_s else None, responsible)

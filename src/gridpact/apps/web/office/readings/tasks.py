@@ -6,16 +6,15 @@ from datetime import date, datetime, timedelta
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.contracts.operator_allocation import describe_uncovered
-from gridpact.community.readings.completeness import assess_days, find_first_day
-from gridpact.community.readings.inbox import list_held
-from gridpact.community.readings.settlement import awaits_files
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.views.completeness import assess_days, find_first_day
+from gridpact.community.views.readings import awaits_files, list_held
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gridpact.apps.web.data.snapshot import Snapshot
+    from gridpact.community.views.snapshot import Snapshot
 
 PATH = "/office/readings"
 _UPLOAD = Message("Upload readings")
@@ -25,12 +24,9 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     """List missing readings, and files that wait in the inbox."""
     tasks = list(_list_gaps(snapshot, now.date())) if snapshot.members else []
     office = snapshot.office
-    if office.settings.has_contracts:
-        for detail in describe_uncovered(office.entries, snapshot.members, office.open_days()):
-            title = Message("Energy without a contract")
-            tasks.append(
-                Task(title, detail, Message("Check contracts"), "/office/contracts", "meter")
-            )
+    for detail in get_mode(office).describe_unbilled_energy(snapshot.members, office.open_days()):
+        title = Message("Energy without a contract")
+        tasks.append(Task(title, detail, Message("Check contracts"), "/office/contracts", "meter"))
     if held := list_held(office.folder):
         title = Message(
             "{count} file waits in the inbox", "{count} files wait in the inbox", count=len(held)

@@ -28,11 +28,10 @@ from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.execution import apply_plan, require_seen
+from gridpact.community.actions.imports.importer import Import
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.types import Plan, Progress
-from gridpact.community.readings.amounts import DayTotals, compare_meters, sum_ledger
-from gridpact.community.readings.gaps import spans_of
-from gridpact.community.readings.importer import Import
+from gridpact.community.views.readings import DayTotals, compare_meters, spans_of, sum_ledger
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message
 from gridpact.energy.metering.types import AmbiguousFormatError
@@ -42,8 +41,8 @@ if TYPE_CHECKING:
     from datetime import date
     from pathlib import Path
 
-    from gridpact.apps.web.data.snapshot import Snapshot
     from gridpact.community.office import Office
+    from gridpact.community.views.snapshot import Snapshot
 
 
 @dataclass(frozen=True, slots=True)

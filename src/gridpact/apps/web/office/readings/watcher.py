@@ -13,9 +13,8 @@ from gridpact.community import clock
 from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.readings import ProcessInbox
 from gridpact.community.actions.types import Session
-from gridpact.community.periods.market_days import list_unbilled_days, plan_day_billing
-from gridpact.community.readings.formats import list_format_files
-from gridpact.community.readings.inbox import is_complete, list_held, scan_inbox
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.views.readings import is_complete, list_format_files, list_held, scan_inbox
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 
@@ -64,14 +63,14 @@ class InboxWatcher:
 
     async def bill_final_days(self) -> None:
         """Bill a market's newly final days, so that members see them without an import."""
-        if self._jobs.running is None and list_unbilled_days(
-            (await sync_to_thread(self._source.read)).office
-        ):
+        office = (await sync_to_thread(self._source.read)).office
+        is_due = await sync_to_thread(get_mode(office).list_unbilled_days)
+        if is_due and self._jobs.running is None:
             await sync_to_thread(self._bill_days)
 
     def _bill_days(self) -> None:
         with self._jobs.open_locked() as office:
-            office.write(plan_day_billing(office), self._jobs.require_key())
+            office.write(get_mode(office).plan_day_billing(), self._jobs.require_key())
 
     async def poll(self, now_s: float) -> None:
         """Process the inbox, unless nothing has changed since the last pass."""

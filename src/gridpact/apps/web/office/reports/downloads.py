@@ -12,14 +12,13 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
 from gridpact.apps.web.member.sales import send_statement
-from gridpact.apps.web.office.payments.finances import get_finances
 from gridpact.apps.web.office.reports.year import YEARS
 from gridpact.apps.web.rendering import download
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.books.export import list_files, name_file
-from gridpact.community.books.letters import compose_account_statement
-from gridpact.community.books.pdf import write_pdf
-from gridpact.community.books.statements import compute_account_statements
+from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
+from gridpact.community.views.books.export import list_files, name_file
+from gridpact.community.views.books.letters import compose_account_statement
+from gridpact.community.views.books.pdf import write_pdf
+from gridpact.community.views.books.statements import compute_account_statements
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from datetime import date
 
-    from gridpact.apps.web.data.history.types import Totals
+    from gridpact.community.views.energy.types import Totals
     from gridpact.core.text.translation import Translator
 
 NAMED_MONTHS_MAX = 6

@@ -10,15 +10,19 @@ from litestar import Response, get
 from gridpact.apps.web.office.payments.listing import build_listing
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.periods.billing import ComparedEnergy, price_elsewhere
-from gridpact.community.periods.issue_log import MemberDocument, issued_documents
+from gridpact.community.views.documents import (
+    ComparedEnergy,
+    MemberDocument,
+    issued_documents,
+    parse_issuer,
+    price_elsewhere,
+)
 from gridpact.core.text.translation import DayRange, Message
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from gridpact.community.invoicing.types import Document
+    from gridpact.community.invoicing import Document
     from gridpact.community.settings import Settings
 
 PERIODS_MAX = 6

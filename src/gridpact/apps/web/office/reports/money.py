@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.office.reports.energy import NAMED_MONTHS_MAX, name_months
-from gridpact.community.books.cash_flow import BankMonth, shift_month, summarize_month
-from gridpact.community.database.journal import Account
+from gridpact.community.views.books.cash_flow import BankMonth, shift_month, summarize_month
+from gridpact.community.views.money import Account
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from datetime import date
 
-    from gridpact.apps.web.office.payments.finances import Finances
+    from gridpact.community.views.finances import Finances
     from gridpact.core.text.translation import Translator
 
 _LINES = {

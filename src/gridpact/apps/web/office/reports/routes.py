@@ -5,11 +5,12 @@ from __future__ import annotations
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.office.reports import downloads, gains, year
 from gridpact.apps.web.site import Part
+from gridpact.community.modes.lookup import get_mode
 
 
 def build_part(community: Community) -> Part:
     """Return the section's routes, relative to `/office`."""
-    has_contracts = community.read().office.settings.has_contracts
+    has_sellers = get_mode(community.read().office).issuer == "seller"
     return Part(
         [
             year.show_year,
@@ -19,6 +20,6 @@ def build_part(community: Community) -> Part:
             downloads.download_books,
             downloads.download_account,
             downloads.download_feed_in,
-            *([year.show_sellers, downloads.download_sales] if has_contracts else []),
+            *([year.show_sellers, downloads.download_sales] if has_sellers else []),
         ]
     )

@@ -8,24 +8,23 @@ from typing import TYPE_CHECKING
 from litestar import Response, get
 from litestar.exceptions import NotFoundException
 
-from gridpact.apps.web.data.history.types import Totals, add_totals, sum_by_month
-from gridpact.apps.web.office.payments.finances import Finances, get_finances
 from gridpact.apps.web.office.payments.listing import build_listing, spell_amount
 from gridpact.apps.web.office.reports.energy import plot_energy
 from gridpact.apps.web.office.reports.money import list_months, plot_money
 from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.books import labels
-from gridpact.community.books.export import list_active_accounts
-from gridpact.community.books.reports import describe_result, name_kind
-from gridpact.community.books.result import compute_result
-from gridpact.community.books.sales import compute_sales_statements
-from gridpact.community.books.sales_letter import name_period
-from gridpact.community.books.statements import compute_producer_statements
-from gridpact.community.books.tables import Table, format_cell
-from gridpact.community.database.journal import Account
-from gridpact.community.payments.balances import account_items
-from gridpact.community.periods.issue_log import issued_documents
+from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
+from gridpact.community.views.books import labels
+from gridpact.community.views.books.export import list_active_accounts
+from gridpact.community.views.books.reports import describe_result, name_kind
+from gridpact.community.views.books.result import compute_result
+from gridpact.community.views.books.sales import compute_sales_statements
+from gridpact.community.views.books.sales_letter import name_period
+from gridpact.community.views.books.statements import compute_producer_statements
+from gridpact.community.views.books.tables import Table, format_cell
+from gridpact.community.views.documents import issued_documents
+from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
+from gridpact.community.views.finances import Finances
+from gridpact.community.views.money import Account, account_items
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

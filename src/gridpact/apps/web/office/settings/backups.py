@@ -26,10 +26,10 @@ from gridpact.apps.web.office.settings.editing import PATH, render_tab
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Site
-from gridpact.community import backup_schedule as schedules
-from gridpact.community.backup import list_backups
-from gridpact.community.backup_archive import check_archive, check_backup, stream_archive
-from gridpact.community.backup_schedule import Schedule
+from gridpact.community.actions.backups import schedule as schedules
+from gridpact.community.actions.backups.archives import check_archive, check_backup, stream_archive
+from gridpact.community.actions.backups.folders import list_backups
+from gridpact.community.actions.backups.schedule import Schedule
 from gridpact.community.demo_guard import require_real
 from gridpact.community.office import SETTINGS
 from gridpact.community.settings import read_settings

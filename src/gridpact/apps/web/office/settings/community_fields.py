@@ -16,7 +16,7 @@ from gridpact.apps.web.office.settings.controls import Choice, Flag, Lines, Numb
 from gridpact.apps.web.office.settings.fields import Dating, Field
 from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
-from gridpact.community.periods.mail import address_of
+from gridpact.community.mail_server import address_of
 from gridpact.community.settings import CO2_MAX
 from gridpact.core.text.translation import Message, Translator, list_languages
 

@@ -23,17 +23,17 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.words import language_for
 from gridpact.community.actions.settings import SaveSettings
-from gridpact.community.actions.types import Outcome
-from gridpact.community.office import Office
-from gridpact.community.readings.gaps import days_with_readings
-from gridpact.community.readings.settlement import first_unbilled_day
-from gridpact.community.settings_file import (
+from gridpact.community.actions.settings_file import (
     Changes,
     SettingsText,
     check_settings,
     edit_settings,
     read_settings_text,
 )
+from gridpact.community.actions.types import Outcome
+from gridpact.community.office import Office
+from gridpact.community.views.completeness import find_first_day
+from gridpact.community.views.readings import days_with_readings, first_unbilled_day
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE
@@ -47,9 +47,7 @@ SAVED = Message("The settings are saved.")
 def read_timeline(office: Office) -> Timeline:
     """Return the first uninvoiced day and whether energy is recorded, which limit price changes."""
     unbilled = first_unbilled_day(office)
-    return Timeline(
-        unbilled, unbilled > FIRST_DATE or office.is_trading or bool(days_with_readings(office))
-    )
+    return Timeline(unbilled, find_first_day(office) is not None)
 
 
 def propose_day(office: Office, today: date) -> date:

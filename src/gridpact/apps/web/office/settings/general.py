@@ -32,9 +32,10 @@ from gridpact.apps.web.office.settings.market_fields import (
 )
 from gridpact.apps.web.office.settings.steps import list_step_rows
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.settings_file import read_settings_text
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.settings import CONTRACTS, SHARING
-from gridpact.community.settings_file import read_settings_text
 from gridpact.core.text.translation import Message, Translator
 
 PROFILE = "tax_profile"
@@ -68,12 +69,14 @@ def build_general_groups(office: Office, translator: Translator) -> list[Group]:
     # The days on the ledger begin at midnight in this zone.
     has_days = read_timeline(office).has_energy
     (fixed if has_days else editable).append(known.build_zone_field(settings.time_zone))
-    if office.is_trading:
+    keys = get_mode(office).setting_keys
+    if "certificates" in keys:
         (fixed if settings.certificates else editable).append(CERTIFICATES)
+    if "sharing_from" in keys:
         editable.append(SHARING_FROM)
-        if settings.sharing_until is not None:
-            fixed.append(SHARING_UNTIL)
-    elif not settings.has_contracts:
+    if settings.sharing_until is not None:
+        fixed.append(SHARING_UNTIL)
+    if "sharing_key" in keys:
         fixed.append(SHARING_KEY)
     return [
         Group(Message("Community"), editable),
@@ -87,13 +90,16 @@ def build_general_groups(office: Office, translator: Translator) -> list[Group]:
 
 def build_payment_groups(office: Office) -> list[Group]:
     """Return the fields for billing and payments."""
-    corrections = () if office.is_trading else (known.CORRECTION_DAYS,)
-    has_contracts = office.settings.has_contracts
-    vat = known.build_vat_field(office.settings.general_profile, of_organiser=has_contracts)
-    periods = () if has_contracts else (Group(Message("Billing periods"), (known.BILLING,)),)
+    mode, profile = get_mode(office), office.settings.general_profile
+    keys = mode.setting_keys
+    corrections = (known.CORRECTION_DAYS,) if "correction_days" in keys else ()
+    vat = known.build_vat_field(profile, of_organiser=mode.issuer == "seller")
+    periods = (Group(Message("Billing periods"), (known.BILLING,)),) if "billing" in keys else ()
     return [
         Group(Message("Invoices"), (vat, known.DUE_DAYS, known.NOTES)),
-        Group(Message("Payments"), (known.CONTRACT_PAYOUTS,) if has_contracts else known.PAYOUTS),
+        Group(
+            Message("Payments"), known.PAYOUTS if "netting" in keys else (known.CONTRACT_PAYOUTS,)
+        ),
         Group(Message("Readings"), (*corrections, known.FINAL_VALUES)),
         *periods,
     ]

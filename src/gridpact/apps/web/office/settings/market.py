@@ -24,13 +24,13 @@ from gridpact.apps.web.office.settings.market_fields import (
 from gridpact.apps.web.office.settings.steps import StepRow, format_value
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.settings_file import CONFLICT
 from gridpact.community.actions.terms import ChangeTerms, needs_approval
 from gridpact.community.actions.types import Outcome, Plan
-from gridpact.community.governance.summaries import ProposalSummary
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
-from gridpact.community.settings_file import CONFLICT
-from gridpact.community.trading.terms import format_terms
-from gridpact.community.trading.terms_update import find_first_unopened_day
+from gridpact.community.views.market import find_first_unopened_day, format_terms
+from gridpact.community.views.proposals import ProposalSummary
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message, Translator
@@ -86,7 +86,7 @@ def _present(plan: Plan[list[MarketTerms]], outcome: Outcome[ProposalSummary | N
 
 def _open_office(request: WebRequest) -> Office:
     office = get_context(request).community.read().office
-    if not office.is_trading:
+    if "terms" not in get_mode(office).setting_keys:
         raise NotFoundException
     return office
 

@@ -25,6 +25,7 @@ from gridpact.apps.web.office.settings.price_fields import (
 )
 from gridpact.apps.web.office.settings.steps import list_step_rows, remove_step
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.community.settings import SHARING
 from gridpact.core.errors import InputError, Problem
@@ -35,12 +36,12 @@ PRICES = f"{PATH}/prices"
 
 def build_groups(office: Office) -> list[Group]:
     """Return the editable prices. A market's prices of energy are terms on its ledger."""
-    profile = office.settings.general_profile
-    if office.is_trading:
-        return [Group(Message("Membership"), [build_monthly_fee_field(profile)])]
-    if office.settings.has_contracts:
+    profile, keys = office.settings.general_profile, get_mode(office).setting_keys
+    if "energy_prices" in keys:
+        return build_price_groups(profile)
+    if "contracts" in keys:
         return build_contract_groups(profile)
-    return build_price_groups(profile)
+    return [Group(Message("Membership"), [build_monthly_fee_field(profile)])]
 
 
 @get("/settings/prices", sync_to_thread=True)

@@ -7,11 +7,16 @@ import time
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
-from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.backup_schedule import read_failure, read_last_backup, read_schedule
+from gridpact.community.actions.backups.schedule import (
+    read_failure,
+    read_last_backup,
+    read_schedule,
+)
 from gridpact.community.demo_guard import is_demo
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.settings import Sender
+from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 
 BACKUPS = "/office/settings/backups"
@@ -32,7 +37,7 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     """Return the open tasks of this section."""
     office, tasks = snapshot.office, []
     # An organiser without a fee issues no invoices in its own name.
-    issues_invoices = not office.settings.has_contracts or office.settings.has_fees
+    issues_invoices = get_mode(office).issuer == "community" or office.settings.has_fees
     if issues_invoices and not is_complete(office.settings.sender):
         title = Message("Your details for invoices are incomplete")
         detail = Message("Invoices need the community's address, tax number and bank account.")

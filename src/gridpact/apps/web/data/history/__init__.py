@@ -1,1 +1,0 @@
-"""Members' energy and money over time, derived from a ledger of any kind."""

@@ -1,0 +1,347 @@
+"""The office's commands on payments: book statements, write off, undo and confirm refunds.
+
+Each command checks all of its input first, then writes the database, and then the ledger.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.banking.items import BankRow, Payment
+from gridpact.community.banking.statements import read_statements
+from gridpact.community.database.bank import PENDING, WRITTEN_OFF, State, save_refund
+from gridpact.community.database.connection import write_database
+from gridpact.community.payments import reassignment
+from gridpact.community.payments.balances import WRITE_OFF_MAX_CENTS, dues
+from gridpact.community.payments.lost_batches import find_lost_batches
+from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+    from datetime import date
+    from pathlib import Path
+
+    from gridpact.community.banking.items import Batch, OpenItem, Statement
+    from gridpact.community.database.bank import Entry
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+class Outcome(StrEnum):
+    """The result of booking one row of a bank statement."""
+
+    BOOKED = "booked"
+    KNOWN = "known"
+    NOT_EXECUTED = "not_executed"
+    UNMATCHED = "unmatched"
+    IGNORED = "ignored"
+    NO_TRANSACTION = "no_transaction"
+
+
+class Question(NamedTuple):
+    """A bank entry that a person must assign, with the open items and batches that it may pay."""
+
+    entry: Entry
+    candidates: tuple[OpenItem, ...]
+    batches: tuple[Batch, ...]
+    """Open SEPA batches with the entry's amount."""
+    similar: Entry | None
+    """The entry that this one may duplicate."""
+    note: Message | None = None
+    """The remedy if the entry names an invoice that is paid directly to its seller."""
+
+
+@dataclass(frozen=True, slots=True)
+class Report:
+    """The result of booking bank statements: row counts, changed entries and unmatched entries."""
+
+    statements: tuple[Statement, ...]
+    counts: Counter[Outcome]
+    """Number of rows by outcome; every row of the statements is counted once."""
+    changes: tuple[tuple[Entry | None, Entry], ...]
+    """The entries that this command decided, each with its earlier version if it had one."""
+    unmatched: tuple[Question, ...]
+    kept: tuple[str, ...]
+    """References that the user named but that were skipped, because an entry already pays them."""
+    added: range
+    """The ids of the entries that the statements add."""
+
+
+@dataclass(frozen=True, slots=True)
+class Draft:
+    """Bookings that are not written yet."""
+
+    books: Reconciliation
+    today: date
+    statements: tuple[Statement, ...]
+    row_ids: Sequence[int | None]
+    """The id of the bank entry for each row of the statements."""
+    scope: Sequence[int]
+    """The ids of the bank entries to which the command applies."""
+    kept: tuple[str, ...]
+
+    def preview(self) -> Report:
+        """Return the report that committing these bookings would give, without writing anything."""
+        return self._report(self.books)
+
+    def commit(self, key: SigningKey) -> Report:
+        """Write the bookings."""
+        books = self.books
+        books.commit(key)
+        rows = [row for statement in self.statements for row in statement.rows]
+        # A lost batch may have been planned after payments that were booked only now.
+        while lost := find_lost_batches(books.office, rows, self.today):
+            books = Reconciliation(books.office, lost)
+            books.match_waiting()
+            books.commit(key)
+        return self._report(books)
+
+    def _report(self, books: Reconciliation) -> Report:
+        stored = self.books.stored
+        changes = tuple(
+            (old, new)
+            for new in books.entries.values()
+            if new.state not in PENDING
+            and (
+                (old := stored.get(new.id)) is None
+                or (old.state, old.payment.parts) != (new.state, new.payment.parts)
+            )
+        )
+        counts = _count_outcomes(stored, books.entries, self.statements, self.row_ids)
+        questioned = (entry.id for entry in books.entries.values() if entry != stored.get(entry.id))
+        questions = list_questions(books, sorted({*self.scope, *questioned}))
+        added = range(len(stored) + 1, len(self.books.entries) + 1)
+        return Report(self.statements, counts, changes, questions, self.kept, added)
+
+
+def book(
+    office: Office,
+    files: Sequence[Path],
+    key: SigningKey,
+    today: date,
+    meant: Sequence[str] = (),
+    ignored: Sequence[str] = (),
+    paid: Mapping[str, str] | None = None,
+    *,
+    duplicates: Sequence[str] = (),
+    **answers: str | None,
+) -> Report:
+    """Store bank statements with their bookings. The arguments are those of `draft_booking`."""
+    draft = draft_booking(
+        office, files, today, meant, ignored, paid, duplicates=duplicates, **answers
+    )
+    return draft.commit(key)
+
+
+def draft_booking(
+    office: Office,
+    files: Sequence[Path],
+    today: date,
+    meant: Sequence[str] = (),
+    ignored: Sequence[str] = (),
+    paid: Mapping[str, str] | None = None,
+    *,
+    duplicates: Sequence[str] = (),
+    **answers: str | None,
+) -> Draft:
+    """Read bank statements, match what is certain and apply decisions, without writing anything.
+
+    An entry is named by its id, or by FILE:LINE if its file is given. Booked entries can be moved.
+
+    Args:
+        files: the statements; without any, the decisions apply to the stored entries.
+        meant: payment references, each to be booked on the entry for which it is suggested.
+        ignored: entries that pay no invoice.
+        paid: by entry, the references or the batch that it pays, separated by commas.
+        duplicates: entries that duplicate another entry.
+        answers: the options of `read_statements` for ambiguous files.
+    Raises:
+        InputError: a file is unreadable or has future dates, or a decision is invalid.
+    """
+    statements = _read_files(office, files, today, answers)
+    rows = [row for statement in statements for row in statement.rows]
+    books = Reconciliation(office, find_lost_batches(office, rows, today))
+    places: reassignment.Places = defaultdict(list)
+    for statement in statements:
+        for row, entry_id in zip(statement.rows, books.read(statement.rows), strict=True):
+            places[row.place].append(entry_id)
+    row_ids = [entry_id for ids in places.values() for entry_id in ids]
+    scope = sorted(set(filter(None, row_ids))) if files else list(books.entries)
+
+    paid = paid or {}
+    named = [*paid, *ignored, *duplicates]
+    selected = {name: reassignment.select(books, places, name) for name in named}
+    uses = Counter(key for names in (paid, ignored, duplicates) for key in _join(selected, names))
+    if contested := [name for name in selected if any(uses[key] > 1 for key in selected[name])]:
+        text = Message("This entry is given more than one decision. Choose one.")
+        raise InputError([Problem(name, text) for name in contested])
+    if files:
+        books.match(set(scope) - set(uses))
+    for entry_id in _join(selected, ignored):
+        reassignment.ignore(books, entry_id)
+    for entry_id in _join(selected, duplicates):
+        reassignment.mark_duplicate(books, entry_id)
+    # A return can only be booked after the payment that it takes back.
+    for name in sorted(paid, key=lambda name: books.entries[selected[name][0]].row.cents < 0):
+        reassignment.assign(books, name, selected[name], paid[name].split(","))
+    free = [entry_id for entry_id in scope if entry_id not in uses]
+    kept = reassignment.assign_references(books, meant, free, may_move=bool(files)) if meant else []
+    books.match_waiting()
+    return Draft(books, today, statements, row_ids, scope, tuple(kept))
+
+
+def list_unmatched(office: Office) -> tuple[Question, ...]:
+    """Return all bank entries that a person must assign or check for duplication."""
+    books = Reconciliation(office)
+    return list_questions(books, books.entries)
+
+
+def write_off(office: Office, names: Sequence[str], key: SigningKey, today: date) -> list[Entry]:
+    """Write off the small amounts that remain on invoices, and return the new entries.
+
+    Raises:
+        InputError: an invoice is unknown, has more than the limit open, or is in a SEPA file.
+    """
+    books = Reconciliation(office)
+    sent = {due.item.reference: due.sent for due in dues(office) if due.sent}
+    entries = []
+    for name in names:
+        reference = books.find_reference(name)
+        cents = books.matcher.items[reference].open_cents
+        if reference in sent:
+            text = Message("The amount is in a SEPA file for {day}.", day=sent[reference])
+            raise InputError([Problem(name, text)])
+        if abs(cents) > WRITE_OFF_MAX_CENTS:
+            text = Message(
+                "{amount} is open, but at most {limit} can be written off.",
+                amount=Money(abs(cents) * NANO_PER_CENT, office.settings.currency),
+                limit=Money(WRITE_OFF_MAX_CENTS * NANO_PER_CENT, office.settings.currency),
+            )
+            raise InputError([Problem(name, text)])
+        if cents:
+            payment = Payment(BankRow(today, cents, WRITTEN_OFF), ((reference, cents),))
+            entries.append(books.add(State.WRITE_OFF, payment))
+    books.commit(key)
+    return entries
+
+
+def undo(office: Office, labels: Sequence[str], key: SigningKey) -> list[Entry]:
+    """Reverse bookings, write-offs and other decisions; return the entries as they were before.
+
+    A bank entry becomes unmatched. Entries that have nothing to undo are skipped.
+
+    Raises:
+        InputError: an id is unknown, or the booking is of a member who was erased.
+    """
+    books = Reconciliation(office)
+    undone = []
+    for label in labels:
+        if (entry := books.find_entry(label)) is None:
+            text = Message(
+                "No entry has this id. `community pay --list` shows all entries."
+            ).in_browser(Message("This entry does not exist."))
+            raise InputError([Problem(label, text)])
+        if entry.state not in {*PENDING, State.VOID}:
+            books.change(entry.id, State.UNDONE if entry.is_from_bank else State.VOID)
+            undone.append(entry)
+    books.commit(key)
+    return undone
+
+
+def confirm_refunds(office: Office, names: Sequence[str]) -> list[OpenItem]:
+    """Release overpayments for the next payout, and return their items.
+
+    Raises:
+        InputError: an invoice is unknown, or the community owes nothing on it.
+    """
+    books = Reconciliation(office)
+    items = {name: books.matcher.items[books.find_reference(name)] for name in names}
+    if wrong := [name for name, item in items.items() if item.open_cents >= 0]:
+        text = Message("This invoice is not overpaid, so there is nothing to refund.")
+        raise InputError([Problem(name, text) for name in wrong])
+    with write_database(office.folder) as db:
+        for item in items.values():
+            save_refund(db, item.reference, -item.open_cents)
+    return list(items.values())
+
+
+def _read_files(
+    office: Office, files: Sequence[Path], today: date, answers: Mapping[str, str | None]
+) -> tuple[Statement, ...]:
+    currency, own_iban = office.settings.currency, office.settings.sender.iban
+    statements = tuple(
+        statement
+        for path in files
+        for statement in read_statements(path, currency=currency, own_iban=own_iban, **answers)
+    )
+    problems = [
+        Problem(
+            row.place,
+            Message(
+                "The booking date {day} is in the future. "
+                "Correct it, or read the file again on that day.",
+                day=row.day,
+            ),
+        )
+        for statement in statements
+        for row in statement.rows
+        if row.day > today
+    ]
+    if problems:
+        raise InputError(problems)
+    return statements
+
+
+def _join(selected: Mapping[str, Sequence[int]], names: Iterable[str]) -> list[int]:
+    return [entry_id for name in dict.fromkeys(names) for entry_id in selected[name]]
+
+
+def _count_outcomes(
+    stored: Mapping[int, Entry],
+    entries: Mapping[int, Entry],
+    statements: Sequence[Statement],
+    row_ids: Sequence[int | None],
+) -> Counter[Outcome]:
+    counts = Counter(Outcome(row.kind) for statement in statements for row in statement.skipped)
+    decided = {key for key, entry in stored.items() if entry.state not in PENDING}
+    for entry_id in row_ids:
+        if entry_id is None or entry_id in decided:
+            counts[Outcome.KNOWN] += 1
+            continue
+        decided.add(entry_id)  # so a later file of this command counts it as known
+        outcomes = {
+            State.BOOKED: Outcome.BOOKED,
+            State.IGNORED: Outcome.IGNORED,
+            State.DUPLICATE: Outcome.KNOWN,
+        }
+        counts[outcomes.get(entries[entry_id].state, Outcome.UNMATCHED)] += 1
+    return counts
+
+
+def list_questions(books: Reconciliation, ids: Iterable[int]) -> tuple[Question, ...]:
+    """Return the bank entries among `ids` that a person must assign, with suggested matches."""
+    return tuple(
+        Question(
+            entry,
+            # Of a direct invoice's payment, only the other invoices that it names are likely.
+            tuple(
+                item
+                for item in books.matcher.suggest(entry.row)
+                if not note or books.matcher.compare(entry.row, item).reference
+            ),
+            tuple(books.matcher.list_open_batches(entry.row)),
+            books.entries[entry.similar_id]
+            if entry.similar_id and entry.state is State.POSSIBLE_DUPLICATE
+            else None,
+            note,
+        )
+        for entry in map(books.entries.__getitem__, ids)
+        if entry.state in PENDING
+        for note in (books.explain_direct(entry.row.text),)
+    )

@@ -1,0 +1,124 @@
+"""Amounts that change for members when days are settled again after they were invoiced."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from datetime import date
+from itertools import product
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import MARKET, Task
+from gridpact.community.periods.documents import KINDS
+from gridpact.community.periods.issue_log import list_unreplaced, plans
+from gridpact.community.readings.staleness import simulate
+from gridpact.core.text.amounts import money_text
+from gridpact.ledger.days.types import (
+    BillDay,
+    MemberDay,
+    SettleDay,
+    member_day_key,
+)
+from gridpact.ledger.supply.bills import parse_contract
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+    from gridpact.core.model import LineKind
+    from gridpact.ledger.kernel import Entry
+
+
+class Correction(NamedTuple):
+    """The change to a member's energy amount on a future document; fees are not included."""
+
+    member: str
+    """The member's name."""
+    amount_nano: int
+    """Amount of the correction, positive in the member's favour."""
+    before_vat: bool
+    replaces: str
+    """Number of the cancelled document whose replacement shows the change.
+
+    It is empty if the change appears on the member's next document.
+    """
+    days: tuple[date, ...]
+    """The days whose amounts change."""
+    currency: str
+
+    def __str__(self) -> str:
+        """Describe the correction in one sentence."""
+        verb = "owes" if self.amount_nano < 0 else "gets"
+        amount = (
+            f"{money_text(abs(self.amount_nano))} {self.currency}" + " before VAT" * self.before_vat
+        )
+        what = f"the document in place of {self.replaces}" if self.replaces else "the next document"
+        first, *others = self.days
+        days = f"{len(self.days)} days from {first} to {others[-1]}" if others else first
+        return f"{self.member} {verb} {amount} on {what}, for the energy of {days}"
+
+
+def corrections(
+    office: Office, people: Sequence[Person], tasks: Sequence[Task]
+) -> Iterator[Correction]:
+    """Yield the corrections to invoiced days that the planned transactions would cause."""
+    issued = office.issued_periods()
+    days = {
+        task.body.day
+        for task in tasks
+        if isinstance(task.body, SettleDay | BillDay)
+        and office.settings.period(date.fromisoformat(task.body.day)) in issued
+    }
+    if not days:
+        return
+    relevant = {None, *days}  # changes of terms have no day
+    settled, _ = simulate(office, (t for t in tasks if getattr(t.body, "day", None) in relevant))
+    known = plans(office)
+    replacing = {
+        (papers.member, papers.seller, period, old.kind): old.number
+        for period in known
+        for papers, old in list_unreplaced(known, period)
+    }
+    statuses = {person.id: person.member.vat for person in people}
+    rules = office.settings.general_profile.vat
+    sellers_invoice = get_mode(office).issuer == "seller"
+    for person in people:
+        papers: dict[tuple[str, str], dict[str, int]] = defaultdict(lambda: defaultdict(int))
+        for day, (line, kind) in product(sorted(days), KINDS.items()):
+            if sellers_invoice and kind == "self_billed":  # The buyers' invoices show the change.
+                continue
+            key = member_day_key(person.id, MARKET, day)
+            before, after = (
+                _sum_by_seller(entries, key, line) for entries in (office.entries, settled.entries)
+            )
+            for seller in sorted({*before, *after}):
+                if after[seller] != before[seller]:
+                    period = office.settings.period(date.fromisoformat(day))
+                    where = replacing.get((person.id, seller, period, kind), "")
+                    papers[seller, where][day] += after[seller] - before[seller]
+        for (seller, where), changes in papers.items():
+            issuers = [statuses[seller]] if seller else [office.settings.vat, person.member.vat]
+            before_vat = any(rules[name].category == "S" for name in issuers if name in rules)
+            changed = tuple(map(date.fromisoformat, changes))
+            yield Correction(
+                person.member.name,
+                sum(changes.values()),
+                before_vat,
+                where,
+                changed,
+                office.settings.currency,
+            )
+
+
+def _sum_by_seller(entries: Mapping[str, Entry], key: str, kind: LineKind) -> Counter[str]:
+    """Sum a member's lines of one kind and day by seller, positive in the member's favour.
+
+    The seller is empty for lines without a contract.
+    """
+    value = entries[key].value if key in entries else None
+    sums: Counter[str] = Counter()
+    for line in value.lines if isinstance(value, MemberDay) else ():
+        if line.kind == kind:
+            sums[parse_contract(line).partition(".")[0]] += line.amount_nano
+    return sums

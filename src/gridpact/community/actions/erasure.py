@@ -1,0 +1,90 @@
+"""Erasure of a member that has left. Invoices and bank records stay, as the law requires."""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.database.connection import compact_database, write_database
+from gridpact.community.database.members import erase_member
+from gridpact.community.database.migration import erase_archived_member
+from gridpact.community.database.requests import erase_findings
+from gridpact.community.membership.applications import erase_applications
+from gridpact.community.membership.directory import find_person, read_people
+from gridpact.community.membership.predecessors import erase_from_predecessors
+from gridpact.community.office import LEDGER, Task
+from gridpact.community.periods.issue_log import list_own_documents
+from gridpact.community.readings.copies import erase_copies
+from gridpact.community.trading.connections import remove_bus
+from gridpact.community.views.erasure import list_obstacles
+from gridpact.core.errors import InputError, Problem
+from gridpact.ledger.rules.erasures import NameErasure, erasure_key
+from gridpact.ledger.rules.keys import closure_key
+from gridpact.ledger.rules.transactions import CloseAccount, Kind
+from gridpact.node.client.submission import erase_closed, runs_by_itself
+from gridpact.node.storage.store import delete_cache
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.community.office import Office
+    from gridpact.node.privacy.erasure import Forgotten
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+class Erasure(NamedTuple):
+    """The records of a member that were removed, and the documents that are retained."""
+
+    member: str
+    """The member's id on the ledger."""
+    removed: Forgotten | None
+    """The data removed from the ledger.
+
+    None if it runs on validators, each of which erases its own files; see `describe_erasures`.
+    """
+    documents: list[Path]
+    until: date | None
+    """The day from which the last of the documents may be deleted."""
+
+
+def forget(office: Office, name: str, key: SigningKey) -> Erasure:
+    """Close a member's account and remove its data from the ledger and the office's records.
+
+    Raises:
+        InputError: there is no such member, or it has open days or an open amount.
+    """
+    office.finish(key)
+    people = read_people(office.folder)
+    person = find_person(people, name)
+    if closure_key(person.id) not in office.entries:
+        if obstacles := [
+            Problem(person.member.name, text) for text in list_obstacles(office, person)
+        ]:
+            raise InputError(obstacles)
+        office.write([Task(Kind.CLOSE_ACCOUNT, CloseAccount(person.id, 0), None, name)], key)
+    ledger = office.folder / LEDGER
+    removed = None if runs_by_itself(ledger) else erase_closed(ledger, person.id)
+    if removed is None and erasure_key(person.id) not in office.entries:
+        office.write([Task(Kind.REQUEST_ERASURE, NameErasure(person.id), None, name)], key)
+    delete_cache(ledger)  # also where validators erase their ledgers later
+    erase_copies(office, person, people)
+    erase_from_predecessors(office, person.id)
+    remove_bus(office.folder, person.id)
+    erase_applications(office.folder, person)
+    erase_findings(office.folder)
+    office.read()
+    with write_database(office.folder) as db:
+        erase_archived_member(office.folder, person.id)
+        erase_member(db, person.id)
+    compact_database(office.folder)
+    documents = list_own_documents(office, person.id)
+    paths = [
+        path
+        for period, _, document in documents
+        for path in office.folder.glob(f"*/{period}/{document.number}.pdf")
+    ]
+    if not documents:
+        return Erasure(person.id, removed, paths, None)
+    last_year = max(issued.document.issued.year for issued in documents)
+    years = office.settings.general_profile.retention_years
+    return Erasure(person.id, removed, paths, date(last_year + years + 1, 1, 1))

@@ -1,0 +1,364 @@
+"""Import meter files: find readings that are new or differ, and the days to settle with them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+from datetime import date, timedelta
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.actions.corrections import Correction, corrections
+from gridpact.community.csv_files import csv_bytes
+from gridpact.community.ledger_days import energy_of, settled_day, unsettled_days
+from gridpact.community.membership.contract_parties import restrict_to_contracts
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.enrolment import require_enrolled
+from gridpact.community.membership.terms import point_id
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import Task
+from gridpact.community.periods.issue_log import require_issued
+from gridpact.community.readings.amounts import (
+    Comparison,
+    DayTotals,
+    compare_amounts,
+    sum_ledger,
+    sum_updates,
+)
+from gridpact.community.readings.estimates import with_estimates
+from gridpact.community.readings.formats import load_formats, remember_formats
+from gridpact.community.readings.gaps import days_with_readings, in_spans, silent_days
+from gridpact.community.readings.gross_values import warn_of_gross_values
+from gridpact.community.readings.import_log import hash_file, record_imported
+from gridpact.community.readings.intervals import align_intervals
+from gridpact.community.readings.meter_files import read_member_readings
+from gridpact.community.readings.operator_points import (
+    OperatorPoints,
+    contradictions,
+    keep_points,
+    points_of,
+)
+from gridpact.community.readings.operator_report import Difference
+from gridpact.community.readings.quality import Marks, describe_ignored, find_marks
+from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.updates import find_updates, plan_reports
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
+from gridpact.core.text.translation import Message, Plain
+from gridpact.energy.metering.folders import describe_skipped, listed
+from gridpact.energy.metering.types import FileFormat, ReadOptions
+from gridpact.ledger.days.intervals import slot_wh
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from pathlib import Path
+
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+    from gridpact.community.readings.series import Readings
+    from gridpact.energy.metering.profile import FormatProfile
+    from gridpact.ledger.days.types import MarkedEnergy
+
+
+class Import(NamedTuple):
+    """Result of comparing meter files with the ledger."""
+
+    days: list[date]
+    """Days with new or changed readings."""
+    taken_wh: int
+    """Total consumption in the new or changed readings; `fed_in_wh` is their total feed-in."""
+    fed_in_wh: int
+    settled: list[date]
+    waiting: dict[date, list[str]]
+    """Names of members without readings, by day."""
+    silent: list[date]
+    """Days without any readings that lie between days with readings."""
+    estimated: dict[date, list[str]]
+    """Names of members whose readings are estimated for the whole day, by day."""
+    marks: Marks
+    """Substitute and provisional values on the files' days, as they will be after the import."""
+    ignored: dict[date, list[str]]
+    """Names of members whose provisional values were ignored in favour of final ones, by day."""
+    about_files: list[str | Message]
+    """Notes on how the files were read, one line per note."""
+    gaps: dict[date, list[str]]
+    """Names of members whose readings are skipped because they are incomplete, by day."""
+    doubts: list[str | Message]
+    """Warnings about other skipped readings and about questionable metering points."""
+    gross_values: list[Message]
+    """Warnings about values that may need netting. They can be right, so the inbox accepts them."""
+    differences: list[Difference]
+    """Intervals in which the grid operator's allocation differs from the sharing key's."""
+    tasks: list[Task]
+    operator_points: OperatorPoints | None
+    """Metering points in the grid operator's reports; None for other meter files."""
+    changes: list[Correction]
+    """Credits and charges that result for days that were already invoiced."""
+    comparison: Comparison
+    """Each member's new or changed readings beside the usual amount."""
+    totals: DayTotals
+    """The new or changed readings and the estimates, by metering point and day."""
+    replaces: bool
+    """Whether any stored readings change."""
+    formats: Sequence[FileFormat]
+    digests: list[str]
+    """SHA-256 digests of the files."""
+
+    @property
+    def left_out(self) -> list[str]:
+        """Warnings about skipped or questionable readings."""
+        warnings = *self.doubts, *self.gross_values, *self.comparison.outliers
+        return [*map(str, warnings), *self.skipped_days]
+
+    @property
+    def skipped_days(self) -> list[str]:
+        """One sentence per span of days that are skipped because they are incomplete."""
+        gaps = in_spans(self.gaps, ("lacks some", "lack some"))
+        return [f"{text}: not imported; add --estimate to fill gaps" for text in gaps]
+
+    @property
+    def estimates(self) -> list[str]:
+        """One sentence per span of estimated days."""
+        return list(
+            in_spans(self._abbreviate_names(self.estimated), ("has estimated", "have estimated"))
+        )
+
+    @property
+    def quality(self) -> list[Message]:
+        """Describe the substitute and provisional values."""
+        return [*self.marks.describe(), *describe_ignored(self.ignored)]
+
+    @property
+    def waits(self) -> list[str]:
+        """One sentence per span of days that cannot be settled yet."""
+        return list(in_spans(self._abbreviate_names(self.waiting)))
+
+    def _abbreviate_names(self, names_by_day: Mapping[date, list[str]]) -> dict[date, list[str]]:
+        return {
+            day: ["all members"] if day in self.silent else names_by_day[day]
+            for day in names_by_day
+        }
+
+    @property
+    def corrections(self) -> list[str]:
+        """One sentence per correction of invoiced days."""
+        return list(map(str, self.changes))
+
+
+def import_of(
+    office: Office,
+    files: Sequence[Path],
+    form: Mapping[str, str],
+    *,
+    estimates: bool,
+    mapped: Sequence[FormatProfile] = (),
+) -> Import:
+    """Read meter files and plan the ledger transactions for them.
+
+    Args:
+        files: meter files, or folders that contain them.
+        form: keys of [profiles] for format details that cannot be detected.
+        estimates: whether to fill gaps and members' missing days from the previous week.
+        mapped: profiles that the user has just defined; they precede the stored ones.
+
+    Raises:
+        InputError: a file cannot be read, or no series belongs to a member.
+    """
+    require_issued(office)
+    skipped_files, files = describe_skipped(files), listed(files)
+    people, mode = read_people(office.folder), get_mode(office)
+    require_enrolled(office, people)
+    members = [item.member for item in people]
+    digests = [hash_file(path) for path in files if path.is_file()]
+    confirmed = [*mapped, *load_formats(office.folder).values()]
+    options = ReadOptions(office.settings.time_zone, form, confirmed, fill_whole_days=False)
+    readings, formats, about_files, skipped = read_member_readings(files, members, options)
+    # Only chosen and detected profiles are remembered.
+    formats = [replace(f, basis="chosen") if f.profile in mapped else f for f in formats]
+    warnings: list[str | Message] = [*skipped_files, *skipped]
+    differing: list[Difference] = []
+    reported = None
+    if readings.stated:
+        reported = points_of(readings)
+        warnings.extend(contradictions(reported, members))
+        differing = mode.compare_allocation(readings, members)
+    energies, ignored = find_updates(office, people, readings, estimates=estimates)
+    ended = {day for day in {day for _, day in energies} if has_ended(office, day)}
+    if late := {day for day in ended if not _matches_settled_sums(office, day, energies)}:
+        warnings.append(
+            Message(
+                "readings from {first} to {last} come too late: those days can no longer be "
+                "corrected",
+                first=Plain(min(late)),
+                last=Plain(max(late)),
+            )
+            if len(late) > 1
+            else Message(
+                "readings of {day} come too late: those days can no longer be corrected",
+                day=Plain(min(late)),
+            )
+        )
+    energies = {key: energy for key, energy in energies.items() if key[1] not in ended}
+    unsettled = unsettled_days(office)
+    aligned = align_intervals(office, people, energies, unsettled)
+    energies = aligned.imported
+    notes: list[str | Message] = [*about_files]
+    if any(file_format.overrides_unit for file_format in formats):
+        notes.append(Message("The unit contradicts the file, so it applies to this import only."))
+    if aligned.days:
+        # If other members' stored readings lose detail, the inbox leaves the file to a person.
+        (warnings if aligned.stored else notes).append(aligned.describe())
+    comparison = compare_amounts(members, sum_updates(office, energies), sum_ledger(office))
+    energies |= aligned.stored
+    silent = silent_days(office, people, {day for _, day in energies})
+    if estimates and (span := days_with_readings(office, {day for _, day in energies})):
+        filled = with_estimates(office, restrict_to_contracts(office, people), energies, span)
+        energies = {key: item for key, item in filled.items() if not has_ended(office, key[1])}
+    estimated = _find_estimated_days(office, people, energies)
+    changed = {day for _, day in energies}
+    days = sorted(changed.difference(silent))
+    # An interrupted import may have left readings that no settlement has followed.
+    settlements = settling(office, people, {*changed, *silent, *unsettled}, energies)
+    tasks = [*plan_reports(energies), *settlements.tasks]
+    tasks += mode.plan_day_billing(tasks)
+    if readings.stated:
+        warnings += mode.describe_unbilled_energy(people, changed, tasks)
+    new = {key: energy for key, energy in energies.items() if key not in aligned.stored}
+    taken_wh, fed_in_wh = _sums_wh(office, new)
+    return Import(
+        days=days,
+        taken_wh=taken_wh,
+        fed_in_wh=fed_in_wh,
+        settled=sorted(changed.difference(settlements.waiting)),
+        waiting=settlements.waiting,
+        silent=silent,
+        estimated=estimated,
+        marks=find_marks(office, people, readings.days, energies),
+        ignored=ignored,
+        about_files=notes,
+        gaps={} if estimates else _find_gaps(people, readings),
+        doubts=warnings,
+        gross_values=list(warn_of_gross_values(readings, members)),
+        differences=differing,
+        tasks=tasks,
+        operator_points=reported,
+        changes=list(corrections(office, people, tasks)),
+        comparison=comparison,
+        totals=sum_updates(office, new),
+        replaces=_replaces_readings(office, energies),
+        formats=formats,
+        digests=digests,
+    )
+
+
+def require_past(plan: Import, today: date, files: Sequence[Path]) -> None:
+    """Reject readings that are dated after today.
+
+    Raises:
+        InputError: the import contains a future day.
+    """
+    if plan.days and plan.days[-1] > today:
+        text = Message(
+            "has readings of {day}, which is in the future; check the year in the files",
+            day=Plain(plan.days[-1]),
+        )
+        raise InputError([Problem(files[0].name, text)])
+
+
+def differences_file(office: Office, plan: Import) -> Path:
+    """Return the path of the CSV file that lists differences from the operator's allocation."""
+    return office.folder / "differences" / f"{plan.differences[0].start[:10]}.csv"
+
+
+def keep_findings(office: Office, plan: Import) -> list[Path]:
+    """Save an import's allocation differences, points, digests and formats; return new formats."""
+    if plan.differences:
+        path = differences_file(office, plan)
+        make_folder(path.parent)
+        write_atomically(path, csv_bytes([Difference._fields, *plan.differences]), OWNER_ONLY)
+    if plan.operator_points is not None:
+        keep_points(office.folder, plan.operator_points)
+    new_formats = remember_formats(office.folder, plan.formats)
+    record_imported(office.folder, plan.digests)  # last, because the inbox then skips the files
+    return new_formats
+
+
+def _replaces_readings(office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]) -> bool:
+    stored = ((energy_of(office, *key), energy) for key, energy in energies.items())
+    return any(point not in new.points for old, new in stored if old for point in old.points)
+
+
+def _sums_wh(office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]) -> tuple[int, int]:
+    """Return the total consumption and feed-in of the new or changed readings."""
+    taken_wh = given_wh = 0
+    for (member, day), energy in energies.items():
+        stored = energy_of(office, member, day)
+        for point in energy.points:
+            if stored is None or point not in stored.points:
+                taken_wh += sum(point.taken_wh)
+                given_wh += sum(point.given_wh)
+    return taken_wh, given_wh
+
+
+def _find_estimated_days(
+    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
+) -> dict[date, list[str]]:
+    """Return, by day, the members with a metering point whose new readings are all estimates."""
+    names, by_day = {item.id: item.member.name for item in people}, defaultdict(list)
+    for (member, day), energy in energies.items():
+        stored = energy_of(office, member, day)
+        if any(
+            len(item.estimated) == len(item.taken_wh or item.given_wh)
+            for item in energy.points
+            if stored is None or item not in stored.points
+        ):
+            by_day[day].append(names[member])
+    return dict(by_day)
+
+
+def _matches_settled_sums(
+    office: Office, day: date, energies: Mapping[tuple[str, date], MarkedEnergy]
+) -> bool:
+    """Return whether these readings match the ledger's sums for a day that has ended."""
+    settled = settled_day(office, day)
+    points = [point for (_, at), energy in energies.items() if at == day for point in energy.points]
+    # The ledger's sums are by slot, and the files may have another interval.
+    return settled is not None and all(
+        total_wh == sum(slot_wh(column, len(sums), slot, slot + 1) for column in columns)
+        for sums, columns in (
+            (settled.taken_wh, [point.taken_wh for point in points]),
+            (settled.given_wh, [point.given_wh for point in points]),
+        )
+        for slot, total_wh in enumerate(sums)
+    )
+
+
+def _find_gaps(people: Sequence[Person], readings: Readings) -> dict[date, list[str]]:
+    """Return, by day, the members whose readings cover only part of the day."""
+    rows = {point_id(point): row for row, point in enumerate(readings.points)}
+    ends = [*readings.firsts[1:], len(readings.starts_s)]
+    by_day = {}
+    for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
+        unread = readings.unread[:, first:end]
+        is_partial = (unread.max(axis=1) & ~unread.min(axis=1)).tolist()
+        partial_points = {point for point, row in rows.items() if is_partial[row]}
+        names = [
+            person.member.name
+            for person in people
+            if any(
+                point_id(holding.point) in partial_points
+                and holding.first_day <= day <= holding.last_day
+                for holding in person.member.holdings
+            )
+        ]
+        if names:
+            by_day[day] = names
+    return by_day
+
+
+def has_ended(office: Office, day: date) -> bool:
+    """Return whether a day can no longer be corrected."""
+    settled = settled_day(office, day)
+    if settled is not None:
+        return bool(settled.ended)
+    firsts = [office.settings.days_of(period)[0] for period in office.issued_periods()]
+    return bool(firsts) and day < min(firsts) - timedelta(office.settings.correction_days)

@@ -1,0 +1,1 @@
+"""The drafting, issue and cancellation of a period's documents."""

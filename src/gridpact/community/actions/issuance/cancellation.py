@@ -1,0 +1,110 @@
+"""Cancellation of a document by another one, which has its own number."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import TYPE_CHECKING
+
+from msgspec import UNSET
+
+from gridpact.community.actions.issuance.issue import issue_bills
+from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.periods.design import apply_design, read_design
+from gridpact.community.periods.issue_log import (
+    DOCUMENTS,
+    Numbering,
+    name_bill,
+    plans,
+    read_bills,
+    require_issued,
+)
+from gridpact.community.restore import require_confirmed_restore
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+from gridpact.ledger.rules.keys import closure_key
+
+if TYPE_CHECKING:
+    from datetime import date
+    from pathlib import Path
+
+    from gridpact.community.invoicing import Document
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[Path, str]:
+    """Cancel a document, or complete its interrupted cancellation.
+
+    Args:
+        number: the document's number or payment reference.
+    Returns:
+        the PDF of the cancellation, and the document's period.
+    Raises:
+        InputError: there is no such document, it is a cancellation, its member is erased, or a
+            close was interrupted.
+    """
+    require_confirmed_restore(office)
+    office.finish(key)
+    period, old, document = find_document(office, number)
+    closed = {period: read_bills(office, period)}
+    old = next(bill for bill in closed[period] if document in bill.documents)  # with its proofs
+    name = f"{name_bill(period, old.seller)}.cancelled-{document.number}"
+    bill = next((bill for bill in closed[period] if bill.bill == name), None)
+    new_bills = []
+    if bill is None:
+        # The ledger could not record the number for an erased buyer or seller.
+        if any(closure_key(party) in office.entries for party in (old.member, old.seller)):
+            text = Message("Its member has been erased, so it can no longer be cancelled.")
+            raise InputError([Problem(number, text)])
+        require_issued(office)
+        numbering = Numbering(office, today, old.seller)
+        sequence = numbering.next_sequence
+        cancellation = dataclasses.replace(
+            document,
+            number=numbering.take_number(),
+            cancels=document.number,
+            replaces="",
+            paid_cents=0,
+            sent_cents=0,
+            set_off=UNSET,
+            notes=(),
+            issued=today,
+            due=today,
+        )
+        cancellation = apply_design(cancellation, read_design(office.folder))
+        bill = ClosedBill(
+            old.member, sequence, [cancellation], old.proof, name, source_proofs=old.source_proofs
+        )
+        new_bills.append(bill)
+    issue_bills(office, period, new_bills, key)
+    return office.folder / DOCUMENTS / period / f"{bill.documents[0].number}.pdf", period
+
+
+def find_document(office: Office, number: str) -> tuple[str, ClosedBill, Document]:
+    """Return the period, the bill and the document that a number or payment reference cancels.
+
+    Raises:
+        InputError: there is no such document, or it is a cancellation.
+    """
+    matches = [
+        (period, bill, document)
+        for period, bills in plans(office).items()
+        for bill in bills
+        for document in bill.documents
+        if number in (document.number, document.reference)
+    ]
+    if not matches:
+        text = Message(
+            "There is no document with this number. Issued documents are in {folder}.",
+            folder=str(office.folder / DOCUMENTS),
+        )
+        raise InputError([Problem(number, text)])
+    # A reference stands for the latest of its documents that is not a cancellation.
+    period, old, document = max(matches, key=lambda hit: (not hit[2].cancels, hit[1].first_number))
+    if document.cancels:
+        text = Message(
+            "This is the cancellation of {number}, and cannot be cancelled itself.",
+            number=document.cancels,
+        )
+        raise InputError([Problem(number, text)])
+    return period, old, document

@@ -1,0 +1,325 @@
+"""Closing of a billing period: the checks before it, and the drafts of its documents."""
+
+from __future__ import annotations
+
+import dataclasses
+from datetime import date, timedelta
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.community.actions.issuance.archiving import archive_periods
+from gridpact.community.actions.issuance.issue import issue_bills
+from gridpact.community.actions.issuance.member_documents import documents_of
+from gridpact.community.actions.issuance.replacements import draft_replacements
+from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.invoicing.references import make_reference
+from gridpact.community.ledger_days import settled_day, unsettled_days
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.enrolment import require_enrolled
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import MARKET, Task
+from gridpact.community.periods.bill_lines import BillLines
+from gridpact.community.periods.design import apply_design, read_design
+from gridpact.community.periods.documents import list_billed_fees
+from gridpact.community.periods.issue_log import (
+    Numbering,
+    issued_documents,
+    plans,
+    read_bills,
+    require_issued,
+)
+from gridpact.community.periods.payment_terms import apply_payment_terms
+from gridpact.community.readings.gaps import silent_days, waiting_days
+from gridpact.community.readings.quality import explain_wait_for_final_values
+from gridpact.community.readings.staleness import find_stale_days, require_current
+from gridpact.community.restore import require_confirmed_restore, require_known_cancellations
+from gridpact.community.trading.market_days import (
+    explain_open_days,
+    project_billing,
+)
+from gridpact.community.views.periods import days_to_settle
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
+from gridpact.energy.tables.calendar import days_between
+from gridpact.ledger.days.types import EndDay
+from gridpact.ledger.kernel import account_key
+from gridpact.ledger.kernel.check_code import code_of
+from gridpact.ledger.rules.keys import bill_key
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.storage.store import LedgerStore
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    from gridpact.community.office import Office
+    from gridpact.core.model import BillLine
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+def close(
+    office: Office,
+    period: str,
+    key: SigningKey,
+    today: date,
+    progress: Callable[[int, int], None] | None = None,
+    *,
+    issue_date: date | None = None,
+    drafted: list[ClosedBill] | None = None,
+) -> list[Path]:
+    """Issue the documents of a period and return their PDFs.
+
+    For a closed period this completes an interrupted run, replaces cancelled documents and writes
+    missing files again.
+
+    Args:
+        issue_date: the date on the documents, if it is not today.
+        drafted: the result of `preview` for this state of the office, if the caller has it.
+    Raises:
+        InputError: as `drafts`, or a document cannot be rendered. Nothing was changed.
+    """
+    drafted_entries = office.entries
+    office.finish(key)
+    require_confirmed_restore(office)
+    office.write(get_mode(office).plan_day_billing(), key)
+    # Every write replaces the entries, and the proofs of a preview lack what was written since.
+    if drafted is not None and office.entries is drafted_entries:
+        bills = drafted
+    else:
+        bills = drafts(office, period, today, issue_date)
+    paths = issue_bills(office, period, bills, key, progress)
+    # A day with outdated results must not become final. Drafting new bills has ruled that out.
+    if bills or not find_stale_days(office, read_people(office.folder)):
+        end_days(office, key, issue_date or today)
+    return paths
+
+
+def preview(
+    office: Office, period: str, today: date, issue_date: date | None = None
+) -> list[ClosedBill]:
+    """Return the bills that `close` would issue, including final trading days not yet billed."""
+    office, lines = project_billing(office, get_mode(office).plan_day_billing())
+    return drafts(office, period, today, issue_date, projected=lines)
+
+
+def drafts(
+    office: Office,
+    period: str,
+    today: date,
+    issue_date: date | None = None,
+    *,
+    projected: Mapping[str, Sequence[BillLine]] | None = None,
+) -> list[ClosedBill]:
+    """Return the bills that closing a period would add, without writing anything.
+
+    Args:
+        projected: lines that are not on the ledger yet, as for `BillLines`.
+    Raises:
+        InputError: the period is not over or not settled, the date is impossible, closing another
+            period was interrupted, or the folder is an unconfirmed backup.
+    """
+    require_confirmed_restore(office)
+    issue_date = issue_date or today
+    if issue_date > today:
+        text = Message(
+            "{day} is in the future. Today is {today} in the community's time zone.",
+            day=issue_date,
+            today=today,
+        )
+        raise InputError([Problem("--date", text)])
+    if not require_issued(office, period):
+        require_enrolled(office, read_people(office.folder))
+        return []  # the stored bills are completed first
+    closed = plans(office)
+    if is_closed := period in closed:
+        closed[period] = read_bills(office, period)  # A replacement repeats the proofs.
+    else:
+        _require_settled(office, period, issue_date)
+        _require_final_values(office, period)
+        _require_no_stranded_corrections(office, period)
+    # A running node adds blocks, but all proofs and the check code must be of the same one.
+    with office.ledger() as store, store.one_moment():
+        index = BillLines(store, office, closed, projected)
+        if is_closed:
+            bills = draft_replacements(index, office, closed, period, issue_date)
+        else:
+            bills = list(_draft_bills(store, index, office, period, issue_date))
+            require_known_cancellations(office, bills)
+    if bills or not is_closed:  # stale days must not keep missing files from being written
+        require_current(office, period)
+    if any(bill.documents for bill in bills):
+        _require_chronological(office, issue_date, today)
+        design = read_design(office.folder)
+        for bill in bills:
+            bill.documents[:] = [apply_design(document, design) for document in bill.documents]
+    return bills
+
+
+def _require_chronological(office: Office, issue_date: date, today: date) -> None:
+    # Version 0.1 accepted future dates. One such typo must not block all later documents.
+    later = [
+        (document.issued, document.number)
+        for _, _, document in issued_documents(office)
+        if issue_date < document.issued <= today
+    ]
+    if later:
+        latest, number = max(later)
+        text = Message(
+            "{day} is before the date of the previous document, {number} of {latest}. "
+            "Choose that date or a later one.",
+            day=issue_date,
+            number=number,
+            latest=latest,
+        )
+        raise InputError([Problem("--date", text)])
+
+
+def _require_settled(office: Office, period: str, today: date) -> None:
+    _, last_day = office.settings.days_of(period)
+    if last_day >= today:
+        message = Message("The period ends on {day}. Close it after that.", day=last_day)
+        raise InputError([Problem(period, message)])
+    if last_day < (first_day := get_mode(office).get_first_day()):
+        message = Message("Trading begins on {day}. Close a later period.", day=first_day)
+        raise InputError([Problem(period, message)])
+    people = read_people(office.folder)
+    if open_days := days_to_settle(office, people, period):
+        if traded_days := [day for day in open_days if not office.is_shared(day)]:
+            reasons = explain_open_days(office, traded_days)
+            raise InputError([Problem(period, reason) for reason in reasons])
+        waiting = list(waiting_days(office, people, open_days))
+        # Readings of an interrupted import are settled by the next one.
+        waiting = waiting or [
+            Message("{day} is not settled, though all readings are there", day=Plain(open_days[0]))
+        ]
+        command = "run `gridpact community import` with them"
+        remedy = verbatim(command).in_browser(
+            Message("upload them on the Readings page, or choose “Fill gaps” there")
+        )
+        if open_days[0] < min(office.open_days(), default=date.max):
+            remedy = verbatim(f"{command}, or let members take part from a later day").in_browser(
+                Message(
+                    "upload them on the Readings page, or let members take part from a later day"
+                )
+            )
+        problems = [Problem(period, join_messages("; ", text, remedy)) for text in waiting]
+        if not set(open_days).isdisjoint(silent_days(office, people)):
+            text = Message(
+                "readings that will never arrive can be estimated from the previous week; {remedy}",
+                remedy=verbatim("import with --estimate").in_browser(
+                    Message("choose “Fill gaps” on the Readings page")
+                ),
+            )
+            problems.append(Problem(period, text))
+        raise InputError(problems)
+
+
+def _require_final_values(office: Office, period: str) -> None:
+    if reasons := explain_wait_for_final_values(office, read_people(office.folder), period):
+        raise InputError([Problem(period, reason) for reason in reasons])
+
+
+def _require_no_stranded_corrections(office: Office, period: str) -> None:
+    """Refuse to skip a period that has no days of its own but has received corrections.
+
+    Such a period looks empty, so nobody would come back to close it.
+    """
+    settings, first_day = office.settings, office.settings.days_of(period)[0]
+    billed = {key.period for key in office.entries.bills}
+    issued = office.issued_periods()
+    # Corrections only go to a period after one that is closed.
+    first_closed = min((settings.days_of(name)[0] for name in issued), default=date.max)
+    for name in sorted(billed - issued):
+        if (
+            name not in settings.calendar
+            or not first_closed < settings.days_of(name)[1] < first_day
+        ):
+            continue
+        if all(settled_day(office, day) is None for day in days_between(*settings.days_of(name))):
+            text = Message("It has corrections that are on no invoice yet. Close it first.")
+            raise InputError([Problem(name, text)])
+
+
+def _draft_bills(
+    store: LedgerStore, index: BillLines, office: Office, period: str, issue_date: date
+) -> Iterator[ClosedBill]:
+    mode = get_mode(office)
+    numbering, billed_fees = Numbering(office, issue_date), list_billed_fees(plans(office))
+    # Members without energy are included, because they may owe a fee.
+    people = [person for person in read_people(office.folder) if not person.is_forgotten]
+    obsolete = {person.id: index.list_obsolete_bills(person.id, period) for person in people}
+    misplaced = {person.id: index.find_misplaced(person.id, period) for person in people}
+    keys = [
+        bill_key(member, name)
+        for member in obsolete
+        for name in (period, *obsolete[member], *misplaced[member])
+    ]
+    proofs = dict(zip(keys, map(msgspec.json.encode, office.cache.prove(store, keys)), strict=True))
+    last = store.last_filled()
+    code = code_of(last[1]) if last else ""
+    # Empty bills are the only record that a period is closed if an organiser charges no fees, or if
+    # members exchanged no energy. Without that record, its days would never end or be archived.
+    needs_empty_bills = mode.issuer == "seller" or _has_only_unbilled_days(office, period)
+    problems: list[Problem] = []
+    for person in people:
+        member, own_key = person.id, bill_key(person.id, period)
+        own, deferred = index.split_bill(member, period, period)
+        sources = misplaced[member]
+        for name in obsolete[member]:
+            sources[name], later = index.split_bill(member, name, period)
+            proof = proofs[bill_key(member, name)]
+            yield ClosedBill(member, numbering.next_sequence, [], proof, name, deferred=later)
+        moved = [line for lines in sources.values() for line in lines]
+        try:
+            unnumbered = documents_of(
+                office, person, period, own + moved, issue_date, billed_fees[member]
+            )
+        except InputError as error:
+            problems += error.problems
+            continue
+        sequence, documents = numbering.next_sequence, []
+        for document in unnumbered:
+            number = numbering.take_number()
+            documents.append(
+                dataclasses.replace(
+                    document, number=number, reference=make_reference(number), check_code=code
+                )
+            )
+        documents = apply_payment_terms(documents, office.settings)
+        # A bill is closed even without documents, as all its lines may be on another period's.
+        marks_period = needs_empty_bills and account_key(member) in office.entries
+        if documents or obsolete[member] or own_key in office.entries or marks_period:
+            source_proofs = [proofs[bill_key(member, name)] for name in sources if sources[name]]
+            yield ClosedBill(
+                member, sequence, documents, proofs[own_key], "", moved, deferred, source_proofs
+            )
+    try:
+        yield from mode.draft_seller_bills(store, index, period, issue_date, code)
+    except InputError as error:
+        problems += error.problems
+    if problems:
+        raise InputError(list(dict.fromkeys(problems)))
+
+
+def _has_only_unbilled_days(office: Office, period: str) -> bool:
+    """Return whether a period has settled days, but no member has a bill for it."""
+    days = days_between(*office.settings.days_of(period))
+    return any(settled_day(office, day) is not None for day in days) and not any(
+        key.name == period for key in office.entries.bills
+    )
+
+
+def end_days(office: Office, key: SigningKey, today: date) -> None:
+    """End the days that can no longer be corrected; then archive the periods that are complete."""
+    last = today - timedelta(days=office.settings.correction_days)
+    issued, first_day = office.issued_periods(), get_mode(office).get_first_day()
+    billed = [day for day in office.open_days() if office.settings.period(day) in issued]
+    history = sorted(day for day in unsettled_days(office) if day < first_day)
+    tasks = [
+        Task(Kind.END_DAY, EndDay(MARKET, day.isoformat(), 0), None, f"end of {day}")
+        for day in (*history, *billed)
+        if day < last
+    ]
+    office.write(tasks, key)
+    archive_periods(office, key, last)

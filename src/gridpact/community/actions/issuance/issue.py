@@ -1,0 +1,112 @@
+"""Issue of numbered documents: render them, store them, put them on the ledger, publish the files.
+
+Nothing changes until every PDF exists. After that, a command that was killed is completed by
+running it again, so no number is issued twice or left out.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.invoices import insert_bill
+from gridpact.community.json_lists import write_list
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import MARKET, Task, command_line
+from gridpact.community.payments.ledger_balances import update_ledger_balances
+from gridpact.community.periods.issue_log import DOCUMENTS, PLAN, exclude_forgotten, read_bills
+from gridpact.community.periods.pdf_files import stage_pdfs
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Bill
+from gridpact.core.text.translation import Message
+from gridpact.core.units import NANO_PER_CENT
+from gridpact.ledger.days.types import Charge, Issued, IssuedDocument, IssueDocuments
+from gridpact.ledger.rules.keys import bill_key
+from gridpact.ledger.rules.transactions import Kind
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+    from pathlib import Path
+
+    from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.invoicing import Document
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+def issue_bills(
+    office: Office,
+    period: str,
+    new_bills: Sequence[ClosedBill],
+    key: SigningKey,
+    progress: Callable[[int, int], None] | None = None,
+) -> list[Path]:
+    """Issue a period's new bills, finish any that an interrupted run left, and write the PDFs.
+
+    Returns:
+        the PDFs of all documents of the period.
+    Raises:
+        InputError: a document cannot be rendered, or its number was used before.
+    """
+    _require_unused_numbers(office, new_bills)
+    all_bills = [*read_bills(office, period), *new_bills]
+    bills, folder = exclude_forgotten(office, all_bills), office.folder / DOCUMENTS / period
+    with stage_pdfs(office, period, bills, progress):
+        record_bills(office, period, new_bills, key)
+        # Other programs read this file; gridpact itself reads only the database.
+        write_list(folder / PLAN, all_bills)
+    return [folder / f"{document.number}.pdf" for bill in bills for document in bill.documents]
+
+
+def record_bills(
+    office: Office, period: str, new_bills: Sequence[ClosedBill], key: SigningKey
+) -> None:
+    """Store new bills, and put all of a period's bills on the ledger that are not there yet."""
+    bills = exclude_forgotten(office, [*read_bills(office, period), *new_bills])
+    with write_database(office.folder) as db:
+        for bill in new_bills:
+            insert_bill(db, period, bill)
+    pending = (bill for bill in bills if bill.issued_as(period) not in office.entries)
+    office.write([_make_task(office, period, bill) for bill in pending], key)
+    if get_mode(office).issuer == "seller":  # No payment is ever booked for a direct invoice.
+        update_ledger_balances(office, key)
+
+
+def total_nano(document: Document) -> int:
+    """Return a document's total as the ledger stores it, positive in the member's favour."""
+    sign = -1 if document.kind == "invoice" else 1
+    return sign * document.owed_cents * NANO_PER_CENT
+
+
+def _require_unused_numbers(office: Office, bills: Sequence[ClosedBill]) -> None:
+    """Reject a number that has a PDF already, as when a backup was copied over a newer folder."""
+    numbers = {document.number for bill in bills for document in bill.documents}
+    for path in sorted((office.folder / DOCUMENTS).glob("[!.]*/*.pdf")):
+        if path.stem in numbers:
+            text = Message(
+                "The office's records lack this document, and its number would be issued again. "
+                "If members have received it, state the last number that was issued with "
+                "`{command}`. Otherwise move such files out of the folder.",
+                command=command_line("confirm-restore", office.folder, "--last-number", "NUMBER"),
+            )
+            raise InputError([Problem(str(path), text)])
+
+
+def _make_task(office: Office, period: str, bill: ClosedBill) -> Task:
+    name = bill.bill or period
+    on_ledger = office.value(bill_key(bill.member, name), Bill)
+    documents = [
+        IssuedDocument(sha256(msgspec.json.encode(document)), total_nano(document))
+        for document in bill.documents
+    ]
+    rest_nano = sum(map(total_nano, bill.documents)) - (on_ledger.total_nano if on_ledger else 0)
+    charges = [Charge("fees, taxes and rounding", rest_nano)] if rest_nano else []
+    return Task(
+        Kind.ISSUE_DOCUMENTS,
+        IssueDocuments(MARKET, bill.member, name, bill.first_number, 0),
+        Issued(bill.first_number, charges, documents),
+        f"documents of {bill.member}, {name}",
+    )

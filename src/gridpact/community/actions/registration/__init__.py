@@ -1,0 +1,1 @@
+"""The planning and storing of changes to members."""

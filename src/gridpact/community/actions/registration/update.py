@@ -1,0 +1,260 @@
+"""Reading a member table into the office's database and the ledger."""
+
+from __future__ import annotations
+
+from datetime import date
+from functools import cache
+from itertools import groupby
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from gridpact.community.actions.corrections import Correction, corrections
+from gridpact.community.agents import read_instructions, send_instructions
+from gridpact.community.membership.changes import (
+    describe_differences,
+    warn_about_billing,
+    warn_about_past_days,
+)
+from gridpact.community.membership.directory import read_people, write_people
+from gridpact.community.membership.enrolment import plan_enrolment
+from gridpact.community.membership.identity import identify_members
+from gridpact.community.membership.keys import key_changes
+from gridpact.community.membership.recovery import recover_members
+from gridpact.community.membership.table import read_members
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.periods.issue_log import plans, require_issued
+from gridpact.community.readings.gaps import days_with_readings, unread_points
+from gridpact.community.readings.operator_points import contradictions, latest_points
+from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.staleness import describe_waiting_days, find_stale_days
+from gridpact.community.trading.connections import write_buses
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+from gridpact.ledger.certificates.keys import listed_key, zone_key
+from gridpact.ledger.certificates.transactions import OpenZone, RegisterDevice
+from gridpact.ledger.days.types import ReportDay, SetMembership, SettleDay
+from gridpact.ledger.rules.device_limits import SetUnitLimits, UnitLimits
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.transactions import RegisterMeter, RegisterParticipant
+from gridpact.operations.carbon import read_buses
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from pathlib import Path
+
+    from gridpact.community.member_types import Member, Person
+    from gridpact.community.membership.table import MemberTable, TableEntry
+    from gridpact.community.office import Office, Task
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+class Update(NamedTuple):
+    """The changes that a member table makes."""
+
+    people: list[Person]
+    joined: list[str]
+    """Names of new members, each with its state if it does not take part yet."""
+    changed: list[str]
+    """Names of changed members, each with its differences."""
+    remarks: list[str | Message | Problem]
+    """Warnings for the treasurer."""
+    changes: list[Correction]
+    """Amounts that change for days that were already invoiced."""
+    tasks: list[Task]
+    buses: Mapping[str, str]
+    """Bus of the grid model by member id; empty without a model."""
+    instructions: Sequence[tuple[Person, dict[str, Any]]]
+    """Standing instructions that change with the table; empty unless the community trades."""
+
+    @property
+    def corrections(self) -> list[str]:
+        """A sentence for each amount that changes."""
+        return list(map(str, self.changes))
+
+    @property
+    def settled_days(self) -> int:
+        """The number of days that are settled by the update."""
+        return sum(isinstance(task.body, SettleDay) for task in self.tasks)
+
+
+def update_of(office: Office, path: Path) -> Update:
+    """Compare a member table with the office's records, without writing anything.
+
+    Raises:
+        InputError: the table is invalid or ambiguous.
+    """
+    settings, mode = office.settings, get_mode(office)
+    table = read_members(
+        path,
+        settings.country,
+        settings.tax_profile,
+        has_vat_id=mode.allows_reverse_charge(settings),
+        site_fields=mode.site_fields,
+    )
+    known = read_people(office.folder)
+    people = identify_entries(office, known, table.entries)
+    update = plan_update(office, known, people, table.entries)
+    return update._replace(remarks=[*_warn_about_table(office, table, people), *update.remarks])
+
+
+def plan_update(
+    office: Office,
+    known: list[Person],
+    people: list[Person],
+    entries: Sequence[TableEntry],
+    affected_from: Mapping[str, date] | None = None,
+) -> Update:
+    """Plan the database and ledger changes that turn the `known` members into `people`.
+
+    `people` begins with the members of `entries`, in the same order.
+
+    Args:
+        affected_from: the first day on which each changed member's terms differ. With it, earlier
+            days are neither checked nor settled again, unless other terms change too.
+    Raises:
+        InputError: the members' terms or buses are invalid, or contradict a contract.
+    """
+    mode = get_mode(office)
+    mode.check_members(known, people)
+    tasks = plan_enrolment(office, people)
+    with_new_terms = {
+        task.body.participant for task in tasks if isinstance(task.body, SetMembership)
+    }
+    open_days, days = set(office.open_days()), set(days_with_readings(office))
+    # One member's terms change the shares of all others, so new terms settle every open day again.
+    if affected_from and all(affected_from.get(key, date.max) < date.max for key in with_new_terms):
+        days = {day for day in days if day >= min(affected_from.values())}
+    elif not tasks:
+        days -= open_days - find_stale_days(office, people).keys()
+    connecting, buses, instructions, warnings = mode.plan_sites(people, entries)
+    tasks, remarks = [*tasks, *connecting], [*warnings]
+    try:
+        require_issued(office)
+    except InputError as error:  # a bill must not change between its draft and its number
+        days.clear()
+        remarks += [
+            *error.problems,
+            Message("Then read the member table again to settle the days."),
+        ]
+    settlement = settling(office, people, days, {})
+    tasks += settlement.tasks
+    tasks += mode.plan_day_billing(tasks)
+    before = {person.id: person.member for person in known}
+    plants = {
+        person.id: f"; plant of {wanted['plant_kw']:g} kW"
+        for person, wanted in instructions
+        if wanted.get("plant_kw") != read_instructions(office, person).get("plant_kw")
+    }
+    for task in tasks:
+        if isinstance(task.body, SetUnitLimits) and isinstance(task.payload, UnitLimits):
+            plants[task.body.owner] = f"; plant of {task.payload.p_max_w / 1000:g} kW"
+    old_buses = read_buses(office.folder) if buses else {}
+    moves = {key: f"; bus {bus}" for key, bus in buses.items() if bus != old_buses.get(key)}
+    waiting = {day: names for day, names in settlement.waiting.items() if day in open_days}
+    return Update(
+        people=people,
+        joined=[_describe_new(person.member) for person in people if person.id not in before],
+        changed=[
+            person.member.name
+            + (differences or "; its tariff's price or its days of participation changed")
+            for person in people
+            if person.id in before
+            and (
+                (
+                    differences := describe_differences(before[person.id], person.member)
+                    + plants.get(person.id, "")
+                    + moves.get(person.id, "")
+                )
+                or person.id in with_new_terms
+            )
+        ],
+        remarks=[
+            *remarks,
+            *describe_waiting_days(waiting),
+            *warn_about_past_days(office, before, people),
+        ],
+        changes=list(corrections(office, people, tasks)),
+        tasks=tasks,
+        buses=buses,
+        instructions=instructions,
+    )
+
+
+def identify_entries(
+    office: Office, known: list[Person], entries: Sequence[TableEntry]
+) -> list[Person]:
+    """Return the member for each entry of a member table, then the known members that it omits.
+
+    Raises:
+        InputError: as `identify_members`.
+    """
+
+    @cache
+    def list_printed_numbers() -> set[tuple[str, str]]:
+        bills = (bill for bills in plans(office).values() for bill in bills)
+        return {(bill.member, document.member.id) for bill in bills for document in bill.documents}
+
+    def is_number_fixed(person: Person) -> bool:
+        return (person.id, person.member.party.id) in list_printed_numbers()
+
+    entries = list(map(get_mode(office).complete_entry, entries))
+    people = identify_members(known, entries, office.public_key, is_number_fixed)
+    return recover_members(office, {person.id for person in known}, people)
+
+
+def _describe_new(member: Member) -> str:
+    return member.name if member.holdings else f"{member.name} ({member.outside[0].state})"
+
+
+def _warn_about_table(
+    office: Office, table: MemberTable, people: list[Person]
+) -> list[str | Message | Problem]:
+    members = [person.member for person in people[: len(table.entries)]]
+    warnings: list[str | Message | Problem] = [*table.warnings]
+    if table.unused:
+        warnings.append(
+            Message("columns that are not used: {columns}", columns=", ".join(table.unused))
+        )
+    unnumbered = [
+        f"{member.name} {member.party.id}"
+        for member, entry in zip(members, table.entries, strict=True)
+        if not entry.member.party.id
+    ]
+    if 0 < len(unnumbered) < len(members) / 2:
+        text = ", ".join(unnumbered)
+        warnings.append(Message("Member numbers that the table lacks: {numbers}", numbers=text))
+    if reported := latest_points(office.folder):
+        warnings += contradictions(reported, members)
+    elif unread := unread_points(office, people):
+        warnings.append(
+            Message(
+                "metering points without any readings so far: {points}", points="; ".join(unread)
+            )
+        )
+    warnings += warn_about_billing(office.settings, members)
+    return [*warnings, *get_mode(office).warn_about_prices(members)]
+
+
+def apply_update(office: Office, update: Update, key: SigningKey) -> None:
+    """Write an update to the database and then to the ledger. It can be repeated after a crash."""
+    write_people(office.folder, update.people)
+    if update.buses:
+        write_buses(office.folder, update.buses)
+    office.finish(key)
+    tasks = [task for task in update.tasks if not _is_registered(office, task)]
+    # Readings are accepted only for a member whose terms took effect in an earlier block.
+    for _, group in groupby(tasks, lambda task: isinstance(task.body, ReportDay | SettleDay)):
+        office.write(list(group), key)
+    office.write(key_changes(office, update.people), key)  # completes a killed `key --member`
+    send_instructions(office, update.instructions, key)
+
+
+def _is_registered(office: Office, task: Task) -> bool:
+    """Check whether an interrupted command has already made this registration."""
+    match task.body:
+        case RegisterParticipant(participant=party) | RegisterMeter(meter=party):
+            return party_key(party) in office.entries
+        case RegisterDevice(device=device):
+            return listed_key(device) in office.entries
+        case OpenZone(market=market, zone=zone):
+            return zone_key(market, zone) in office.entries
+    return False

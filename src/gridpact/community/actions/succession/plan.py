@@ -1,0 +1,202 @@
+"""The plan of a move: its checks, the successor's genesis and settings, and the carried state."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+import time
+import tomllib
+from datetime import date, timedelta
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
+
+from gridpact.community import clock
+from gridpact.community.actions.founding import Founding, build_genesis
+from gridpact.community.actions.registration.editing import plan_refresh
+from gridpact.community.actions.settings_file import (
+    edit_settings,
+    parse_settings,
+    read_settings_text,
+)
+from gridpact.community.actions.succession.obstacles import explain_obstacles
+from gridpact.community.actions.succession.parts import Parts, divide_entries
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import LEDGER, command_line
+from gridpact.community.periods.issue_log import require_issued
+from gridpact.community.restore import require_confirmed_restore
+from gridpact.core.errors import InputError, Problem
+from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.governance.types import list_proposals
+from gridpact.ledger.rules.genesis import Genesis, Rehearsal, Succession
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.succession.carried import select_entries
+from gridpact.markets.sharing.days.participation import get_sharing_key
+from gridpact.node.client.submission import runs_by_itself
+from gridpact.node.engine.identity import EMBEDDED
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from gridpact.community.office import Office
+    from gridpact.community.trading.validators import Consortium
+
+_DAY = timedelta(days=1)
+
+
+class Destination(NamedTuple):
+    """The choices for a community's next ledger."""
+
+    founding: Founding
+    keeps_market: bool = False
+    """Whether the market continues with its terms and open slots, and only the nodes change."""
+    certificates: str = ""
+    """Scheme of green certificates that starts with the move."""
+    options: tuple[str, ...] = ()
+    """The options as they were given, with which a repeated command is compared."""
+
+
+class Plan(NamedTuple):
+    """Everything that a move writes."""
+
+    genesis: Genesis
+    """The successor's genesis, still without the hash of the freezing block."""
+    settings: str
+    """New text of the settings file."""
+    parts: Parts
+
+
+def plan_move(office: Office, destination: Destination, files: Path) -> Plan:
+    """Check a move and plan it, without changing the community.
+
+    Args:
+        files: an empty folder, which receives the copy of a grid model.
+
+    Raises:
+        InputError: a choice is wrong, or the ledger holds something that cannot be carried.
+    """
+    require_movable(office)
+    founding = _inherit_choices(office, destination.founding)
+    with office.ledger() as store:
+        live = dict(store.entries())
+    keys, obstacles = select_entries(
+        office.genesis, live, LEAVES, keeps_market=destination.keeps_market
+    )
+    problems = [*founding.list_problems(), *explain_obstacles(office, obstacles)]
+    problems += _check_nodes(destination, founding, keys)
+    if not destination.keeps_market:
+        problems += _check_market(office, founding)
+    if problems:
+        raise InputError(problems)
+    text = read_settings_text(office.folder).text
+    if not destination.keeps_market:
+        text = _edit_top_level(text, _list_setting_changes(office, founding))
+    if destination.certificates:
+        text = _edit_top_level(text, {"certificates": destination.certificates})
+    with office.ledger() as store:
+        parts = divide_entries(store, live, keys)
+    genesis = _build_successor(office, founding, files, keeps_market=destination.keeps_market)
+    sharing_key = int(get_sharing_key(office.genesis, office.market))
+    genesis = replace(genesis, succession=Succession(office.genesis_hash, parts.root, sharing_key))
+    # The members must fit the new market, which is known only by planning their connections.
+    left = live.keys() - keys
+    carried = {key: entry for key, entry in office.entries.items() if key not in left}
+    successor = office.with_entries(carried)
+    successor.genesis = replace(genesis, network="")
+    plan_refresh(successor.with_settings(parse_settings(text, office.folder)))
+    return Plan(genesis, text, parts)
+
+
+def require_movable(office: Office) -> None:
+    """Raise InputError unless the community is on the embedded engine, with nothing unfinished."""
+    get_mode(office).require_movable()
+    if runs_by_itself(office.folder / LEDGER):
+        text = "already runs on validators, and cannot move again; see `gridpact proposal`"
+        raise InputError([Problem(str(office.folder), text)])
+    require_confirmed_restore(office)
+    require_issued(office)
+    for proposal in list_proposals(office.view):
+        if proposal.is_open(office.now_s()):
+            text = "is still open and would be lost in the move; withdraw it, or wait until it ends"
+            raise InputError([Problem(f"proposal {proposal.number}", text)])
+
+
+def _inherit_choices(office: Office, founding: Founding) -> Founding:
+    """Fill in omitted options from the community's current prices, market and clock."""
+    rehearsal = office.genesis.rehearsal
+    first_day = founding.first_day or clock.today(office) + _DAY
+    terms = get_mode(office).inherit_terms(first_day)
+    speed, own_clock = founding.rehearsal_speed, founding.rehearsal_clock
+    if rehearsal is not None:  # a rehearsal never becomes real, and its clock never goes back
+        speed = rehearsal.speed if speed is None else speed
+        own_clock = Rehearsal(office.now_s(), int(time.time()), speed)
+    return dataclasses.replace(
+        founding,
+        first_day=first_day,
+        terms=terms | dict(founding.terms),
+        rehearsal_speed=speed,
+        rehearsal_clock=own_clock,
+    )
+
+
+def _check_nodes(
+    destination: Destination, founding: Founding, keys: list[str]
+) -> Iterator[Problem]:
+    consortium = founding.consortium
+    is_rehearsed = destination.founding.rehearsal_speed is not None
+    if destination.keeps_market and consortium.engine == EMBEDDED and not is_rehearsed:
+        text = "nothing would change; choose another --market, or add validators"
+        yield Problem("move", text)
+    yield from check_validator_names(consortium, keys)
+
+
+def check_validator_names(consortium: Consortium, keys: list[str]) -> Iterator[Problem]:
+    """Yield a problem for each validator whose name belongs to a party on the old ledger."""
+    for node in consortium.list_parties():
+        if party_key(node.party) in keys:
+            yield Problem(node.party, "is the name of another party; choose another validator name")
+
+
+def _check_market(office: Office, founding: Founding) -> Iterator[Problem]:
+    last_day = max(office.entries.list_days("day", "day-prices"), default=date.min)
+    if founding.first_day is not None and founding.first_day <= last_day:
+        text = f"{last_day} is already settled; choose {last_day + _DAY} or a later day"
+        yield Problem("--start", text)
+    minutes = office.market.slot_length_s // 60
+    if founding.slot_minutes != minutes and office.entries.count("slot"):
+        text = f"the days that were traded have slots of {minutes} minutes; keep that length"
+        yield Problem("--slot-minutes", text)
+    for terms in office.terms.terms[1:]:
+        if terms.first_day > str(founding.first_day):
+            command = command_line("terms", office.folder)
+            text = f"the terms from {terms.first_day} would be lost; replace them with `{command}`"
+            yield Problem("--start", text)
+
+
+def _list_setting_changes(office: Office, founding: Founding) -> dict[str, object]:
+    """Return the setting changes for a new market that keep all earlier days billable."""
+    changes = get_mode(office).list_move_settings(founding.first_day or date.max)
+    return {"market": founding.mechanism, **changes}
+
+
+def _edit_top_level(text: str, changes: dict[str, object]) -> str:
+    """Change settings. New keys go first, since the last ones may precede a table's comment."""
+    present = tomllib.loads(text)
+    added = "".join(f"{key} = 0\n" for key in changes if key not in present)
+    text = re.sub(r"(?m)^(?=[^#\n])", added, text, count=1)
+    return edit_settings(text, {(key,): value for key, value in changes.items()})
+
+
+def _build_successor(
+    office: Office, founding: Founding, files: Path, *, keeps_market: bool
+) -> Genesis:
+    genesis = build_genesis(files, founding, office.settings, office.public_key)
+    old, market = office.market, genesis.markets[0]
+    if keeps_market:
+        rehearsal = genesis.rehearsal and replace(genesis.rehearsal, start_s=office.now_s())
+        genesis = replace(genesis, terms=office.terms.terms[:1], rehearsal=rehearsal)
+    if old.mechanism == market.mechanism and not founding.rules:
+        market = replace(market, rules=old.rules, scores=old.scores)
+    market = replace(market, carbon=market.carbon or old.carbon)
+    return replace(genesis, markets=[market], network=genesis.network or office.genesis.network)

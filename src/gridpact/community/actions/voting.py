@@ -1,0 +1,162 @@
+"""Sending a validator's proposals and votes to the ledger of its folder."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from gridpact.community.governance.seats import find_seat
+from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
+from gridpact.community.office import MARKET, SETTINGS, send_with_shared_keys
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Verdict
+from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.days.member_keys import RequestKey, key_requests
+from gridpact.ledger.governance.handlers import OPEN_MAX
+from gridpact.ledger.governance.types import Vote, list_proposals
+from gridpact.ledger.rules.interfaces import rules_version
+from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.client.submission import send, wait_until_current
+from gridpact.node.client.submitter import Author, Written
+from gridpact.node.duty_key import has_duties, open_duty_author
+from gridpact.node.replica.folders import LEDGER
+from gridpact.operations.duty import Context, Request
+from gridpact.operations.governance import enact_proposals
+from gridpact.operations.overdue import read_market_time_s
+from gridpact.operations.view import StoreView, read_ledger
+
+if TYPE_CHECKING:
+    from gridpact.community.governance.drafts import ProposalDraft
+    from gridpact.core.codec import Wire
+    from gridpact.node.signer.keyfile import SigningKey
+
+COMMIT_S = 60
+"""Seconds that a command waits for its transaction to be committed."""
+_ATTEMPTS = 8
+_RACES = (Verdict.NONCE_USED, Verdict.NONCE_AHEAD)
+_EXPLANATIONS = {
+    Verdict.TOO_MANY_PROPOSALS: f"this validator has {OPEN_MAX} open proposals; reject one first",
+    Verdict.PROPOSAL_CLOSED: "voting on it has just ended; see `gridpact proposal list`",
+}
+
+
+def submit_proposal(folder: Path, key: SigningKey, draft: ProposalDraft) -> ProposalSummary:
+    """Open a proposal with this validator's approval, and enact it if that suffices.
+
+    Raises:
+        InputError: the key has no seat, the node does not run, or the proposal is not possible.
+        StoreError: no block was committed in time.
+    """
+    with read_ledger(folder / LEDGER) as view:
+        author, request = _open_author(folder, view, key), draft.build(view)
+        now_s = read_market_time_s(view)
+        for other in list_proposals(view):
+            # A command that is repeated after a timeout must not split the votes.
+            times = other.request.effective_s, request.effective_s
+            if (
+                other.is_open(now_s)
+                and other.request.changes == request.changes
+                and times[0] == times[1]
+            ):
+                text = f"proposal {other.number} has the same changes; approve that one"
+                raise InputError([Problem("proposal", text)])
+    _send(folder, author, Kind.PROPOSE, request)
+    with read_ledger(folder / LEDGER) as view:
+        number = max(item.number for item in list_proposals(view) if item.request == request)
+    return _conclude(folder, author, number)
+
+
+def cast_vote(folder: Path, key: SigningKey, number: int, *, approves: bool) -> ProposalSummary:
+    """Approve or reject a proposal, and enact it if it is now due; raises as `submit_proposal`."""
+    wait_until_current(folder / LEDGER)  # Another validator may have committed it a moment ago.
+    with read_ledger(folder / LEDGER) as view:
+        author, summaries = _open_author(folder, view, key), summarize_proposals(view)
+    summary = next((item for item in summaries if item.number == number), None)
+    if summary is None:
+        numbers = ", ".join(str(item.number) for item in summaries if item.is_open) or "none"
+        raise InputError(
+            [Problem(f"proposal {number}", f"does not exist; open proposals: {numbers}")]
+        )
+    if approves and summary.state == "enacted":
+        return summary  # it passed without this vote, which is not an error
+    if not summary.is_open:
+        text = f"is {summary.state}, so it takes no more votes; make a new proposal"
+        raise InputError([Problem(f"proposal {number}", text)])
+    _send(folder, author, Kind.VOTE, Vote(number, 1 if approves else 0))
+    return _conclude(folder, author, number)
+
+
+def enact_due_proposals(folder: Path, key: SigningKey) -> None:
+    """Enact the proposals that are approved and due; raises as `submit_proposal`."""
+    with read_ledger(folder / LEDGER) as view:
+        author = _open_author(folder, view, key)
+    while _enact_next(folder, author):
+        pass
+
+
+def _open_author(folder: Path, view: StoreView, key: SigningKey) -> Author:
+    if (version := rules_version(rules_of(view.genesis), view)) < GOVERNANCE_SINCE:
+        text = (
+            f"its ledger has rules version {version}, but proposals need version {GOVERNANCE_SINCE}"
+        )
+        raise InputError([Problem(str(folder), f"{text}; see `gridpact manual governance`")])
+    if (name := find_seat(view, key.public)) is None:
+        names = ", ".join(get_seats(view.genesis, view).list_active())
+        text = f"its key {key.public.hex()} has no vote; the validators that vote are {names}"
+        raise InputError([Problem(str(folder), text)])
+    return Author(name, key.sign)
+
+
+def _submit(folder: Path, author: Author, kind: Kind, body: Wire) -> Verdict:
+    """Send a transaction, and retry if the node's duties, which share the key, used its nonce."""
+    verdict = Verdict.NONCE_USED
+    for _ in range(_ATTEMPTS):
+        [verdict] = send(folder / LEDGER, [Written(author, kind, body, None)], COMMIT_S)
+        if verdict not in _RACES:
+            break
+    return verdict
+
+
+def _send(folder: Path, author: Author, kind: Kind, body: Wire) -> None:
+    if (verdict := _submit(folder, author, kind, body)) != Verdict.ACCEPTED:
+        text = _EXPLANATIONS.get(verdict, f"the ledger rejected it with {verdict.name}; try again")
+        raise InputError([Problem("proposal", text)])
+
+
+def _enact_next(folder: Path, author: Author) -> bool:
+    """Enact the oldest due proposal without waiting for the node; return whether that succeeded."""
+    with read_ledger(folder / LEDGER) as view:
+        context = Context(view, view.genesis.markets[0], author.party, read_market_time_s(view))
+        due = next((step for step in enact_proposals(context) if isinstance(step, Request)), None)
+    # A rejection is no error, because a duty may have enacted the proposal already.
+    return due is not None and _submit(folder, author, due.kind, due.body) == Verdict.ACCEPTED
+
+
+def _conclude(folder: Path, author: Author, number: int) -> ProposalSummary:
+    """Enact a due proposal, and return the summary of proposal `number`."""
+    _enact_next(folder, author)
+    with read_ledger(folder / LEDGER) as view:
+        return next(item for item in summarize_proposals(view) if item.number == number)
+
+
+def approve_key(home: Path, member_id: str, public_key: bytes) -> None:
+    """Approve the replacement of a member's own key, with the duty key of a fellow validator.
+
+    Raises:
+        InputError: the folder is not a fellow validator's, or the office has not announced the key.
+    """
+    if (home / SETTINGS).is_file() or not has_duties(home):
+        text = "is not the folder of a fellow validator; the office cannot approve its own request"
+        raise InputError([Problem(str(home), text)])
+    with read_ledger(home / LEDGER) as view:
+        author = open_duty_author(home, dict(view.store.entries()))
+        requests = key_requests(view, member_id, MARKET)
+    if not any(request.public_key == public_key for request in requests):
+        text = (
+            f"the office has not announced the key {public_key.hex()} for this member; compare id "
+            "and key with the member, and do not approve a key that only the office gave you"
+        )
+        raise InputError([Problem(member_id, text)])
+    approval = RequestKey(MARKET, member_id, public_key, 0)
+    send_with_shared_keys(home, [Written(author, Kind.REQUEST_KEY, approval, None)])

@@ -1,0 +1,253 @@
+"""Invoices that an organiser issues in sellers' names: one for each seller, buyer and month."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+from functools import cache, cached_property, partial
+from itertools import groupby
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.community.bill_items import get_day, get_energy_wh, get_purpose
+from gridpact.community.contracts.records import find_holding
+from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.invoicing.references import make_reference, parse_issuer
+from gridpact.community.invoicing.types import Day, Document, Line, Party, Vat
+from gridpact.community.membership.contract_parties import list_contracts
+from gridpact.community.membership.directory import read_people
+from gridpact.community.periods.billing import ComparedEnergy, Row
+from gridpact.community.periods.documents import (
+    check_draft,
+    make_writer,
+    party_of,
+    read_days,
+    sum_days,
+)
+from gridpact.community.periods.issue_log import Numbering, issued_documents, name_bill
+from gridpact.community.periods.payment_terms import apply_payment_terms
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import BillLine, LineKind
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import days_between
+from gridpact.ledger.rules.keys import bill_key
+from gridpact.ledger.supply.bills import parse_contract
+from gridpact.ledger.supply.types import SupplyContract
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from datetime import date
+
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+    from gridpact.community.periods.bill_lines import BillLines
+    from gridpact.node.storage.store import LedgerStore
+
+GIFT = Message("This energy is a gift. Nothing is charged for it.")
+CORRECTED = Message("Correction: readings or contracts of that day were added or changed later.")
+MIXED_PAYMENT = Message(
+    "Not all of these contracts are paid through the organiser, "
+    "so the whole invoice is settled directly with the seller."
+)
+
+
+def draft_seller_bills(
+    store: LedgerStore, index: BillLines, office: Office, period: str, issue_date: date, code: str
+) -> Iterator[ClosedBill]:
+    """Yield a closed bill for each seller and buyer, with an invoice unless its energy is zero.
+
+    Args:
+        code: the period's check code.
+    Raises:
+        InputError: details that the law or the bank requires are missing; it names all of them.
+    """
+    people = {person.id: person for person in read_people(office.folder) if not person.is_forgotten}
+    pairs = [(seller, buyer) for buyer in people for seller in index.list_sellers(buyer, period)]
+    keys = [bill_key(buyer, name_bill(period, seller)) for seller, buyer in pairs]
+    invoices = SellerInvoices(office, period, issue_date)
+    get_numbering = cache(partial(Numbering, office, issue_date))
+    problems: list[Problem] = []
+    for (seller, buyer), proof in zip(pairs, office.cache.prove(store, keys), strict=True):
+        if seller not in people:  # Nobody can invoice in the name of an erased member.
+            continue
+        lines = index.list_invoiced(buyer, period, seller)
+        try:
+            drafts = invoices.write(people[seller], people[buyer], lines)
+        except InputError as error:
+            problems += error.problems
+            continue
+        numbering = get_numbering(seller)
+        sequence, documents = numbering.next_sequence, []
+        for draft in drafts:
+            number = numbering.take_number()
+            documents.append(
+                replace(draft, number=number, reference=make_reference(number), check_code=code)
+            )
+        documents = apply_payment_terms(documents, office.settings)
+        name = name_bill(period, seller)
+        yield ClosedBill(buyer, sequence, documents, msgspec.json.encode(proof), name)
+    if problems:
+        raise InputError(problems)
+
+
+class SellerInvoices:
+    """Writes the sellers' invoices of a period, without numbers."""
+
+    def __init__(self, office: Office, period: str, issue_date: date) -> None:
+        self._office, self._writer = office, make_writer(office, period, issue_date)
+        self._days = list(days_between(self._writer.first_day, self._writer.last_day))
+
+    @cached_property
+    def _contracts(self) -> dict[str, SupplyContract]:
+        return {contract.id: contract for contract in list_contracts(self._office)}
+
+    @cached_property
+    def _billed_lines(self) -> dict[tuple[str, str], list[Line]]:
+        """The priced lines of the invoices that are not cancelled, by seller and buyer."""
+        issued = issued_documents(self._office)
+        lines: dict[tuple[str, str], list[Line]] = defaultdict(list)
+        cancelled = {document.cancels for _, _, document in issued}
+        for _, buyer, document in issued:
+            if document.organiser and not document.cancels and document.number not in cancelled:
+                priced = (line for line in document.lines if line.price_micro)
+                lines[parse_issuer(document.number), buyer] += priced
+        return lines
+
+    def write(self, seller: Person, buyer: Person, lines: Sequence[BillLine]) -> list[Document]:
+        """Return a seller's invoice to a buyer, or nothing if the bill lines cancel out.
+
+        Raises:
+            InputError: a detail that the law or the bank requires is missing.
+        """
+        settings, translator = self._office.settings, self._writer.translator
+        lines = [line for line in lines if get_purpose(line) == "invoice"]
+        energies = _sum_energy(lines)
+        if not energies:
+            return []
+        is_gift = not any(price for _, _, price in energies)
+        vats = dict.fromkeys((day for _, day, _ in energies), Vat("O", 0, translator.render(GIFT)))
+        get_vat = (vats if is_gift else self._choose_vats(seller, buyer, vats)).__getitem__
+        contracts = [self._contracts[name] for name in dict.fromkeys(key[0] for key in energies)]
+        # The organiser may collect only what both parties have agreed that it collects.
+        routes = {
+            self._contracts[name].terms.through_organiser for name, _, price in energies if price
+        }
+        through_organiser = routes == {1}
+        _, messages = read_days(self._office, buyer, LineKind.PURCHASE, self._days)
+        if any(day not in self._days for _, day, _ in energies):
+            messages.append(CORRECTED)
+        if len(routes) > 1:
+            messages.append(MIXED_PAYMENT)
+        if plants := _name_points(seller, (contract.terms.plant for contract in contracts)):
+            messages.insert(
+                0, Message("Metering point of the plant: {points}", points=", ".join(plants))
+            )
+        # The organiser's own notes may name its bank account.
+        notes = [*map(translator.render, messages), *(settings.notes if through_organiser else ())]
+        daily_wh = sum_days(lines)
+        compared = [
+            ComparedEnergy(day, energy_wh, settings.get_comparison(day), get_vat(day))
+            for day, energy_wh in daily_wh.items()
+            if energy_wh
+        ]
+        # The seller gets a copy, so the chart omits the rest of the buyer's consumption.
+        days = [Day(day, daily_wh.get(day, 0), 0) for day in self._days]
+        draft = self._writer.write(
+            replace(buyer.member, party=party_of(buyer)),
+            "invoice",
+            list(self._make_rows(energies, get_vat)),
+            days if any(day.community_wh for day in days) else (),
+            compared,
+            notes,
+        )
+        document = replace(
+            draft,
+            seller=self._name_seller(seller, draft.lines),
+            organiser=draft.seller,
+            through_organiser=through_organiser or msgspec.UNSET,
+            account_holder=(not is_gift and seller.member.account_holder) or msgspec.UNSET,
+            mandate=draft.mandate if through_organiser else None,
+            metering_points=_name_points(buyer, (contract.point for contract in contracts)),
+        )
+        check_draft(document, settings.tax)
+        return [document]
+
+    def _choose_vats(self, seller: Person, buyer: Person, days: Iterable[date]) -> dict[date, Vat]:
+        vats = {day: self._get_vat(seller, buyer, day) for day in days}
+        if all(vat.category == "O" for vat in vats.values()):
+            return vats
+        # EN 16931 (BR-O-11) allows no other category beside O. E has the same amounts.
+        return {
+            day: replace(vat, category="E") if vat.category == "O" else vat
+            for day, vat in vats.items()
+        }
+
+    def _get_vat(self, seller: Person, buyer: Person, day: date) -> Vat:
+        # A correction is taxed like the line that it corrects, whatever the status is by now.
+        for line in self._billed_lines[seller.id, buyer.id] if day not in self._days else ():
+            if (line.first_day or day) <= day <= (line.last_day or day):
+                return line.vat
+        settings = self._office.settings
+        vat = settings.tax.get_vat(seller.member.vat, day, settings.language)
+        if vat.category == "AE":
+            text = Message(
+                "The VAT status {status} is for sales to a reseller, but neighbours consume the "
+                "energy. Give this seller another status, such as standard or small_business.",
+                status=seller.member.vat,
+            )
+            raise InputError([Problem(seller.member.name, text)])
+        return vat
+
+    def _name_seller(self, seller: Person, lines: Sequence[Line]) -> Party:
+        """Return a seller with only those details that its invoice needs."""
+        party = party_of(seller)
+        party = replace(party, email=party.email or self._writer.community.email)
+        if all(line.vat.category == "O" for line in lines):
+            party = replace(party, vat_id="", tax_number="")
+        if not any(line.price_micro for line in lines):
+            return replace(party, iban="", bic="")
+        if not (party.street and party.town):
+            text = Message("Invoices in this seller's name need its street and town. Enter them.")
+            raise InputError([Problem(party.name, text)])
+        return party
+
+    def _make_rows(
+        self, energies: dict[tuple[str, date, int], int], get_vat: Callable[[date], Vat]
+    ) -> Iterator[Row]:
+        """Yield a row for each run of days with one contract, price and VAT, then corrections."""
+        translator = self._writer.translator
+
+        def describe(contract: str, price_micro: int) -> str:
+            if price_micro:
+                return translator.gettext("Energy under contract {id}", id=contract)
+            return translator.gettext("Energy as a gift under contract {id}", id=contract)
+
+        current = (key for key in energies if key[1] in self._days)
+        for (contract, price, vat), run in groupby(
+            current, lambda key: (key[0], key[2], get_vat(key[1]))
+        ):
+            days = [day for _, day, _ in run]
+            energy_wh = sum(energies[contract, day, price] for day in days)
+            yield Row(describe(contract, price), energy_wh, price, days[0], days[-1], vat=vat)
+        for (contract, day, price), energy_wh in energies.items():
+            if day not in self._days:
+                text = translator.gettext(
+                    "Correction: {description}", description=describe(contract, price)
+                )
+                yield Row(text, energy_wh, price, day, day, vat=get_vat(day))
+
+
+def _sum_energy(lines: Iterable[BillLine]) -> dict[tuple[str, date, int], int]:
+    """Return the Wh by contract, day and price, in that order and without sums of zero."""
+    sums: dict[tuple[str, date, int], int] = defaultdict(int)
+    for line in lines:
+        price_micro = line.price_sum_micro_per_kwh // 2
+        sums[parse_contract(line), get_day(line), price_micro] += get_energy_wh(line)
+    return {key: energy_wh for key, energy_wh in sorted(sums.items()) if energy_wh}
+
+
+def _name_points(person: Person, points: Iterable[str]) -> tuple[str, ...]:
+    """Return metering points as the grid operator names them, given their ids on the ledger."""
+    holdings = (find_holding(person, point) for point in points)
+    return tuple(dict.fromkeys(holding.point for holding in holdings if holding))

@@ -1,0 +1,52 @@
+"""Versions of the office's database, and the tables that this program's commits have changed."""
+
+from __future__ import annotations
+
+import sqlite3
+from collections import deque
+from pathlib import Path
+
+DATABASE = "office.sqlite"
+REVISION = "office.revision"
+"""File with the number of the last commit, which exposes a lost or outdated database."""
+
+
+Version = tuple[object, ...]
+_commits: deque[tuple[Version, Version, frozenset[str]]] = deque(maxlen=64)
+"""The latest commits, the oldest first: the versions around each, and the tables that it wrote."""
+
+
+def read_version(folder: Path) -> Version | None:
+    """Return a value that changes with every commit and restore; None without a database."""
+    try:
+        revision, status = (folder / REVISION).read_bytes(), (folder / DATABASE).stat()
+    except OSError:  # Reading the database explains the error, if it is one.
+        return None
+    return folder, revision, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+
+
+def record_commit(before: Version | None, after: Version | None, tables: frozenset[str]) -> None:
+    """Remember that a commit of this program changed only these tables."""
+    if before is not None and after is not None:
+        _commits.append((before, after, tables))
+
+
+def is_unchanged(tables: frozenset[str], old: Version, new: Version) -> bool:
+    """Return whether only commits of this program to other tables lie between two versions."""
+    for before, after, written in tuple(_commits):
+        if before == old and old != new and written.isdisjoint(tables):
+            old = after
+    return old == new
+
+
+def watch_tables(db: sqlite3.Connection, *actions: int) -> set[str]:
+    """Return a set that receives each table on which later statements perform one of `actions`."""
+    tables: set[str] = set()
+
+    def note(action: int, table: str | None, *_: object) -> int:
+        if table and action in actions:
+            tables.add(table)
+        return sqlite3.SQLITE_OK
+
+    db.set_authorizer(note)
+    return tables

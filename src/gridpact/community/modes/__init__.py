@@ -1,0 +1,1 @@
+"""The three kinds of community: sharing, trading and contracts."""

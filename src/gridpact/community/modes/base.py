@@ -1,0 +1,204 @@
+"""The questions in which the kinds of community differ.
+
+Everything else is the same for all of them: fees, VAT, corrections, accounts, reminders and books.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from datetime import date
+from typing import Any, ClassVar, Literal, NamedTuple
+
+from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.findings import Finding
+from gridpact.community.invoicing.types import Day, Document, Vat
+from gridpact.community.member_types import Member, Person
+from gridpact.community.membership.changes import warn_about_tariffs
+from gridpact.community.membership.sites import Site
+from gridpact.community.membership.table import TableEntry
+from gridpact.community.office import Office, Task
+from gridpact.community.periods.bill_lines import BillLines
+from gridpact.community.periods.billing import MEMBERSHIP_FEE, Kind, Row
+from gridpact.community.periods.shared_rows import sum_shared_rows
+from gridpact.community.readings.operator_report import Difference
+from gridpact.community.readings.series import Readings
+from gridpact.community.settings import Settings
+from gridpact.core.errors import Problem
+from gridpact.core.model import BillLine
+from gridpact.core.text.translation import Message, Translator
+from gridpact.node.storage.store import LedgerStore
+from gridpact.operations.duty import Overdue
+
+PRICE_FIELDS = ("share", "tariff", "price")
+
+
+class SitePlan(NamedTuple):
+    """The changes to members' plants and connections that a member table makes."""
+
+    tasks: Sequence[Task] = ()
+    buses: Mapping[str, str] = {}
+    """Bus of the grid model by member id; empty without a model."""
+    instructions: Sequence[tuple[Person, dict[str, Any]]] = ()
+    warnings: Sequence[str | Message | Problem] = ()
+
+
+class Mode(ABC):
+    """The rules of one kind of community. A default is the rule that most kinds have."""
+
+    name: ClassVar[str]
+    issuer: ClassVar[Literal["community", "seller"]] = "community"
+    """The party in whose name energy is invoiced, and whose sequence of numbers an invoice has."""
+    setting_keys: ClassVar[frozenset[str]]
+    """The settings that apply here, among those that do not apply in every mode."""
+    price_fields: ClassVar[tuple[str, ...]] = PRICE_FIELDS
+    """The fields in which a metering point has its own share or price."""
+    site_fields: ClassVar[tuple[str, ...]] = ()
+    """The fields about a member's plant and its connection to the grid."""
+    field_hints: ClassVar[Mapping[str, Message]] = {}
+    """Explanations of member fields that differ from the usual ones."""
+    fee_label: ClassVar[Message] = MEMBERSHIP_FEE
+    correction_note: ClassVar[Message] = Message(
+        "Correction: readings or prices of that day were changed later."
+    )
+    imported_state: ClassVar[str] = "settled"
+    """The word for a day whose readings are all imported."""
+
+    def __init__(self, office: Office) -> None:
+        self.office = office
+
+    @classmethod
+    def allows_reverse_charge(cls, settings: Settings) -> bool:
+        """Return whether members can sell under reverse charge, which needs the buyer's id."""
+        return bool(settings.sender.vat_id or settings.sender.register_id)
+
+    @abstractmethod
+    def describe_status(self, people: Sequence[Person], today: date) -> Iterable[str]:
+        """Return the mode's lines of `community status`."""
+
+    def list_overdue_work(self, people: Sequence[Person]) -> list[Overdue]:
+        """Return the work that a market's parties have failed to do in time."""
+        return []
+
+    # Members
+
+    def complete_entry(self, entry: TableEntry) -> TableEntry:
+        """Return an entry of the member table with everything that the office stores of it."""
+        return entry
+
+    def check_members(self, known: Sequence[Person], people: Sequence[Person]) -> None:
+        """Raise InputError unless the `known` members may become `people`."""
+        return
+
+    def warn_about_prices(self, members: Sequence[Member]) -> Iterable[Message]:
+        """Warn about members' tariffs and prices that may be mistakes."""
+        return warn_about_tariffs(self.office.settings, members)
+
+    def warn_about_duties(self) -> list[Message]:
+        """Warn about the legal duties that the stored members have."""
+        return []
+
+    def read_sites(self, people: Sequence[Person]) -> dict[str, Site]:
+        """Return each member's plant and grid bus by id, as the member table states them."""
+        return {
+            person.id: Site(person.member.plant_w, is_household=person.member.is_household)
+            for person in people
+        }
+
+    def plan_sites(self, people: Sequence[Person], entries: Sequence[TableEntry]) -> SitePlan:
+        """Plan the plants and connections of `people`, who begin with the members of `entries`."""
+        return SitePlan()
+
+    def list_erasure_obstacles(self, person: Person) -> Iterable[Message]:
+        """Return the mode's reasons why a member cannot be erased yet."""
+        return ()
+
+    def export_records(self, person: Person) -> dict[str, Any]:
+        """Return a member's records that the ledger's own export lacks, as JSON values."""
+        return {}
+
+    # Days
+
+    def get_first_day(self) -> date:
+        """Return the first day that is billed; `date.min` if the readings decide that."""
+        return date.min
+
+    def is_before_start(self, period: str) -> bool:
+        """Return whether a period is best left open, because nothing can be billed for it yet."""
+        return False
+
+    @abstractmethod
+    def compare_allocation(self, readings: Readings, members: Sequence[Member]) -> list[Difference]:
+        """Return the intervals in which the grid operator's allocation differs from ours."""
+
+    def describe_unbilled_energy(
+        self, people: Sequence[Person], days: Iterable[date], pending: Sequence[Task] = ()
+    ) -> Iterable[Message]:
+        """Describe energy that the grid operator has allocated, but that nobody is billed for.
+
+        Args:
+            pending: transactions that are about to be written.
+        """
+        return ()
+
+    def list_unbilled_days(self) -> list[date]:
+        """Return the days that a market has made final, and that are on no period's bill yet."""
+        return []
+
+    def plan_day_billing(self, pending: Sequence[Task] = ()) -> list[Task]:
+        """Plan the transfer of a market's final days to the bills, after `pending` is written."""
+        return []
+
+    # Documents
+
+    def sum_rows(
+        self,
+        lines: Sequence[BillLine],
+        kind: Kind,
+        period: str,
+        days: Sequence[date],
+        translator: Translator,
+        get_vat: Callable[[date], Vat],
+    ) -> list[Row]:
+        """Return the rows of a document for its bill lines. `days` are the period's billed days."""
+        labels = {name: price.label for name, price in self.office.settings.time_of_day.items()}
+        return sum_shared_rows(lines, kind, translator, days, get_vat, labels)
+
+    def list_notes(
+        self,
+        member: str,
+        kind: Kind,
+        rows: Sequence[Row],
+        days: Sequence[Day],
+        on_readings: Sequence[Message],
+    ) -> Sequence[Message]:
+        """Return the notes of a document that the community issues, given those on its readings."""
+        return on_readings
+
+    def draft_seller_bills(
+        self, store: LedgerStore, index: BillLines, period: str, issue_date: date, code: str
+    ) -> Iterable[ClosedBill]:
+        """Draft the invoices in members' names; `code` is the period's check code."""
+        return ()
+
+    def check_documents(self, period: str, documents: Sequence[Document]) -> Iterable[Finding]:
+        """Return the mode's findings on the drafts of a period."""
+        return ()
+
+    # The move to another ledger
+
+    @abstractmethod
+    def inherit_terms(self, first_day: date) -> dict[str, str]:
+        """Return the terms with which a new market continues the present prices."""
+
+    @abstractmethod
+    def list_move_settings(self, first_day: date) -> dict[str, object]:
+        """Return the settings that keep the days before a new market's first day billable."""
+
+    @abstractmethod
+    def describe_move(self, first_day: str) -> Iterable[str]:
+        """Describe what becomes of the days before a new market's first day."""
+
+    def require_movable(self) -> None:
+        """Raise InputError if a community of this kind cannot move."""
+        return

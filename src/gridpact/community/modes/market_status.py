@@ -1,0 +1,90 @@
+"""The state of a community's market, and the work that is overdue in it."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from datetime import datetime
+from typing import TYPE_CHECKING
+
+from gridpact.community.governance.seats import list_awaiting_vote
+from gridpact.community.membership.keys import describe_pending_keys
+from gridpact.community.office import LEDGER, MARKET, OFFICE, node_command
+from gridpact.community.trading.unit_limits import lacks_limits
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.timetable import Schedule, schedule_key
+from gridpact.node.client.submission import read_peer_status, runs_by_itself
+from gridpact.node.engine.clock import is_stepped
+from gridpact.node.rpc import door_path
+from gridpact.node.rpc.server import is_listening
+from gridpact.operations.duty import Overdue
+from gridpact.operations.overdue import report_overdue_work
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+
+
+def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
+    """Yield lines on the market's clock, its unfinished days, its node, votes and overdue work."""
+
+    def format_time(time_s: int) -> str:
+        return f"{datetime.fromtimestamp(time_s, office.settings.zone):%Y-%m-%d %H:%M}"
+
+    kind = "rehearsal" if office.is_rehearsal else "market"
+    yield f"{office.market.mechanism} {kind}; its time is {format_time(office.now_s())}"
+    schedule = office.value(schedule_key(MARKET), Schedule)
+    if schedule is None or not schedule.last_day:
+        yield f"first trading day: {office.terms.terms[0].first_day}"
+    elif schedule.days:
+        first, last = schedule.days[0].day, schedule.days[-1].day
+        yield f"not final yet: {first}" + (f" to {last}" if last != first else "")
+    if not is_listening(door_path(office.folder)):
+        command = node_command(office.folder, office.genesis)
+        if is_stepped(office.genesis):
+            yield f"the clock is stepped; advance it with `{command}`"
+        else:
+            yield f"! the node is not running; start it: {command}"
+    elif runs_by_itself(office.folder / LEDGER):
+        yield from _describe_network(office)
+    yield from describe_pending_keys(office, people)
+    for item in list_awaiting_vote(office.folder):
+        command = shlex.join(["gridpact", "proposal", "list", str(office.folder)])
+        yield (
+            f"! proposal {item.number} by {item.proposer} needs your vote before "
+            f"{item.expires:%Y-%m-%d %H:%M}; read it: {command}"
+        )
+    for what, since_s, responsible in list_overdue_work(office, people):
+        since = f" since {format_time(since_s)}" if since_s else ""
+        yield f"! overdue{since}: {what}; responsible: {responsible}"
+
+
+def _describe_network(office: Office) -> Iterator[str]:
+    advice = f"see `{shlex.join(['gridpact', 'doctor', str(office.folder)])}`"
+    if (peers := read_peer_status(office.folder)) is None:
+        yield f"! the node does not answer; {advice}"
+        return
+    seats = get_seats(office.genesis, office.view)
+    if absent := sorted(set(seats.list_active()) - {peers.name, *peers.connected}):
+        yield f"! validators that cannot be reached: {', '.join(absent)}; {advice}"
+
+
+def list_overdue_work(office: Office, people: Sequence[Person]) -> list[Overdue]:
+    """Return the market's overdue work, with the names of members."""
+    names = {person.id: person.member.name for person in people if not person.is_forgotten}
+
+    def insert_names(text: str) -> str:
+        # The ledger knows members only by pseudonyms such as m1.
+        return re.sub(r"\bm[0-9]+\b(?!-)", lambda match: names.get(match[0], match[0]), text)
+
+    work = [
+        Overdue(insert_names(what), since_s, insert_names(responsible))
+        for what, since_s, responsible in report_overdue_work(office.folder)
+    ]
+    for person in people:
+        if lacks_limits(office, person):
+            what = f"enter the plant's power of {person.member.name}, who cannot sell without it"
+            work.append(Overdue(what, 0, OFFICE))
+    return work

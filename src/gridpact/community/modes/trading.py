@@ -1,0 +1,110 @@
+"""A community whose members trade in a market, which a node runs slot by slot."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from datetime import date
+
+from gridpact.community.agents import plan_site_instructions
+from gridpact.community.invoicing.types import Day, Vat
+from gridpact.community.member_types import Member, Person
+from gridpact.community.membership.sites import Site
+from gridpact.community.membership.table import TableEntry
+from gridpact.community.modes.base import Mode, SitePlan
+from gridpact.community.modes.market_status import describe_market, list_overdue_work
+from gridpact.community.office import Task
+from gridpact.community.periods.billing import Kind, Row
+from gridpact.community.periods.market_notes import note_market
+from gridpact.community.periods.market_rows import sum_market_rows
+from gridpact.community.readings.operator_report import Difference
+from gridpact.community.readings.series import Readings
+from gridpact.community.trading.connections import plan_connections
+from gridpact.community.trading.market_days import list_unbilled_days, plan_day_billing
+from gridpact.community.trading.sites import read_sites
+from gridpact.community.trading.terms import format_terms
+from gridpact.community.trading.unit_limits import read_registered_w
+from gridpact.core.model import BillLine
+from gridpact.core.text.translation import Message, Translator
+from gridpact.operations.duty import Overdue
+
+
+class Trading(Mode):
+    """The market settles the slots, and the office bills the days that have become final.
+
+    The market ignores members' shares and prices, but the days before its first one use them.
+    """
+
+    name = "trading"
+    setting_keys = frozenset(("terms", "certificates", "sharing_from", "billing", "netting"))
+    site_fields = ("plant", "technology", "bus")
+    correction_note = Message(
+        "Correction: a member's readings or participation on those days changed later, "
+        "which can affect every member's share."
+    )
+    imported_state = "complete"
+
+    def describe_status(self, people: Sequence[Person], today: date) -> Iterable[str]:
+        return describe_market(self.office, people)
+
+    def list_overdue_work(self, people: Sequence[Person]) -> list[Overdue]:
+        return list_overdue_work(self.office, people)
+
+    def read_sites(self, people: Sequence[Person]) -> dict[str, Site]:
+        return read_sites(self.office, people)
+
+    def plan_sites(self, people: Sequence[Person], entries: Sequence[TableEntry]) -> SitePlan:
+        office, instructions = self.office, []
+        for person, entry in zip(people, entries, strict=False):
+            # While the registered power stays, so does a member's own figure for its forecasts.
+            is_known = entry.site.plant_w == read_registered_w(office, person.id)
+            plant_w = 0 if is_known else entry.site.plant_w
+            if wanted := plan_site_instructions(office, person, plant_w):
+                instructions.append((person, wanted))
+        tasks, buses, warnings = plan_connections(office, people, entries)
+        return SitePlan(tasks, buses, instructions, warnings)
+
+    def get_first_day(self) -> date:
+        first_trading_day = date.fromisoformat(self.office.terms.terms[0].first_day)
+        return min(first_trading_day, self.office.settings.sharing_from or date.max)
+
+    def compare_allocation(self, readings: Readings, members: Sequence[Member]) -> list[Difference]:
+        return []  # Trades follow from orders, which no grid operator's key reproduces.
+
+    def list_unbilled_days(self) -> list[date]:
+        return list_unbilled_days(self.office)
+
+    def plan_day_billing(self, pending: Sequence[Task] = ()) -> list[Task]:
+        return plan_day_billing(self.office, pending)
+
+    def sum_rows(
+        self,
+        lines: Sequence[BillLine],
+        kind: Kind,
+        period: str,
+        days: Sequence[date],
+        translator: Translator,
+        get_vat: Callable[[date], Vat],
+    ) -> list[Row]:
+        calendar = self.office.settings.calendar
+        return sum_market_rows(lines, kind, period, calendar, translator, get_vat)
+
+    def list_notes(
+        self,
+        member: str,
+        kind: Kind,
+        rows: Sequence[Row],
+        days: Sequence[Day],
+        on_readings: Sequence[Message],
+    ) -> Sequence[Message]:
+        return [*note_market(self.office, member, kind, rows, days), *on_readings]
+
+    def inherit_terms(self, first_day: date) -> dict[str, str]:
+        present = format_terms(self.office.terms.on(first_day.isoformat()))
+        names = ("retail", "feed_in", "network_fee", "readings", "wait", "correction_days")
+        return {name: present[name] for name in names if name in present}
+
+    def list_move_settings(self, first_day: date) -> dict[str, object]:
+        return {"sharing_from": min(first_day, self.get_first_day())}
+
+    def describe_move(self, first_day: str) -> Iterable[str]:
+        yield f"days that are not traded before {first_day} are shared pro rata"

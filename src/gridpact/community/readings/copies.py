@@ -1,0 +1,144 @@
+"""Erasure of a member's readings from the files that the office keeps beside the ledger.
+
+Files that gridpact wrote are edited, and imported meter files of that member alone are deleted. A
+grid operator's file that also has other members is an original, so the office has to decide on it.
+"""
+
+from __future__ import annotations
+
+import csv
+import io
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.member_types import key_of
+from gridpact.community.readings.import_log import hash_file
+from gridpact.community.readings.inbox import IMPORTED, INBOX
+from gridpact.core.errors import InputError
+from gridpact.core.files import OWNER_ONLY, read_text, write_atomically
+from gridpact.node.storage.tables import store_errors
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from gridpact.community.member_types import Member, Person
+    from gridpact.community.office import Office
+
+REMAINING = "erasure-files.json"
+
+
+class RemainingFile(msgspec.Struct, frozen=True):
+    """A meter file that has, or may have, readings of an erased member."""
+
+    member: str
+    path: str
+    """Path relative to the community's folder."""
+    sha256: str
+
+
+def list_remaining(folder: Path) -> list[RemainingFile]:
+    """Return the files with erased members' readings that nobody has deleted or edited yet."""
+    listed = read_list(folder / REMAINING, RemainingFile)
+    names = {item.path.rpartition("/")[2] for item in listed}
+    # The inbox moves a file to its archive when it is imported or rejected.
+    present = {hash_file(path): path for path in _list_inbox(folder) if path.name in names}
+    return [
+        RemainingFile(item.member, present[item.sha256].relative_to(folder).as_posix(), item.sha256)
+        for item in listed
+        if item.sha256 in present
+    ]
+
+
+def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> None:
+    """Remove a member's readings where that is possible, and record the other files.
+
+    Call it before the member's metering points leave the database, since they identify the files.
+    """
+    from gridpact.community.readings.formats import erase_points
+
+    folder = office.folder
+    others = {key_of(h.point) for p in people if p.id != person.id for h in p.member.points}
+    points = {key_of(holding.point) for holding in person.member.points}
+    if not points:
+        return
+    remaining = [item for item in list_remaining(folder) if item.member != person.id]
+    for path, series in _read_inbox(office, [p.member for p in people], points).items():
+        # A metering point that has changed hands may have the other member's readings in it.
+        is_own = all(owners and owners <= points - others for owners in series)
+        if is_own and path.parent == folder / INBOX / IMPORTED:
+            with store_errors(path):
+                path.unlink()
+        else:
+            name = path.relative_to(folder).as_posix()
+            remaining.append(RemainingFile(person.id, name, hash_file(path)))
+    if remaining or (folder / REMAINING).exists():
+        write_list(folder / REMAINING, remaining)
+    _erase_operator_points(folder, points - others)
+    erase_points(folder, points - others)
+    for path in (folder / "differences").glob("*.csv"):
+        _erase_differences(path, person.member, others)
+
+
+def _list_inbox(folder: Path) -> list[Path]:
+    return sorted(path for path in (folder / INBOX).rglob("*") if path.is_file())
+
+
+def _read_inbox(
+    office: Office, members: Sequence[Member], points: set[str]
+) -> dict[Path, list[set[str]]]:
+    """Return the meter files that may contain `points`, with each series' metering points."""
+    # `status` lists the remaining files, and should not load the readers.
+    from gridpact.community.readings.formats import load_formats
+    from gridpact.community.readings.meter_files import PointFinder
+    from gridpact.energy.metering.reader import read_with_gaps
+    from gridpact.energy.metering.types import ReadOptions
+
+    finder, formats = PointFinder(members), list(load_formats(office.folder).values())
+    options = ReadOptions(office.settings.time_zone, {}, formats, meter_of=finder.identify_column)
+    files = {}
+    for path in _list_inbox(office.folder):
+        try:
+            all_series = read_with_gaps([path], options).series
+        except InputError:
+            with store_errors(path):
+                data = path.read_bytes()
+            text = key_of(path.name + data.decode("latin-1"))
+            # A search cannot rule out a compressed file, nor one that was imported by name.
+            is_opaque = data.startswith((b"PK", b"\x1f\x8b")) or path.parent.name == IMPORTED
+            if is_opaque or any(point in text for point in points):
+                files[path] = [set[str]()]
+            continue
+        series = [{key_of(h.point) for h in finder.find_holdings(item)} for item in all_series]
+        if any(owners & points for owners in series):
+            files[path] = series
+    return files
+
+
+def _erase_operator_points(folder: Path, points: set[str]) -> None:
+    from gridpact.community.readings.operator_points import keep_points, latest_points
+
+    if (report := latest_points(folder)) is not None:
+        energy = {name: days for name, days in report.energy.items() if key_of(name) not in points}
+        keep_points(folder, msgspec.structs.replace(report, energy=energy))
+
+
+def _erase_differences(path: Path, member: Member, others: set[str]) -> None:
+    """Remove the member's rows from a comparison with the grid operator's allocation."""
+    from gridpact.community.csv_files import csv_bytes
+
+    def is_own(start: str = "", point: str = "", *_: str) -> bool:
+        return any(
+            key_of(point) == key_of(holding.point)
+            and (
+                key_of(point) not in others
+                or str(holding.first_day) <= start[:10] <= str(holding.last_day)
+            )
+            for holding in member.points
+        )
+
+    rows = list(csv.reader(io.StringIO(read_text(path))))
+    if len(kept := [row for row in rows if not is_own(*row)]) < len(rows):
+        write_atomically(path, csv_bytes(kept), OWNER_ONLY)

@@ -1,0 +1,175 @@
+"""Billing of a trading community's final days, and the reasons why other days have to wait."""
+
+from __future__ import annotations
+
+import shlex
+from collections import defaultdict
+from datetime import date, datetime, timedelta
+from typing import TYPE_CHECKING, cast
+
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.invoices import select_closed_periods
+from gridpact.community.ledger_days import settled_day
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import MARKET, OFFICE, Task, command_line, node_command
+from gridpact.community.readings.gaps import spans_of
+from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.staleness import simulate
+from gridpact.core.model import BillLine, Phase
+from gridpact.core.text.translation import Message
+from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.days.billing import apply_bill_day, is_due
+from gridpact.ledger.days.trading import day_prices_key
+from gridpact.ledger.days.types import BillDay
+from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.terms import ReadingSource
+from gridpact.ledger.rules.timetable import compute_phase_due_s, list_plans
+from gridpact.ledger.rules.transactions import Kind
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from gridpact.community.office import Office
+
+
+def list_unbilled_days(office: Office) -> list[date]:
+    """Return the days that are final and were never billed."""
+    view, prefix = office.view, day_prices_key(MARKET, "")
+    names = {key.removeprefix(prefix) for key in view.keys(prefix)}
+    names -= {plan.day.day for plan in list_plans(view, office.market)}
+    days = map(date.fromisoformat, sorted(names))
+    return [day for day in days if settled_day(office, day) is None]
+
+
+def plan_day_billing(office: Office, pending: Sequence[Task] = ()) -> list[Task]:
+    """Plan `BILL_DAY` for the final days that are new or have changed.
+
+    Args:
+        pending: transactions that are written just before.
+    """
+    if not (days := sorted([*office.open_days(), *list_unbilled_days(office)])):
+        return []
+    # The database also knows a period whose close was interrupted before it reached the ledger.
+    with read_database(office.folder) as db:
+        ends = [office.settings.days_of(name)[1] for name in select_closed_periods(db)]
+    first_open = max(ends) + timedelta(days=1) if ends else date.min
+    draft = simulate(office, pending)[0].draft(0)
+    bodies = (
+        BillDay(MARKET, day.isoformat(), office.settings.period(max(day, first_open)), 0)
+        for day in days
+        if is_due(draft, office.market, day.isoformat())
+    )
+    return [Task(Kind.BILL_DAY, body, None, f"billing of {body.day}") for body in bodies]
+
+
+def project_billing(
+    office: Office, tasks: Sequence[Task]
+) -> tuple[Office, dict[str, list[BillLine]]]:
+    """Simulate a plan of `plan_day_billing`; return the resulting `Office` and bill lines."""
+    lines: dict[str, list[BillLine]] = defaultdict(list)
+    if not tasks:
+        return office, lines
+    state, rules = simulate(office, ())[0], rules_of(office.genesis)
+    for task in tasks:
+        draft = state.draft(0)
+        apply_bill_day(Claimed(rules, draft, OFFICE, b""), cast("BillDay", task.body), None)
+        for key, values in draft.records:
+            lines[key] += cast("Sequence[BillLine]", values)
+        draft.commit()
+    return office.with_entries(state.entries), lines
+
+
+def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]:
+    """Say for each span of days why it cannot be billed, and who has to act."""
+    view, now_s = office.view, office.now_s()
+    plans = {plan.day.day: plan for plan in list_plans(view, office.market)}
+    reasons: dict[date, list[str]] = {}
+    final_s: dict[date, int] = {}
+    imported = _find_imported_days(office, days)
+    for day in days:
+        if (plan := plans.get(day.isoformat())) is None:
+            is_final = day_prices_key(MARKET, day.isoformat()) in office.entries
+            reason = "unbalanced" if is_final else "tariff"
+        elif plan.day.count(Phase.DELIVERED) < plan.day.slots:
+            reason = "phases"
+        elif plan.day.count(Phase.METERED) < plan.day.slots:
+            reason = "imported" if day in imported else "readings"
+            final_s[day] = plan.readings_deadline_s
+        else:
+            final_s[day] = compute_phase_due_s(view, plan, Phase.FINAL, plan.day.start_s)
+            reason = "deadline" if final_s[day] > now_s else "phases"
+        reasons[day] = [reason]
+    for first, last, (reason,) in spans_of(reasons):
+        span = (
+            first
+            if first == last
+            else Message("{first} to {last}", context="period", first=first, last=last)
+        )
+        moment = datetime.fromtimestamp(final_s.get(last, now_s), office.settings.zone)
+        why = _explain(office, reason, moment)
+        yield Message("Not final: {days}. {reason}", days=span, reason=why)
+
+
+def _find_imported_days(office: Office, days: Sequence[date]) -> set[date]:
+    """Return the days that are billed from imported meter files and have all members' readings."""
+    waiting = settling(office, read_people(office.folder), days, {}).waiting
+    return {
+        day
+        for day in set(days).difference(waiting)
+        if office.terms.on(day.isoformat()).readings is ReadingSource.METERING_OPERATOR
+    }
+
+
+def _explain(office: Office, reason: str, final: datetime) -> Message:
+    node = node_command(office.folder, office.genesis)
+    return {
+        "tariff": Message(
+            "The price authority has set no tariff yet. Start its node: `{command}`", command=node
+        ).in_browser(
+            Message(
+                "The market has no tariff for these days yet. Keep the server unlocked and running."
+            )
+        ),
+        "phases": Message(
+            "The operator has not finished the slots. Start its node: `{command}`", command=node
+        ).in_browser(
+            Message("The market has not finished these days. Keep the server unlocked and running.")
+        ),
+        "readings": Message(
+            "The metering operator has not reported all readings. Import the missing ones with "
+            "`{command}`, and keep the node running; after the deadline it sends estimates.",
+            command=command_line("import", office.folder, "FILE"),
+        ).in_browser(
+            Message(
+                "Readings are missing. Upload them on the Readings page. After the "
+                "deadline, the market estimates them."
+            )
+        ),
+        "imported": Message(
+            "All readings are imported. The node has to run until {day}, {time}, when they become "
+            "final: `{command}`",
+            day=final.date(),
+            time=f"{final:%H:%M}",
+            command=node,
+        ).in_browser(
+            Message("All readings are imported. They become final on {time}.", time=final)
+        ),
+        "deadline": Message(
+            "The operator's node waits for later readings and carbon figures until {day}, {time}.",
+            day=final.date(),
+            time=f"{final:%H:%M}",
+        ).in_browser(
+            Message(
+                "The market waits for later readings and carbon figures until {time}.", time=final
+            )
+        ),
+        "unbalanced": Message(
+            "The ledger's records of the members do not add up. Check it with `{command}`.",
+            command=shlex.join(["gridpact", "audit", str(office.folder)]),
+        ).in_browser(
+            Message(
+                "The ledger's records of the members do not add up. Run an audit on the "
+                "Network page."
+            )
+        ),
+    }[reason]

@@ -1,0 +1,126 @@
+"""Write the books of a year into one folder."""
+
+from __future__ import annotations
+
+import re
+from functools import cache, partial
+from typing import TYPE_CHECKING
+
+from gridpact.community.views.books import reports
+from gridpact.community.views.books.entries import list_entries
+from gridpact.community.views.books.invoice_list import list_invoices
+from gridpact.community.views.books.letters import (
+    compose_account_statement,
+    compose_producer_statement,
+)
+from gridpact.community.views.books.pdf import Letter, write_pdf
+from gridpact.community.views.books.result import compute_result
+from gridpact.community.views.books.sales import compute_sales_statements
+from gridpact.community.views.books.sales_letter import compose_sales_statement, write_sales_csv
+from gridpact.community.views.books.statements import (
+    AccountStatement,
+    compute_account_statements,
+    compute_producer_statements,
+)
+from gridpact.community.views.books.tables import Table, mark_rehearsal, write_csv, write_workbook
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically, written_aside
+from gridpact.core.text.translation import Message, Translator
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from datetime import date
+    from pathlib import Path
+
+    from gridpact.community.office import Office
+    from gridpact.community.views.books.records import Records
+
+_OWN_PATH = re.compile(
+    r"(result\.pdf|books\.xlsx|journal\.csv|invoices\.csv|accounts|producers|sellers"
+    r"|(accounts|producers|sellers)/\d+-m\d+[\w-]*\.pdf|sellers/\d+-m\d+[\w-]*\.csv)"
+)
+
+
+def export_year(
+    office: Office,
+    records: Records,
+    year: int,
+    out: Path,
+    today: date,
+    progress: Callable[[int, int], None] = lambda *_: None,
+) -> list[str]:
+    """Replace `out` with the year's books, and return the names of the files.
+
+    Raises:
+        InputError: `out` contains anything but earlier books, or a PDF cannot be rendered.
+    """
+    paths = (path.relative_to(out).as_posix() for path in out.rglob("*"))
+    if out.is_file() or not all(map(_OWN_PATH.fullmatch, paths)):
+        text = Message("This folder contains other files, which would be lost. Choose a new one.")
+        raise InputError([Problem(str(out), text)])
+    files = list_files(office, records, year, today)
+    # Resolved, because the temporary folder is named after the target, and "." has no name.
+    with written_aside(out.resolve()) as aside:
+        for done, (name, render) in enumerate(files.items(), start=1):
+            make_folder((aside / name).parent)
+            write_atomically(aside / name, render(), OWNER_ONLY)
+            progress(done, len(files))
+    return list(files)
+
+
+def list_files(
+    office: Office, records: Records, year: int, today: date
+) -> dict[str, Callable[[], bytes]]:
+    """Return the names of the year's files, each with the function that renders it."""
+    settings = office.settings
+    translator = Translator(settings.language, settings.country)
+    summary = reports.describe_result(compute_result(records, year), settings.currency)
+    title = Message("Annual accounts {year}", year=str(year))
+    accounts = list_active_accounts(records, year)
+
+    @cache
+    def list_sheets() -> list[Table]:
+        invoices = [row for row in list_invoices(office, records, today) if row.day.year == year]
+        sheets = [
+            reports.tabulate_journal(records, year),
+            reports.tabulate_invoices(invoices),
+            reports.tabulate_entries(
+                [row for row in list_entries(records) if row.day.year == year]
+            ),
+            reports.tabulate_member_balances(accounts),
+            *(part for part in summary if isinstance(part, Table)),
+        ]
+        return list(map(mark_rehearsal, sheets)) if office.is_rehearsal else sheets
+
+    files: dict[str, Callable[[], bytes]] = {
+        "result.pdf": partial(write_pdf, office, Letter(title, today, None, summary)),
+        "books.xlsx": lambda: write_workbook(list_sheets(), translator),
+        "journal.csv": lambda: write_csv(list_sheets()[0], translator),
+        "invoices.csv": lambda: write_csv(list_sheets()[1], translator),
+    }
+    for account in accounts:
+        letter = compose_account_statement(records, account, today)
+        name = name_file(year, account.member, account.name)
+        files[f"accounts/{name}"] = partial(write_pdf, office, letter)
+    for producer in compute_producer_statements(records, year):
+        letter = compose_producer_statement(records, producer, today)
+        name = name_file(year, producer.member, producer.name)
+        files[f"producers/{name}"] = partial(write_pdf, office, letter)
+    for sales in compute_sales_statements(office, str(year)):
+        seller = records.parties[sales.seller]
+        letter = compose_sales_statement(settings, sales, seller, today)
+        name = f"sellers/{name_file(year, sales.seller, seller.name)}"
+        files[name] = partial(write_pdf, office, letter)
+        files[f"{name[:-4]}.csv"] = partial(write_sales_csv, office, sales, translator)
+    return files
+
+
+def list_active_accounts(records: Records, year: int) -> list[AccountStatement]:
+    """Return the statements of the members with a movement or a balance."""
+    statements = compute_account_statements(records, year).values()
+    return [statement for statement in statements if statement.lines or statement.opening_cents]
+
+
+def name_file(year: int, member: str, name: str) -> str:
+    """Return the file name of a member's statement."""
+    return "-".join([str(year), member, *re.findall(r"\w+", name[:40])]) + ".pdf"

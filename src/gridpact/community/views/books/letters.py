@@ -1,0 +1,121 @@
+"""The content of members' letters: account statements, producers' statements and reminders."""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import TYPE_CHECKING
+
+from gridpact.community.views.books import labels
+from gridpact.community.views.books.pdf import Letter, Transfer
+from gridpact.community.views.books.tables import Cell, Cents, Table
+from gridpact.core.text.translation import Energy, Message, Money, Translator
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from gridpact.community.database.reminders import Reminder
+    from gridpact.community.views.books.records import Records
+    from gridpact.community.views.books.statements import AccountStatement, ProducerStatement
+
+
+def compose_account_statement(records: Records, statement: AccountStatement, today: date) -> Letter:
+    """Return a member's account statement with a running balance."""
+    balance_cents, year = statement.opening_cents, statement.year
+    rows: list[list[Cell]] = [[date(year, 1, 1), "", labels.OPENING, "", Cents(balance_cents)]]
+    for line in statement.lines:
+        balance_cents += line.cents
+        amounts = Cents(line.cents), Cents(balance_cents)
+        rows.append([line.day, line.number, labels.KINDS[line.kind], *amounts])
+    end = min(today, date(year, 12, 31))
+    header = (labels.DATE, labels.DOCUMENT, labels.DESCRIPTION, labels.AMOUNT, Message("Balance"))
+    total = (end, "", labels.CLOSING, "", Cents(statement.closing_cents))
+    amount = Money(abs(statement.closing_cents) * NANO_PER_CENT, records.settings.currency)
+    if statement.closing_cents > 0:
+        summary = Message("On {day}, you owed the community {amount}.", day=end, amount=amount)
+    elif statement.closing_cents < 0:
+        summary = Message("On {day}, the community owed you {amount}.", day=end, amount=amount)
+    else:
+        summary = Message("On {day}, your account was settled.", day=end)
+    title = Message("Account statement {year}", year=str(year))
+    table = Table(Message("Documents and payments"), header, rows, total)
+    return Letter(title, today, records.parties[statement.member], [table, summary])
+
+
+def compose_producer_statement(
+    records: Records, statement: ProducerStatement, today: date
+) -> Letter:
+    """Return a producer's annual statement."""
+    translator = Translator(records.settings.language, records.settings.country)
+    rows: list[list[Cell]] = [
+        [
+            note.number,
+            translator.format_period(note.first_day, note.last_day),
+            *_list_amounts(note.energy_wh, note.net_cents, note.vat_cents),
+        ]
+        for note in statement.credit_notes
+    ]
+    header = (
+        *(labels.DOCUMENT, labels.PERIOD, Message("Energy")),
+        *(labels.NET, labels.VAT, labels.TOTAL),
+    )
+    amounts = _list_amounts(statement.energy_wh, statement.net_cents, statement.vat_cents)
+    credit_notes = Message("Credit notes")
+    payments: list[list[Cell]] = [
+        [Message("Owed to you at the start of the year"), Cents(statement.opening_cents)],
+        [credit_notes, amounts[-1]],
+        [labels.KINDS["payout"], Cents(-statement.paid_cents)],
+    ]
+    if statement.set_off_cents:
+        payments.append([labels.KINDS["set_off"], Cents(-statement.set_off_cents)])
+    if statement.written_off_cents:
+        payments.append([labels.KINDS["write_off"], Cents(-statement.written_off_cents)])
+    end = min(today, date(statement.year, 12, 31))
+    closing = (Message("Owed to you on {day}", day=end), Cents(statement.closing_cents))
+    parts: list[Table | Message] = [
+        Table(credit_notes, header, rows, (labels.TOTAL, "", *amounts)),
+        Table(Message("Payouts"), (labels.DESCRIPTION, labels.AMOUNT), payments, closing),
+        Message(
+            "Credit notes count in the year of their date, and payouts in the year in which the "
+            "bank booked them. Cancellations are negative. This statement is not an invoice."
+        ),
+    ]
+    title = Message("Annual statement of your feed-in {year}", year=str(statement.year))
+    return Letter(title, today, records.parties[statement.member], parts)
+
+
+def _list_amounts(energy_wh: int, net_cents: int, vat_cents: int) -> list[Cell]:
+    return [Energy(energy_wh), Cents(net_cents), Cents(vat_cents), Cents(net_cents + vat_cents)]
+
+
+def name_reminder(level: int) -> Message:
+    """Return the title of a reminder."""
+    titles = Message("Payment reminder"), Message("Second reminder"), Message("Final reminder")
+    return titles[level - 1]
+
+
+def compose_reminder(records: Records, reminder: Reminder, known_until: date | None) -> Letter:
+    """Return a reminder; `known_until` is the day of the latest imported bank entry."""
+    rows: list[list[Cell]] = []
+    transfers = []
+    for item in reminder.items:
+        document = records.documents[item.number].document
+        rows.append([item.number, document.issued, document.due, Cents(item.cents)])
+        # One transfer for each invoice, so that the payment can be matched by its reference.
+        transfers.append(Transfer(item.cents, document.reference))
+    header = (labels.DOCUMENT, labels.DATE, labels.DUE, labels.OPEN)
+    parts: list[Message | Table | Transfer] = [
+        Message(
+            "We have not yet received your payment for the following invoice. "
+            "Please transfer the open amount by {day}.",
+            "We have not yet received your payment for the following invoices. "
+            "Please transfer each open amount with its own reference by {day}.",
+            count=len(rows),
+            day=reminder.due,
+        ),
+        Table(Message("Open amounts"), header, rows, (labels.TOTAL, "", "", Cents(reminder.cents))),
+        *transfers,
+    ]
+    if known_until:
+        parts.append(Message("Payments up to {day} are included.", day=known_until))
+    parts.append(Message("If you have paid in the meantime, please disregard this letter."))
+    member = records.parties[reminder.member]
+    return Letter(name_reminder(reminder.level), reminder.day, member, parts)

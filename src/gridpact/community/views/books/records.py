@@ -1,0 +1,103 @@
+"""One consistent snapshot of the journal with its vouchers, from which all reports are computed."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from sqlite3 import Connection
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.cache import cache_query
+from gridpact.community.database.invoices import select_documents, select_owners
+from gridpact.community.database.journal import select_journal
+from gridpact.community.database.other_entries import select_vouchers
+from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.membership.directory import read_people
+from gridpact.community.periods.issue_log import MemberDocument
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from gridpact.community.database.journal import JournalRow
+    from gridpact.community.database.other_entries import Entry
+    from gridpact.community.invoicing.types import Document, Party
+    from gridpact.community.office import Office
+    from gridpact.community.settings import Settings
+
+
+@dataclass(frozen=True, slots=True)
+class Records:
+    """The office's records at one moment."""
+
+    settings: Settings
+    journal: list[JournalRow]
+    """All postings, in order of day."""
+    documents: dict[str, MemberDocument]
+    """The documents whose money passes through the community, by number, in order of issue."""
+    entries: dict[str, Entry]
+    """Bank and cash entries, by voucher."""
+    parties: dict[str, Party]
+    """Members by id. An erased member has the name and address of its last document."""
+    owners: dict[str, str]
+    """The member that pays or is paid, by payment reference."""
+
+    @property
+    def own_documents(self) -> list[MemberDocument]:
+        """The documents to which the community is a party, unlike those in sellers' names."""
+        return [item for item in self.documents.values() if not item.document.organiser]
+
+    def documents_of_year(self, year: int) -> list[MemberDocument]:
+        """Return the community's own documents that are dated in a year."""
+        return [item for item in self.own_documents if item.document.issued.year == year]
+
+    def find_member(self, name: str) -> str:
+        """Return the id of the member with this id, member number or name.
+
+        Raises:
+            InputError: no member matches, or several do.
+        """
+        matches = [key for key, party in self.parties.items() if name in (party.id, party.name)]
+        if name in self.parties:
+            return name
+        if len(matches) == 1:
+            return matches[0]
+        text = Message("No member has this name or number. See the member table.")
+        if matches:
+            choices = (
+                f"{party.id} ({', '.join(filter(None, (party.name, party.town)))}, id {key})"
+                for key in matches
+                for party in (self.parties[key],)
+            )
+            text = Message(
+                "Several members match. Give the member number or id: {members}.",
+                members="; ".join(choices),
+            )
+        raise InputError([Problem(name, text)])
+
+
+@cache_query
+def _read_vouchers(
+    db: Connection,
+) -> tuple[list[MemberDocument], list[JournalRow], dict[str, Entry], dict[str, str]]:
+    issued = [MemberDocument(*item) for item in select_documents(db)]
+    return issued, select_journal(db), select_vouchers(db), select_owners(db)
+
+
+def read_records(office: Office) -> Records:
+    """Read the snapshot. Its members may be newer than its other records."""
+    issued, journal, entries, owners = _read_vouchers(office.folder)
+    people = read_people(office.folder)
+    documents = {item.document.number: item for item in issued if not item.document.is_direct}
+    parties = {parse_issuer(d.number): d.seller for _, _, d in issued if d.organiser}
+    parties |= {member: document.member for _, member, document in issued}
+    parties |= {person.id: person.member.party for person in people if not person.is_forgotten}
+    return Records(office.settings, list(journal), documents, dict(entries), parties, dict(owners))
+
+
+def sign_of(document: Document) -> int:
+    """Return -1 for a cancellation, which prints the amounts that it reverses, and 1 otherwise."""
+    return -1 if document.cancels else 1
+
+
+def charges_vat(settings: Settings) -> bool:
+    """Return whether the community's current status makes it charge and deduct VAT."""
+    return settings.general_profile.get_status(settings.vat).category == "S"

@@ -1,0 +1,195 @@
+"""The books as tables, which terminal, PDF, CSV and XLSX share."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.journal import Account
+from gridpact.community.views.books import labels
+from gridpact.community.views.books.tables import Cell, Cents, Table
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.community.views.books.entries import EntryRow
+    from gridpact.community.views.books.invoice_list import InvoiceRow
+    from gridpact.community.views.books.records import Records
+    from gridpact.community.views.books.result import YearResult
+    from gridpact.community.views.books.statements import AccountStatement
+
+
+def tabulate_journal(records: Records, year: int) -> Table:
+    """Return the year's postings."""
+    rows: list[list[Cell]] = []
+    for row in records.journal:
+        if row.day.year == year:
+            entry, member = records.entries.get(row.voucher), records.parties.get(row.member)
+            accounts = labels.ACCOUNTS[row.debit], labels.ACCOUNTS[row.credit]
+            texts = (entry.category, entry.text) if entry else ("", row.text)
+            party = row.member, member.name if member else "", row.reference
+            rows.append([row.day, row.voucher, *accounts, Cents(row.cents), *party, *texts])
+    header = (
+        *(labels.DATE, labels.VOUCHER, labels.DEBIT, labels.CREDIT, labels.AMOUNT),
+        *(Message("Member id"), labels.MEMBER, labels.REFERENCE, labels.CATEGORY, labels.TEXT),
+    )
+    return Table(Message("Journal"), header, rows)
+
+
+def tabulate_invoices(invoices: Sequence[InvoiceRow], *, is_brief: bool = False) -> Table:
+    """Return the list of documents; the brief form fits a terminal."""
+    header = (
+        *(labels.DOCUMENT, Message("Kind"), labels.MEMBER, labels.PERIOD, labels.DATE, labels.DUE),
+        *(labels.REFERENCE, labels.NET, labels.VAT, labels.TOTAL, labels.OPEN, labels.STATE),
+    )
+    rows: list[list[Cell]] = [
+        [
+            *(row.number, name_kind(row), row.name, row.period, row.day, row.due),
+            row.reference,
+            *map(Cents, (row.net_cents, row.vat_cents, row.total_cents, row.open_cents)),
+            labels.STATES[row.state],
+        ]
+        for row in invoices
+    ]
+    omitted = (labels.PERIOD, labels.DATE, labels.REFERENCE, labels.NET, labels.VAT)
+    columns = [index for index, name in enumerate(header) if not (is_brief and name in omitted)]
+    rows = [[row[index] for index in columns] for row in rows]
+    return Table(Message("Invoices"), [header[index] for index in columns], rows)
+
+
+def name_kind(row: InvoiceRow) -> Message:
+    """Return the kind of a document as the lists of invoices name it."""
+    if row.seller and row.kind == "invoice":
+        return labels.SELLERS_INVOICE
+    is_statement = row.bills_penalties and row.kind != "cancellation"
+    return Message("Penalties", context="document") if is_statement else labels.KINDS[row.kind]
+
+
+def tabulate_entries(entries: Sequence[EntryRow]) -> Table:
+    """Return a table of the bank and cash entries that belong to no invoice."""
+    header = (
+        *(labels.VOUCHER, labels.DATE, labels.AMOUNT, labels.STATE, labels.CATEGORY),
+        *(labels.RATE, labels.TEXT),
+    )
+    rows: list[list[Cell]] = [
+        [
+            *(row.voucher, row.day, Cents(row.cents), labels.STATES[row.state], row.category),
+            *(_name_rate(row.vat_permille), row.text),
+        ]
+        for row in entries
+    ]
+    return Table(Message("Other entries"), header, rows)
+
+
+def tabulate_member_balances(statements: Sequence[AccountStatement]) -> Table:
+    """Return the members' balances at the start and the end of the year."""
+    header = (Message("Member id"), labels.MEMBER, labels.OPENING, labels.CLOSING)
+    rows: list[list[Cell]] = [
+        [item.member, item.name, Cents(item.opening_cents), Cents(item.closing_cents)]
+        for item in statements
+    ]
+    return Table(labels.ACCOUNTS[Account.MEMBERS], header, rows)
+
+
+def describe_result(result: YearResult, currency: str) -> list[Table | Message]:
+    """Return the result, the VAT totals and the trial balance, each followed by its notes."""
+    return [
+        _tabulate_result(result),
+        *_list_notes(result, currency),
+        _tabulate_vat(result),
+        *_list_vat_notes(result),
+        _tabulate_balances(result),
+        Message(
+            "Debit balances are positive. The bank account is the sum of the imported "
+            "statements, without any balance from before the first one."
+        ),
+    ]
+
+
+def _tabulate_result(result: YearResult) -> Table:
+    names = labels.ACCOUNTS | {Account.INPUT_VAT: Message("Non-deductible input VAT")}
+    rows: list[list[Cell]] = [
+        [names[row.account], row.category, Cents(row.cents)] for row in result.rows
+    ]
+    title = Message("Result")
+    header = (Message("Account"), labels.CATEGORY, labels.AMOUNT)
+    return Table(title, header, rows, (title, "", Cents(result.result_cents)))
+
+
+def _list_notes(result: YearResult, currency: str) -> list[Message]:
+    notes = []
+    if result.suspense_entries:
+        notes.append(
+            Message(
+                "The result is incomplete: {count} bank entry of {amount} is not assigned yet.",
+                "The result is incomplete: {count} bank entries of {amount} in total are not "
+                "assigned yet.",
+                count=result.suspense_entries,
+                amount=Money(result.suspense_cents * NANO_PER_CENT, currency),
+            )
+        )
+    if result.possible_duplicates:
+        notes.append(
+            Message(
+                "{count} bank entry may be a duplicate and is not in the books yet.",
+                "{count} bank entries may be duplicates and are not in the books yet.",
+                count=result.possible_duplicates,
+            )
+        )
+    if cents := result.from_earlier_years_cents:
+        notes.append(
+            Message(
+                "The result includes {amount} from documents for earlier years' periods.",
+                amount=Money(cents * NANO_PER_CENT, currency),
+            )
+        )
+    if cents := result.billed_later_cents:
+        notes.append(
+            Message(
+                "The result excludes {amount} from documents for this year's periods that are "
+                "dated in a later year.",
+                amount=Money(cents * NANO_PER_CENT, currency),
+            )
+        )
+    return notes
+
+
+def _tabulate_vat(result: YearResult) -> Table:
+    rows: list[list[Cell]] = [
+        [
+            labels.VAT_SIDES[row.side],
+            labels.VAT_CATEGORIES.get(row.category, row.category),
+            *(_name_rate(row.rate_permille), Cents(row.net_cents), Cents(row.vat_cents)),
+        ]
+        for row in result.vat
+    ]
+    header = (Message("Kind"), labels.CATEGORY, labels.RATE, labels.NET, labels.VAT)
+    total = (Message("VAT payable"), "", "", "", Cents(result.vat_payable_cents))
+    return Table(Message("VAT totals"), header, rows, total)
+
+
+def _list_vat_notes(result: YearResult) -> list[Message]:
+    if any(row.category == "AE" and row.side == "purchases" for row in result.vat):
+        return [Message("The VAT that the community owes under reverse charge is not included.")]
+    return []
+
+
+def _tabulate_balances(result: YearResult) -> Table:
+    rows: list[list[Cell]] = [
+        [
+            labels.ACCOUNTS[row.account],
+            *map(Cents, (row.opening_cents, row.debit_cents, row.credit_cents, row.closing_cents)),
+        ]
+        for row in result.balances
+    ]
+    header = (Message("Account"), labels.OPENING, labels.DEBIT, labels.CREDIT, labels.CLOSING)
+    debit_cents = sum(row.debit_cents for row in result.balances)
+    credit_cents = sum(row.credit_cents for row in result.balances)
+    total = (labels.TOTAL, "", Cents(debit_cents), Cents(credit_cents), "")
+    return Table(Message("Trial balance"), header, rows, total)
+
+
+def _name_rate(rate_permille: int) -> Message | str:
+    return Message("{rate}%", rate=Decimal(rate_permille).scaleb(-1)) if rate_permille else ""

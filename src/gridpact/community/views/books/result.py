@@ -1,0 +1,193 @@
+"""The year's VAT totals, result and trial balance. Documents count in the year of their date."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Literal
+
+from gridpact.community.database.journal import REVERSAL, Account
+from gridpact.community.views.books.records import charges_vat, sign_of
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from gridpact.community.invoicing.types import Document
+    from gridpact.community.views.books.records import Records
+
+RESULT_ACCOUNTS = (
+    Account.ENERGY_SALES,
+    Account.FEES,
+    Account.OTHER_INCOME,
+    Account.ENERGY_PURCHASES,
+    Account.OTHER_COSTS,
+    Account.BANK_CHARGES,
+    Account.WRITE_OFFS,
+)
+Side = Literal["sales", "purchases"]
+
+
+@dataclass(frozen=True, slots=True)
+class VatRow:
+    """The sales or purchases with one VAT category and rate."""
+
+    side: Side
+    category: str
+    """Code of EN 16931."""
+    rate_permille: int
+    net_cents: int
+    vat_cents: int
+
+
+@dataclass(frozen=True, slots=True)
+class ResultRow:
+    """Income, if positive, or costs on one account and in one category."""
+
+    account: Account
+    category: str
+    cents: int
+
+
+@dataclass(frozen=True, slots=True)
+class AccountBalance:
+    """A row of the trial balance. A positive balance is a debit balance."""
+
+    account: Account
+    opening_cents: int
+    debit_cents: int
+    credit_cents: int
+    closing_cents: int
+
+
+@dataclass(frozen=True, slots=True)
+class YearResult:
+    """A year's income and costs, profit or loss, VAT totals and trial balance."""
+
+    year: int
+    rows: list[ResultRow]
+    result_cents: int
+    from_earlier_years_cents: int
+    """Net amount of this year's documents for earlier years' periods, which the result includes."""
+    billed_later_cents: int
+    """Net amount of later years' documents for this year's periods, which the result excludes."""
+    suspense_cents: int
+    """Unassigned money at the end of the year; positive if it was received."""
+    suspense_entries: int
+    possible_duplicates: int
+    """Number of bank entries that stay out of the books until a person decides."""
+    vat: list[VatRow]
+    vat_payable_cents: int
+    """Output VAT less deductible input VAT; negative for a refund."""
+    balances: list[AccountBalance]
+
+
+def compute_result(records: Records, year: int) -> YearResult:
+    """Compute a year's profit or loss, VAT totals and trial balance."""
+    amounts: dict[tuple[Account, str], int] = defaultdict(int)
+    suspense: dict[str, int] = defaultdict(int)
+    penalties = Message("Penalties").translate(records.settings.language)
+    for row in records.journal:
+        if row.day.year <= year:
+            suspense[row.voucher] -= row.change_of(Account.SUSPENSE)
+        for account in (row.debit, row.credit):
+            if row.day.year == year and account in RESULT_ACCOUNTS:
+                category = ""
+                if account in {Account.OTHER_INCOME, Account.OTHER_COSTS}:
+                    entry = records.entries.get(row.voucher)  # none for a statement of penalties
+                    category = entry.category if entry else penalties
+                amounts[account, category] -= row.change_of(account)
+    rows = [
+        ResultRow(*key, amounts[key])
+        for key in sorted(amounts, key=lambda key: (RESULT_ACCOUNTS.index(key[0]), key[1]))
+        if amounts[key]
+    ]
+    if lost_cents := _sum_non_deductible_vat(records, year):
+        rows.append(ResultRow(Account.INPUT_VAT, "", -lost_cents))
+    vat = _sum_vat(records, year)
+    payable_cents = sum(row.vat_cents * (1 if row.side == "sales" else -1) for row in vat)
+    documents = [item.document for item in records.own_documents]
+    return YearResult(
+        year=year,
+        rows=rows,
+        result_cents=sum(row.cents for row in rows),
+        from_earlier_years_cents=sum(
+            _net_income(d) for d in documents if d.last_day.year < year == d.issued.year
+        ),
+        billed_later_cents=sum(
+            _net_income(d) for d in documents if d.last_day.year == year < d.issued.year
+        ),
+        suspense_cents=sum(suspense.values()),
+        suspense_entries=sum(cents != 0 for cents in suspense.values()),
+        possible_duplicates=sum(
+            entry.is_possible_duplicate and entry.day.year <= year
+            for entry in records.entries.values()
+        ),
+        vat=vat,
+        vat_payable_cents=payable_cents + lost_cents,
+        balances=_compute_balances(records, year),
+    )
+
+
+def _net_income(document: Document) -> int:
+    return sign_of(document) * document.net_cents * (1 if document.kind == "invoice" else -1)
+
+
+def _sum_vat(records: Records, year: int) -> list[VatRow]:
+    totals: dict[tuple[Side, str, int], list[int]] = defaultdict(lambda: [0, 0])
+    side: Side
+    for _, _, document in records.documents_of_year(year):
+        side = "sales" if document.kind == "invoice" else "purchases"
+        for total in document.vat_totals:
+            sums = totals[side, total.vat.category, total.vat.rate_permille]
+            sums[0] += sign_of(document) * total.net_cents
+            sums[1] += sign_of(document) * total.vat_cents
+    for row in records.journal:
+        entry = records.entries.get(row.voucher)
+        if row.day.year == year and entry and entry.vat_permille:
+            for side, sign, net, vat in _OTHER_ACCOUNTS:
+                sums = totals[side, "S", entry.vat_permille]
+                sums[0] += sign * row.change_of(net)
+                sums[1] += sign * row.change_of(vat)
+    order = sorted(totals, key=lambda key: (key[0] != "sales", -key[2], key[1]))
+    return [VatRow(*key, *totals[key]) for key in order if any(totals[key])]
+
+
+_OTHER_ACCOUNTS: tuple[tuple[Side, int, Account, Account], ...] = (
+    ("sales", -1, Account.OTHER_INCOME, Account.OUTPUT_VAT),
+    ("purchases", 1, Account.OTHER_COSTS, Account.INPUT_VAT),
+)
+
+
+def _sum_non_deductible_vat(records: Records, year: int) -> int:
+    """Return the VAT on credit notes of periods in which the community charged none itself."""
+    # The invoices tell the status at the time, which the settings may no longer have.
+    charged: dict[str, bool] = {}
+    for period, _, document in records.own_documents:
+        if document.purpose == "invoice":
+            is_taxed = any(line.vat.category == "S" for line in document.lines)
+            charged[period] = charged.get(period, False) or is_taxed
+    return sum(
+        sign_of(document) * (document.total_cents - document.net_cents)
+        for period, _, document in records.documents_of_year(year)
+        if document.kind == "self_billed" and not charged.get(period, charges_vat(records.settings))
+    )
+
+
+def _compute_balances(records: Records, year: int) -> list[AccountBalance]:
+    opening, debited, credited = (dict.fromkeys(Account, 0) for _ in range(3))
+    for row in records.journal:
+        if row.day.year < year:
+            # Income and costs start each year at zero.
+            for account, cents in ((row.debit, row.cents), (row.credit, -row.cents)):
+                opening[Account.RETAINED_RESULT if account in RESULT_ACCOUNTS else account] += cents
+        elif row.day.year == year and row.text == REVERSAL:
+            # As negative turnover, so that the bank account's totals equal its statements'.
+            debited[row.credit] -= row.cents
+            credited[row.debit] -= row.cents
+        elif row.day.year == year:
+            debited[row.debit] += row.cents
+            credited[row.credit] += row.cents
+    return [
+        AccountBalance(key, opening[key], debited[key], credited[key], closing)
+        for key in Account
+        if (closing := opening[key] + debited[key] - credited[key]) or debited[key] or credited[key]
+    ]

@@ -1,0 +1,172 @@
+"""Completeness of readings, by day and metering point."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import date, timedelta, tzinfo
+from enum import StrEnum
+from functools import lru_cache
+from itertools import groupby
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.ledger_days import settled_day
+from gridpact.community.membership.contract_parties import restrict_to_contracts
+from gridpact.community.membership.terms import point_id
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import MARKET
+from gridpact.community.readings.gaps import days_with_readings
+from gridpact.energy.tables.calendar import day_bounds, days_between
+from gridpact.ledger.days.trading import TradedDay, traded_key
+from gridpact.ledger.days.types import DayEnergy, DayMarks
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+
+
+_Point = tuple[str, str]
+"""A member id and the id of one of its metering points."""
+
+
+class Coverage(StrEnum):
+    """Completeness of a day's readings, for one meter or for the least complete of several."""
+
+    COMPLETE = "complete"
+    ESTIMATED = "estimated"
+    """Some values are estimates, or the grid operator's substitute or provisional values."""
+    MISSING = "missing"
+
+
+class Meter(NamedTuple):
+    """A metering point, and the member who holds it."""
+
+    member: str
+    """The member's id."""
+    name: str
+    point: str
+
+
+class DayCoverage(NamedTuple):
+    """The meters that take part on a day, and those of them that were not fully measured."""
+
+    day: date
+    meter_count: int
+    estimated: list[Meter]
+    missing: list[Meter]
+
+    @property
+    def state(self) -> Coverage:
+        """The completeness of the day's least complete meter."""
+        if self.missing:
+            return Coverage.MISSING
+        return Coverage.ESTIMATED if self.estimated else Coverage.COMPLETE
+
+    @property
+    def measured_count(self) -> int:
+        """The number of meters that were measured all day."""
+        return self.meter_count - len(self.estimated) - len(self.missing)
+
+
+def find_first_day(office: Office) -> date | None:
+    """Return the first day for which readings are expected; None before the first import."""
+    if (first_day := get_mode(office).get_first_day()) > date.min:
+        return first_day
+    # Billing needs the whole period, also if the first file begins in its middle.
+    periods = {
+        *map(office.settings.period, days_with_readings(office)[:1]),
+        *office.issued_periods(),
+    }
+    return min((office.settings.days_of(name)[0] for name in periods), default=None)
+
+
+def assess_days(
+    office: Office, people: Sequence[Person], first: date, last: date, today: date
+) -> list[DayCoverage]:
+    """Return the completeness of each day that should have readings; today only if it has any."""
+    start = find_first_day(office)
+    if start is None or max(first, start) > min(last, today):
+        return []
+    holdings = [
+        (Meter(person.id, person.member.name, holding.point), point_id(holding.point), holding)
+        for person in restrict_to_contracts(office, people)
+        for holding in person.member.holdings
+    ]
+    starts, ends = (
+        {terms.first_day for *_, terms in holdings},
+        {terms.last_day for *_, terms in holdings},
+    )
+    held: list[tuple[Meter, _Point]] = []
+    points: set[_Point] = set()
+    result = []
+    for day in (days := days_between(max(first, start), min(last, today))):
+        if day == days[0] or day in starts or day - timedelta(days=1) in ends:
+            held = [
+                (meter, (meter.member, key))
+                for meter, key, terms in holdings
+                if terms.first_day <= day <= terms.last_day
+            ]
+            points = {point for _, point in held}
+        coverage, settled = DayCoverage(day, len(held), [], []), settled_day(office, day)
+        # A day that has ended was billed, and its readings and marks have left the state.
+        if settled is None or not settled.ended:
+            read, measured = office.entries.summarize_day("energy", day, _list_read_points)
+            marked = office.entries.summarize_day("marks", day, _list_marked_points)
+            doubtful = (points - measured) | (points & marked)
+            for meter, point in held if doubtful else ():
+                if point in doubtful:
+                    state = (
+                        Coverage.ESTIMATED
+                        if point in read
+                        else _assess_slots(office, meter.member, day)
+                    )
+                    if state is Coverage.MISSING:
+                        coverage.missing.append(meter)
+                    elif state is Coverage.ESTIMATED:
+                        coverage.estimated.append(meter)
+        if held and (day < today or not coverage.missing):
+            result.append(coverage)
+    return result
+
+
+def _list_read_points(energies: Mapping[str, DayEnergy]) -> tuple[set[_Point], set[_Point]]:
+    """Return the metering points that have readings, and those without any estimated value."""
+    read = {(member, item.point) for member, energy in energies.items() for item in energy.points}
+    estimated = {
+        (member, item.point)
+        for member, energy in energies.items()
+        for item in energy.points
+        if item.estimated
+    }
+    return read, read - estimated if estimated else read
+
+
+def _list_marked_points(marks: Mapping[str, DayMarks]) -> set[_Point]:
+    return {(member, item.point) for member, own in marks.items() for item in own.points}
+
+
+def _assess_slots(office: Office, member: str, day: date) -> Coverage:
+    """Assess a day without a file by the member's traded slots, from a device or an estimate."""
+    if office.is_shared(day):
+        return Coverage.MISSING
+    traded = office.value(traded_key(member, MARKET, day.isoformat()), TradedDay)
+    slots, end_s = traded.slots if traded else [], _find_end_s(day, office.settings.zone)
+    if not slots or slots[-1].start_s + office.market.slot_length_s < end_s:
+        # If the day is settled nevertheless, the member joined the market later that day.
+        return Coverage.MISSING if settled_day(office, day) is None else Coverage.COMPLETE
+    return Coverage.ESTIMATED if any(slot.estimated for slot in slots) else Coverage.COMPLETE
+
+
+@lru_cache(maxsize=1)  # All members of a day ask in turn.
+def _find_end_s(day: date, zone: tzinfo) -> int:
+    return day_bounds(day, 1, zone)[0][1]
+
+
+def group_incomplete_days(days: Sequence[DayCoverage]) -> Iterator[tuple[DayCoverage, date]]:
+    """Group consecutive days with equal gaps; yield the first day's coverage and the last date."""
+    runs = groupby(enumerate(days), lambda pair: (pair[1].day - timedelta(pair[0]), pair[1][1:]))
+    for _, pairs in runs:
+        run = [coverage for _, coverage in pairs]
+        if run[0].state is not Coverage.COMPLETE:
+            yield run[0], run[-1].day

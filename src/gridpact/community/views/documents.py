@@ -1,0 +1,53 @@
+"""Issued documents as commands and pages read them, with their design and delivery."""
+
+from gridpact.community.invoicing.labels import name_kind, name_set_off
+from gridpact.community.invoicing.logo import BYTES_MAX, convert_logo
+from gridpact.community.invoicing.payment_code import draw_payment_code
+from gridpact.community.invoicing.pdf import (
+    MissingFontError,
+    draw_first_page,
+    format_address,
+    page_of,
+)
+from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.periods.billing import ComparedEnergy, Prices, price_elsewhere
+from gridpact.community.periods.design import Design, build_sample, read_design, read_logo
+from gridpact.community.periods.issue_log import (
+    DOCUMENTS,
+    MemberDocument,
+    Numbering,
+    issued_documents,
+)
+from gridpact.community.periods.mail import SENT, Letter, Sent, by_hand, compose_body, letters_of
+from gridpact.community.periods.pdf_files import repair_bics
+
+__all__ = [
+    "BYTES_MAX",
+    "DOCUMENTS",
+    "SENT",
+    "ComparedEnergy",
+    "Design",
+    "Letter",
+    "MemberDocument",
+    "MissingFontError",
+    "Numbering",
+    "Prices",
+    "Sent",
+    "build_sample",
+    "by_hand",
+    "compose_body",
+    "convert_logo",
+    "draw_first_page",
+    "draw_payment_code",
+    "format_address",
+    "issued_documents",
+    "letters_of",
+    "name_kind",
+    "name_set_off",
+    "page_of",
+    "parse_issuer",
+    "price_elsewhere",
+    "read_design",
+    "read_logo",
+    "repair_bics",
+]

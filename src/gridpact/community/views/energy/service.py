@@ -1,0 +1,226 @@
+"""The history that pages read, kept current with the ledger."""
+
+from __future__ import annotations
+
+import sqlite3
+from collections import defaultdict
+from collections.abc import Callable
+from contextlib import AbstractContextManager, suppress
+from datetime import date
+from pathlib import Path
+from threading import RLock
+from typing import TYPE_CHECKING, TypeVar
+
+from gridpact.community.ledger_cache import read_stamp
+from gridpact.community.views.energy import cache
+from gridpact.community.views.energy.builder import Builder, NotCachedError
+from gridpact.community.views.energy.changes import ForeignCacheError, follow_ledger, follow_office
+from gridpact.community.views.energy.totals import OfficeTerms
+from gridpact.community.views.energy.types import Slot, Totals, add_totals
+from gridpact.ledger.rules.terms import is_real_market
+from gridpact.node.storage.store import CACHE, delete_cache
+from gridpact.operations.view import StoreView
+
+if TYPE_CHECKING:
+    from gridpact.community.views.snapshot import CommunitySource
+
+RECENT_DAYS = 21
+"""Number of latest days whose slots are computed before a page asks for them."""
+_Result = TypeVar("_Result")
+
+
+class History:
+    """Energy and money of a ledger's members, by day and by slot.
+
+    Ranges include both ends, and omit days and members without settled energy. Every method
+    reflects the ledger's latest block and may compute for a while, so call it from a worker thread.
+    Only `read_public_slots` is fit for visitors of a real community.
+    """
+
+    def __init__(
+        self,
+        ledger: Path,
+        read_ledger: Callable[[], AbstractContextManager[StoreView]],
+        community: CommunitySource | None,
+        *,
+        is_demo: bool,
+    ) -> None:
+        self._ledger, self._read_ledger, self._community = ledger, read_ledger, community
+        self._is_demo = is_demo
+        self._lock = RLock()
+        self._db: sqlite3.Connection | None = None
+        self._followed_office: OfficeTerms | None = None
+        self._followed_stamp: object = None
+
+    def list_days(self, member: str, first: date, last: date) -> dict[date, Totals]:
+        """Return a member's totals of each day, in chronological order."""
+        return self._query(first, last, lambda b: cache.select_days(b.db, member, first, last))
+
+    def sum_member(self, member: str, first: date, last: date) -> Totals:
+        """Return a member's totals over a range of days."""
+        return add_totals(self.list_days(member, first, last).values())
+
+    def sum_members(self, first: date, last: date) -> dict[str, Totals]:
+        """Return each member's totals over a range of days."""
+        return self._query(first, last, lambda builder: cache.sum_members(builder.db, first, last))
+
+    def sum_days(self, first: date, last: date) -> dict[date, Totals]:
+        """Return the community's totals of each day, in chronological order."""
+        return self.list_days(cache.COMMUNITY, first, last)
+
+    def find_span(self, member: str = cache.COMMUNITY) -> tuple[date, date] | None:
+        """Return the first and last day with data of a member, or by default of any member."""
+
+        def find(builder: Builder, order: str) -> date | None:
+            query = f"SELECT day FROM days ORDER BY day {order}"  # noqa: S608
+            for (name,) in builder.db.execute(query).fetchall():
+                day = date.fromisoformat(name)
+                if builder.list_stale_days(day, day):
+                    builder.build_totals(name)
+                if cache.select_days(builder.db, member, day, day):
+                    return day
+            return None
+
+        first, last = self._run(lambda builder: (find(builder, "ASC"), find(builder, "DESC")))
+        return (first, last) if first and last else None
+
+    def read_slots(self, member: str, day: date) -> list[Slot]:
+        """Return a member's settled slots of a day, in chronological order."""
+        return self.read_days(member, [day])[day]
+
+    def read_days(
+        self, member: str, days: list[date], *, hourly: bool = False
+    ) -> dict[date, list[Slot]]:
+        """Return a member's settled slots of several days, or their sums by hour."""
+
+        def read(builder: Builder, day: date) -> list[Slot]:
+            for stale in builder.list_stale_days(day, day):
+                builder.build_totals(stale)
+            builder.build_slots(day.isoformat())
+            return cache.select_slots(builder.db, member, day, hourly=hourly)
+
+        return self._run(lambda builder: {day: read(builder, day) for day in days})
+
+    def read_members_slots(self, day: date) -> dict[int, dict[str, Slot]]:
+        """Return all members' settled slots of a day, by start and member. They are not public."""
+
+        def read(builder: Builder) -> dict[int, dict[str, Slot]]:
+            for stale in builder.list_stale_days(day, day):
+                builder.build_totals(stale)
+            builder.build_slots(day.isoformat())
+            by_start: dict[int, dict[str, Slot]] = defaultdict(dict)
+            query = "SELECT member FROM slots WHERE day = ?"
+            for (member,) in builder.db.execute(query, (day.isoformat(),)).fetchall():
+                if member not in {cache.COMMUNITY, cache.PUBLIC}:
+                    for slot in cache.select_slots(builder.db, member, day, hourly=False):
+                        by_start[slot.start_s][member] = slot
+            return by_start
+
+        return self._run(read)
+
+    def read_community_slots(self, day: date) -> list[Slot]:
+        """Return the exact sums of all members, which are for the office and auditors only."""
+        return self.read_slots(cache.COMMUNITY, day)
+
+    def read_public_slots(self, day: date) -> list[Slot]:
+        """Return the community's sums for visitors and members.
+
+        In a real community, a sum is zero if it would describe fewer than five members or was
+        corrected, and a day has no slots if all its sums are zero or it has ended.
+        """
+        return self.read_public_days([day])[day]
+
+    def read_public_days(self, days: list[date], *, hourly: bool = False) -> dict[date, list[Slot]]:
+        """Return `read_public_slots` for several days, or their sums by hour."""
+        name = cache.COMMUNITY if self.shows_everything else cache.PUBLIC
+        return {
+            day: slots if any(slot.import_wh or slot.export_wh for slot in slots) else []
+            for day, slots in self.read_days(name, days, hourly=hourly).items()
+        }
+
+    @property
+    def shows_everything(self) -> bool:
+        """Whether the members are invented, so that the public sums are complete."""
+        if self._is_demo or self._community:
+            return self._is_demo
+        # A ledger with neither market terms nor memberships is the result of a scenario.
+        with self._read_ledger() as view:
+            market = view.genesis.markets[0].market
+            return not (is_real_market(view, market) or view.keys("membership/"))
+
+    def update(self) -> bool:
+        """Precompute one missing part of the cache; return False if the cache is up to date."""
+
+        def step(builder: Builder) -> bool:
+            if stale := builder.list_stale_days(date.min, date.max):
+                builder.build_totals(stale[0])
+                return True
+            days = [day for (day,) in builder.db.execute("SELECT day FROM community_days")]
+            if any(map(builder.build_slots, sorted(days, reverse=True)[:RECENT_DAYS])):
+                return True
+            for month in {day[:7] for day in days}:
+                cache.sum_month(builder.db, month)
+            return False
+
+        return self._run(step)
+
+    def _query(self, first: date, last: date, select: Callable[[Builder], _Result]) -> _Result:
+        def work(builder: Builder) -> _Result:
+            for day in builder.list_stale_days(first, last):
+                builder.build_totals(day)
+            return select(builder)
+
+        return self._run(work)
+
+    def _run(self, work: Callable[[Builder], _Result]) -> _Result:
+        """Run work on a current cache, which is replaced if it is outdated or unusable."""
+        office = self._community.read().terms if self._community else None
+        with self._lock:
+            try:
+                with suppress(NotCachedError):
+                    return self._read_cache(work, office)
+                return self._transact(work, office, self._ledger / CACHE)
+            except (ForeignCacheError, sqlite3.Error, OSError):
+                self.close()
+            try:
+                delete_cache(self._ledger)
+                return self._transact(work, office, self._ledger / CACHE)
+            except (ForeignCacheError, sqlite3.Error, OSError):  # the disk is read-only or full
+                self.close()
+            return self._transact(work, office, None)
+
+    def _read_cache(
+        self, work: Callable[[Builder], _Result], office: OfficeTerms | None
+    ) -> _Result:
+        """Run work without opening the ledger, if nothing has changed since the last time."""
+        stamp = read_stamp(self._ledger)
+        is_current = stamp == self._followed_stamp and office is self._followed_office
+        if self._db is None or stamp is None or not is_current:
+            raise NotCachedError
+        self._db.execute("BEGIN")
+        with self._db:
+            return work(Builder(self._db, None, office))
+
+    def _transact(
+        self, work: Callable[[Builder], _Result], office: OfficeTerms | None, folder: Path | None
+    ) -> _Result:
+        if self._db is None:
+            with self._read_ledger():  # the cache's folder must not precede a simulation's ledger
+                self._db, self._followed_office = cache.connect(folder), None
+        stamp = read_stamp(self._ledger)
+        # Locking the cache first keeps another server from moving it beyond this snapshot.
+        self._db.execute("BEGIN IMMEDIATE")
+        with self._db, self._read_ledger() as view:
+            follow_ledger(self._db, view)
+            if office is not self._followed_office:
+                follow_office(self._db, office)
+            result = work(Builder(self._db, view, office))
+        self._followed_office, self._followed_stamp = office, stamp
+        return result
+
+    def close(self) -> None:
+        """Close the cache; the next call opens it again."""
+        with self._lock:
+            if self._db is not None:
+                self._db.close()
+                self._db = None

@@ -1,0 +1,133 @@
+"""A member's totals of a day, with the comparison prices that its savings need."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from datetime import date
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.bill_items import get_energy_wh
+from gridpact.community.views.energy.day_table import BOUGHT, OWN_SOLAR, SOLD
+from gridpact.community.views.energy.savings import gain_nano
+from gridpact.community.views.energy.types import Totals
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError
+from gridpact.core.model import BillLine, CarbonStatement, LineKind, SlotState
+from gridpact.core.units import money_nano
+from gridpact.ledger.rules.keys import slot_key
+
+if TYPE_CHECKING:
+    from gridpact.community.settings import Settings
+    from gridpact.community.views.energy.day_source import DaySource
+    from gridpact.community.views.energy.day_table import DayTable, MemberResult
+
+_GRID = (LineKind.GRID_IMPORT, LineKind.GRID_EXPORT)
+
+
+class OfficeTerms(NamedTuple):
+    """The office's records on which savings depend."""
+
+    settings: Settings
+    vat: Mapping[str, str]
+    """VAT status by member."""
+
+
+def sum_exchanges(lines: Iterable[BillLine]) -> tuple[int, int, int, int]:
+    """Return the energy bought from and sold to members, and the amounts paid and earned."""
+    bought_wh = sold_wh = paid_nano = earned_nano = 0
+    for line in lines:
+        if line.kind == LineKind.PURCHASE:
+            bought_wh += get_energy_wh(line)
+            paid_nano -= line.amount_nano
+        elif line.kind == LineKind.SALE:
+            sold_wh += get_energy_wh(line)
+            earned_nano += line.amount_nano
+        elif line.kind == LineKind.TRANSFER:  # microgrids pay for their energy this way
+            paid_nano -= min(line.amount_nano, 0)
+            earned_nano += max(line.amount_nano, 0)
+    return bought_wh, sold_wh, paid_nano, earned_nano
+
+
+def compute_totals(
+    source: DaySource,
+    results: Mapping[str, MemberResult],
+    table: DayTable | None,
+    office: OfficeTerms | None,
+) -> dict[str, Totals]:
+    """Return each member's totals; `table` is None for a day that is shared by a key."""
+    carbon = source.market.carbon
+    mg_per_kwh = office.settings.grid_co2_mg_per_kwh if office else None
+    if mg_per_kwh is None:
+        mg_per_kwh = carbon.supplier_mg_per_kwh if carbon else 0
+    statements = source.read_daily("carbon", CarbonStatement) if carbon and table else {}
+    totals = {}
+    for member, (import_wh, export_wh, lines, is_estimated) in results.items():
+        bought_wh, sold_wh, paid_nano, earned_nano = sum_exchanges(lines)
+        grid_nano = [sum(line.amount_nano for line in lines if line.kind == kind) for kind in _GRID]
+        balance_nano = sum(line.amount_nano for line in lines)
+        statement = statements.get(member)
+        if office is not None:
+            saved_nano = _compute_gain_nano(lines, office, member)
+        elif table is not None:
+            saved_nano = _compare_with_tariff_nano(source, table, member, lines)
+        else:
+            saved_nano = 0  # the comparison prices of a shared day are not on the ledger
+        totals[member] = Totals(
+            import_wh=max(import_wh, bought_wh),
+            export_wh=max(export_wh, sold_wh),
+            bought_wh=bought_wh,
+            sold_wh=sold_wh,
+            own_solar_wh=int(table.members[member][OWN_SOLAR].sum()) if table else 0,
+            paid_nano=paid_nano,
+            earned_nano=earned_nano,
+            grid_paid_nano=-grid_nano[0],
+            grid_earned_nano=grid_nano[1],
+            fees_nano=earned_nano - paid_nano + sum(grid_nano) - balance_nano,
+            saved_nano=saved_nano,
+            grid_co2_ug=bought_wh * mg_per_kwh,
+            traced_wh=statement.load_wh if statement else 0,
+            traced_co2_ug=statement.load_ug if statement else 0,
+            days=1,
+            estimated_days=int(is_estimated),
+        )
+    return totals
+
+
+def describe_terms(office: OfficeTerms | None, day: date) -> str:
+    """Return a text that changes with any setting on which a day's totals depend."""
+    if office is None:
+        return ""
+    settings = office.settings
+    try:
+        comparison = settings.get_comparison(day)
+    except InputError:
+        return "no tax rate"
+    taxes = settings.vat, settings.general_profile
+    terms = comparison, taxes, settings.grid_co2_mg_per_kwh, settings.time_zone
+    return sha256(repr(terms).encode()).hex()
+
+
+def _compute_gain_nano(lines: Iterable[BillLine], office: OfficeTerms, member: str) -> int:
+    try:
+        return gain_nano(list(lines), office.settings, office.vat[member], office.vat)
+    except (InputError, KeyError):  # no saving is claimed without the member's tax rate
+        return 0
+
+
+def _compare_with_tariff_nano(
+    source: DaySource, table: DayTable, member: str, lines: Iterable[BillLine]
+) -> int:
+    """Return a member's gain against trading the same energy with the grid, without VAT."""
+    saved_nano = 0
+    for line in lines:
+        if line.kind == LineKind.NETWORK_FEE and not line.amount_nano:
+            # The grid operator bills this fee, so the line has only its price.
+            saved_nano -= money_nano(line.price_sum_micro_per_kwh // 2, get_energy_wh(line))
+        elif line.kind not in _GRID:
+            saved_nano += line.amount_nano
+    exchanges = table.members[member][[BOUGHT, SOLD]].T.tolist()
+    for (start_s, _), (bought_wh, sold_wh) in zip(table.times, exchanges, strict=True):
+        if slot := source.view.get(slot_key(source.market.market, start_s), SlotState):
+            saved_nano += money_nano(slot.tariff.retail_micro_per_kwh, bought_wh)
+            saved_nano -= money_nano(slot.tariff.feed_in_micro_per_kwh, sold_wh)
+    return saved_nano

@@ -1,0 +1,113 @@
+"""The obstacles to a member's erasure, and the progress of erasures."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import date, timedelta
+
+from gridpact.community.member_types import Person
+from gridpact.community.membership.directory import read_people
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import MARKET, Office
+from gridpact.community.periods.issue_log import list_unreplaced, plans
+from gridpact.community.readings.copies import list_remaining
+from gridpact.core.model import Phase, SlotState
+from gridpact.core.text.translation import Message, Money
+from gridpact.ledger.days.trading import traded_key
+from gridpact.ledger.days.types import energy_key, member_day_key
+from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.meters import active_meters
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.terms import is_date
+from gridpact.ledger.supply.bills import parse_seller
+from gridpact.operations.erasures import list_outstanding, read_requests
+
+
+def describe_erasures(office: Office, member: str = "") -> Iterator[Message]:
+    """Yield the outstanding steps of all erasures, or the full status of one member's erasure."""
+    view = office.view
+    former = [seat.name for seat in get_seats(office.genesis, view).former]
+    requests = read_requests(view)
+    # A backup from before the erasure brings the member back into the office's records.
+    for person in read_people(office.folder) if requests and not member else ():
+        if person.id in requests and not person.is_forgotten:
+            yield Message(
+                "{member} was erased on the ledger, but is still in the office's records. "
+                "Erase the member again.",
+                member=person.id,
+            )
+    for erased, request in requests.items():
+        outstanding = list_outstanding(view, request)
+        if member != erased and (member or not outstanding):
+            continue
+        yield Message(
+            "Erasure of {member}: confirmed by {confirmed}; outstanding: {outstanding}.",
+            member=erased,
+            confirmed=", ".join(request.confirmed) or Message("nobody"),
+            outstanding=", ".join(outstanding) or Message("nobody"),
+        )
+        if removed := [name for name in former if name not in request.confirmed]:
+            yield Message(
+                "Former validators receive no request. Ask them to delete their folders: {names}.",
+                names=", ".join(removed),
+            )
+    for item in list_remaining(office.folder):
+        if member in ("", item.member):
+            yield Message(
+                "{file} may still have readings of {member}. Delete it, or remove them from it.",
+                file=item.path,
+                member=item.member,
+            )
+
+
+def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
+    """Yield the reasons why a member cannot be erased yet."""
+    view = office.view
+    yield from get_mode(office).list_erasure_obstacles(person)
+    slots = view.scan("slot/", SlotState).values()
+    if open_days := [
+        slot.tariff.billing_day
+        for slot in slots
+        if slot.phase < Phase.FINAL and active_meters(view, person.id, slot)
+    ]:
+        yield Message(
+            "The member takes part on {day}, which is not final yet. End the membership, "
+            "and wait until that day has been invoiced.",
+            day=date.fromisoformat(max(open_days)),
+        )
+    if days := [
+        day
+        for day in office.entries.list_days("energy", "member-day", "traded-day")
+        for make_key in (energy_key, member_day_key, traded_key)
+        if make_key(person.id, MARKET, day.isoformat()) in office.entries
+    ]:
+        last_day = days[-1]
+        yield Message(
+            "The energy of {day} can still be corrected. On or after {end}, close any billing "
+            "period, and then erase the member.",
+            day=last_day,
+            end=last_day + timedelta(days=office.settings.correction_days + 1),
+        )
+    closed = plans(office)
+    for period in closed:
+        for bill, document in list_unreplaced(closed, period):
+            if person.id in (bill.member, parse_seller(bill.bill)):
+                yield Message(
+                    "{number} is cancelled and has no replacement yet. Close {period} again first.",
+                    number=document.number,
+                    period=period,
+                )
+    account = office.value(account_key(person.id), Account)
+    # A market's slots post to daily bills, which are copied onto those of periods.
+    bills = (
+        key for key in office.entries.bills if key.member == person.id and not is_date(key.name)
+    )
+    if periods := sorted(key.name for key in bills if key not in office.entries.issued):
+        names = ", ".join(dict.fromkeys(name.partition(".from-")[0] for name in periods))
+        yield Message("The member has a bill for {periods}. Close it first.", periods=names)
+    elif account is not None and account.available_nano:
+        yield Message(
+            "The member's account has a balance of {amount}. Book the payment first, or write off "
+            "a small remainder (on the command line: `gridpact community pay --write-off`).",
+            amount=Money(account.available_nano, office.settings.currency),
+        )

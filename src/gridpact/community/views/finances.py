@@ -1,0 +1,152 @@
+"""The community's invoices, payments and balances on one day, cached per database version."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import date, datetime, time
+from functools import cached_property
+from threading import Lock
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.banking import SepaFiles
+from gridpact.community.database.bank import PENDING, Entry
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.reminders import Reminder, select_reminders
+from gridpact.community.database.sales import make_sales_reference
+from gridpact.community.database.versions import read_version
+from gridpact.community.payments.balances import booked_until, dues, entries_of
+from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.views.books.cash_flow import Flows, sum_flows
+from gridpact.community.views.books.entries import EntryRow, list_entries
+from gridpact.community.views.books.invoice_list import InvoiceRow, label_namesakes, list_invoices
+from gridpact.community.views.books.labels import SALES
+from gridpact.community.views.books.records import Records, read_records
+from gridpact.community.views.open_amounts import OpenAmount, list_open_amounts
+from gridpact.community.views.reminders import DAYS, ReminderPlan, plan_reminders
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from gridpact.community.office import Office
+    from gridpact.community.views.snapshot import Snapshot
+
+
+class Subject(NamedTuple):
+    """The member and the latest invoice, or sales account, that a payment reference stands for."""
+
+    member: str
+    name: str
+    reference: str
+    number: str | Message
+
+
+@dataclass(frozen=True)
+class Finances:
+    """Documents, payments and all that follows from them. Each part is read on first use."""
+
+    office: Office = field(compare=False)
+    today: date
+    version: tuple[object, ...]
+    """Changes with the database and the settings, but not with the trades on the ledger."""
+
+    def as_money(self, cents: int) -> Money:
+        """Return cents as a parameter of a message."""
+        return Money(cents * NANO_PER_CENT, self.office.settings.currency)
+
+    @cached_property
+    def records(self) -> Records:
+        """The journal with its vouchers."""
+        return read_records(self.office)
+
+    @cached_property
+    def subjects(self) -> dict[str, Subject]:
+        """The member and the latest invoice, or sales account, of each payment reference."""
+        records = self.records
+        sales_accounts = {
+            reference: Subject(member, records.parties[member].name, reference, SALES)
+            for reference, member in records.owners.items()
+            if reference == make_sales_reference(member)
+        }
+        return sales_accounts | {
+            document.reference: Subject(member, document.member.name, document.reference, number)
+            for number, (_, member, document) in records.documents.items()
+        }
+
+    @cached_property
+    def invoices(self) -> list[InvoiceRow]:
+        """All documents with their payment state."""
+        return label_namesakes(list_invoices(self.office, self.records, self.today), self.records)
+
+    @cached_property
+    def entries(self) -> dict[int, Entry]:
+        """Bank entries, cash payments and write-offs by id."""
+        return entries_of(self.office)
+
+    @cached_property
+    def unmatched(self) -> list[Entry]:
+        """The bank entries that wait for a decision."""
+        return [entry for entry in self.entries.values() if entry.state in PENDING]
+
+    @cached_property
+    def other_entries(self) -> dict[str, EntryRow]:
+        """The bank and cash entries that pay no invoice, by voucher number."""
+        return {row.voucher: row for row in list_entries(self.records)}
+
+    @cached_property
+    def booked_until(self) -> date | None:
+        """The day up to which payments are known."""
+        return booked_until(self.office)
+
+    @cached_property
+    def books(self) -> Reconciliation:
+        """The open items, indexed for matching bank entries. Pages must not change them."""
+        return Reconciliation(self.office)
+
+    @cached_property
+    def reminders(self) -> list[Reminder]:
+        """All reminders, the oldest first."""
+        with read_database(self.office.folder) as db:
+            return select_reminders(db)
+
+    @cached_property
+    def reminder_plan(self) -> ReminderPlan:
+        """The reminders that are due, with the usual deadline."""
+        return plan_reminders(self.office, self.records, self.today, DAYS)
+
+    @cached_property
+    def next_files(self) -> SepaFiles:
+        """The SEPA files that would be created today; empty if the settings are invalid."""
+        try:
+            return files_for_bank(self.office, datetime.combine(self.today, time()))
+        except InputError as error:
+            return SepaFiles(b"", b"", (), tuple(error.problems))
+
+    @cached_property
+    def open_amounts(self) -> list[OpenAmount]:
+        """The open amounts, problems first."""
+        batches = self.next_files.batches
+        return list_open_amounts(
+            dues(self.office), self.records, batches, self.reminders, self.today
+        )
+
+    @cached_property
+    def flows(self) -> Flows:
+        """The movements of the bank account."""
+        return sum_flows(self.records.journal)
+
+
+_latest: list[Finances] = []
+_lock = Lock()
+
+
+def read_finances(snapshot: Snapshot, today: date) -> Finances:
+    """Return the finances, reusing the last result while the records have not changed."""
+    office = snapshot.office
+    version = office.folder, office.settings, read_version(office.folder)
+    finances = Finances(office, today, version)
+    with _lock:
+        if finances not in _latest:
+            _latest[:] = [finances]
+        return _latest[0]

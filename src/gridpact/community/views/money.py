@@ -1,0 +1,36 @@
+"""Balances, bank entries and SEPA files as commands and pages read them."""
+
+from gridpact.community.banking.readers.amounts import cents_of
+from gridpact.community.banking.readers.options import CHOICES
+from gridpact.community.database.journal import Account
+from gridpact.community.database.reminders import Reminder
+from gridpact.community.payments.balances import (
+    FOLDER,
+    Due,
+    account_items,
+    batches_of,
+    booked_until,
+    entries_of,
+    open_lines,
+    unconfirmed_refunds,
+)
+from gridpact.community.payments.batches import find_batches
+from gridpact.community.payments.direct import DirectItem, read_direct_items
+
+__all__ = [
+    "CHOICES",
+    "FOLDER",
+    "Account",
+    "DirectItem",
+    "Due",
+    "Reminder",
+    "account_items",
+    "batches_of",
+    "booked_until",
+    "cents_of",
+    "entries_of",
+    "find_batches",
+    "open_lines",
+    "read_direct_items",
+    "unconfirmed_refunds",
+]

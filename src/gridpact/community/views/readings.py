@@ -1,0 +1,54 @@
+"""Readings as commands and pages read them: gaps, marks, amounts, formats and the inbox."""
+
+from gridpact.community.ledger_days import find_first_correctable_day
+from gridpact.community.readings.amounts import Comparison, DayTotals, compare_meters, sum_ledger
+from gridpact.community.readings.formats import (
+    FORMATS,
+    describe_columns,
+    list_format_files,
+    load_formats,
+)
+from gridpact.community.readings.gaps import (
+    days_with_readings,
+    not_yet_active,
+    spans_of,
+    waiting_days,
+)
+from gridpact.community.readings.import_log import hash_file
+from gridpact.community.readings.inbox import (
+    INBOX,
+    describe_held,
+    is_complete,
+    list_held,
+    scan_inbox,
+)
+from gridpact.community.readings.meter_files import PointFinder
+from gridpact.community.readings.quality import find_marks, find_period_marks
+from gridpact.community.readings.settlement import awaits_files, first_unbilled_day
+
+__all__ = [
+    "FORMATS",
+    "INBOX",
+    "Comparison",
+    "DayTotals",
+    "PointFinder",
+    "awaits_files",
+    "compare_meters",
+    "days_with_readings",
+    "describe_columns",
+    "describe_held",
+    "find_first_correctable_day",
+    "find_marks",
+    "find_period_marks",
+    "first_unbilled_day",
+    "hash_file",
+    "is_complete",
+    "list_format_files",
+    "list_held",
+    "load_formats",
+    "not_yet_active",
+    "scan_inbox",
+    "spans_of",
+    "sum_ledger",
+    "waiting_days",
+]

@@ -1,0 +1,101 @@
+"""Select overdue invoices, and write, record and send their reminders."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from datetime import datetime, time, timedelta
+from typing import TYPE_CHECKING, Literal
+
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.reminders import (
+    Reminder,
+    ReminderItem,
+    select_reminders,
+)
+from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.views.books.entries import list_entries
+from gridpact.community.views.books.invoice_list import list_invoices
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from datetime import date
+    from pathlib import Path
+
+    from gridpact.community.office import Office
+    from gridpact.community.views.books.invoice_list import InvoiceRow
+    from gridpact.community.views.books.records import Records
+
+FOLDER = "reminders"
+LEVEL_MAX = 3
+DAYS, DAYS_MAX = 14, 90
+"""The usual and the longest time until a reminder's deadline."""
+Reason = Literal["direct_debit", "unassigned_payment", "deadline_running", "last_level"]
+
+
+@dataclass(frozen=True, slots=True)
+class ReminderPlan:
+    """The reminders that are due on a day."""
+
+    reminders: list[Reminder]
+    skipped: list[tuple[InvoiceRow, Reason]]
+    """Overdue invoices that get no reminder now."""
+
+
+def plan_reminders(office: Office, records: Records, today: date, days: int) -> ReminderPlan:
+    """Return one reminder for each member with overdue invoices, payable within `days`."""
+    with read_database(office.folder) as db:
+        earlier = select_reminders(db)
+    last = {item.number: (item.level, letter.due) for letter in earlier for item in letter.items}
+    items, skipped = defaultdict(list), []
+    for row, reason in list_overdue(office, records, today):
+        level, due = last.get(row.number, (0, row.due))
+        if reason:
+            skipped.append((row, reason))
+        elif today <= due:
+            skipped.append((row, "deadline_running"))
+        elif level >= LEVEL_MAX:
+            skipped.append((row, "last_level"))
+        else:
+            items[row.member].append(ReminderItem(row.number, level + 1, row.open_cents))
+    reminders = [
+        Reminder(number, member, today, today + timedelta(days), items[member])
+        for number, member in enumerate(items, len(earlier) + 1)
+    ]
+    return ReminderPlan(reminders, skipped)
+
+
+def list_overdue(
+    office: Office, records: Records, today: date
+) -> Iterator[tuple[InvoiceRow, Reason | None]]:
+    """Yield each overdue invoice with the reason to withhold its reminder, or with None."""
+    overdue = [
+        row
+        for row in list_invoices(office, records, today)
+        if row.state == "overdue" and row.open_cents > 0
+    ]
+    totals: dict[str, int] = defaultdict(int)
+    for row in overdue:
+        totals[row.member] += row.open_cents
+    unassigned = {
+        entry.cents
+        for entry in list_entries(records)
+        if entry.state in {"unassigned", "possible_duplicate"}
+    }
+    # A member who transfers what the next SEPA file collects or sets off would pay twice.
+    planned = set()
+    if overdue and office.settings.general_profile.sepa:
+        batches = files_for_bank(office, datetime.combine(today, time())).batches
+        planned = {item.reference for batch in batches for item in batch.items}
+    for row in overdue:
+        if row.reference in planned:
+            yield row, "direct_debit"
+        elif {row.open_cents, totals[row.member]} & unassigned:
+            yield row, "unassigned_payment"
+        else:
+            yield row, None
+
+
+def path_of(office: Office, reminder: Reminder) -> Path:
+    """Return the file of a reminder's letter."""
+    return office.folder / FOLDER / f"reminder-{reminder.id:04}.pdf"

@@ -1,0 +1,194 @@
+"""In-memory snapshot of a community, reloaded when one of its files changes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import date
+from functools import cached_property, lru_cache, partial
+from threading import Lock
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.bank import Entry
+from gridpact.community.database.versions import DATABASE as OFFICE_DATABASE
+from gridpact.community.database.versions import REVISION
+from gridpact.community.ledger_cache import (
+    LedgerCache,
+    has_office_claims,
+    has_only_trading_since,
+    read_block,
+    read_stamp,
+)
+from gridpact.community.ledger_state import Block
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import LEDGER, SETTINGS, Office
+from gridpact.community.payments.balances import FOLDER, booked_until, dues, entries_of
+from gridpact.community.payments.direct import DirectItem, read_direct_items
+from gridpact.community.periods.issue_log import DOCUMENTS, plans, read_member_bills
+from gridpact.community.views.energy.totals import OfficeTerms
+from gridpact.operations.view import read_ledger
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.member_types import Person
+    from gridpact.community.payments.balances import Due
+
+Marks = tuple[tuple[int, int, int] | None, ...]
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    """Snapshot of a community's files."""
+
+    office: Office
+    people: dict[str, Person]
+    """People by member id."""
+    office_marks: Marks
+    """File metadata that changes with the office's files, but not with a market's blocks."""
+    block: Block
+
+    @property
+    def marks(self) -> tuple[Marks, Block]:
+        """A version that changes whenever a file changes or a block is added."""
+        return self.office_marks, self.block
+
+    @cached_property
+    def members(self) -> list[Person]:
+        """Members whose data has not been erased."""
+        return [person for person in self.people.values() if not person.is_forgotten]
+
+    @cached_property
+    def terms(self) -> OfficeTerms:
+        """The settings and VAT statuses from which members' savings are computed."""
+        vat = {person.id: person.member.vat for person in self.members}
+        return OfficeTerms(self.office.settings, vat)
+
+    @cached_property
+    def plans(self) -> dict[str, list[ClosedBill]]:
+        """Bills recorded for issuing, by billing period."""
+        return plans(self.office)
+
+    @cached_property
+    def dues(self) -> list[Due]:
+        """Open amounts between the members and the community."""
+        return list(dues(self.office))
+
+    @cached_property
+    def direct_items(self) -> dict[str, DirectItem]:
+        """Invoices that buyers pay to the seller itself, by payment reference."""
+        return read_direct_items(self.office)
+
+    @cached_property
+    def entries_by_reference(self) -> dict[str, list[tuple[Entry, int]]]:
+        """Bank entries and write-offs by payment reference, each with the cents that it pays."""
+        by_reference: dict[str, list[tuple[Entry, int]]] = {}
+        for entry in entries_of(self.office).values():
+            for reference, cents in entry.payment.parts:
+                by_reference.setdefault(reference, []).append((entry, cents))
+        return by_reference
+
+    @cached_property
+    def booked_until(self) -> date | None:
+        """Day up to which payments are known; None without any."""
+        return booked_until(self.office)
+
+    def list_bills(self, member: str) -> list[tuple[str, ClosedBill]]:
+        """Return a member's closed bills with their billing periods, the latest first."""
+        return self._read_member_bills(member)
+
+    @cached_property
+    def _read_member_bills(self) -> Callable[[str], list[tuple[str, ClosedBill]]]:
+        return lru_cache(maxsize=64)(partial(read_member_bills, self.office))
+
+
+_OFFICE_PROPERTIES = (
+    "members",
+    "terms",
+    "plans",
+    "dues",
+    "entries_by_reference",
+    "booked_until",
+    "_read_member_bills",
+)
+"""Cached properties of a snapshot that trading cannot change."""
+
+
+class CommunitySource:
+    """Provides the latest snapshot of a community folder."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder, self._cache = folder, LedgerCache()
+        self._snapshot: Snapshot | None = None
+        self._has_claims = False
+        self._checked: object = None
+        """A stamp of the ledger's files, with the last block that they had then."""
+        self._reading = Lock()
+
+    def read(self) -> Snapshot:
+        """Return the snapshot, reloading what a command or the market has changed.
+
+        Raises:
+            InputError: the settings or members cannot be read.
+            StoreError: a disk operation failed.
+        """
+        with self._reading:
+            self._snapshot = self._follow_market() or self._reload()
+            return self._snapshot
+
+    def open_office(self) -> Office:
+        """Return a current `Office` that the caller may write to; raises as `read`."""
+        return Office.open(self.folder, cache=self._cache)
+
+    def prepare_writing(self) -> None:
+        """Do in advance what would make the first write to the ledger slow."""
+        with read_ledger(self.folder / LEDGER) as view:
+            self._cache.prepare_writing(view.store)
+
+    def _follow_market(self) -> Snapshot | None:
+        """Advance the cached snapshot to the latest block; None if it must be fully reloaded."""
+        old = self._snapshot
+        if old is None or old.office_marks != self._read_marks():
+            return None
+        stamp = read_stamp(self.folder / LEDGER)
+        if stamp is not None and self._checked == (stamp, old.block):
+            return old
+        with read_ledger(self.folder / LEDGER) as view:
+            block = read_block(view.store)
+            self._checked = stamp, block
+            if block == old.block:
+                return old
+            if self._has_claims or not has_only_trading_since(view.store, old.block):
+                return None
+            office = old.office.follow_trading(view.store.record(block[0]).time_s)
+        new = Snapshot(office, old.people, old.office_marks, block)
+        cached = vars(old).copy()  # another thread may be adding to it
+        vars(new).update({name: cached[name] for name in _OFFICE_PROPERTIES if name in cached})
+        return new
+
+    def _reload(self) -> Snapshot:
+        # The marks are read first, so that a concurrent change triggers another reload.
+        marks = self._read_marks()
+        office = self.open_office()
+        people = {person.id: person for person in read_people(self.folder)}
+        self._has_claims = has_office_claims(office.entries)
+        return Snapshot(office, people, marks, office.entries.block)
+
+    def _read_marks(self) -> Marks:
+        """Return the inode, size and modification time of each file, to detect changes."""
+        periods = sorted((self.folder / DOCUMENTS).glob("*"))  # deliveries are recorded there
+        files = map(self.folder.joinpath, FILES)
+        profiles = sorted(self.folder.glob("*.toml"))
+        return tuple(_file_signature(path) for path in (*files, *profiles, *periods))
+
+
+FILES = (SETTINGS, OFFICE_DATABASE, REVISION, DOCUMENTS, FOLDER)
+
+
+def _file_signature(path: Path) -> tuple[int, int, int] | None:
+    try:
+        status = path.stat()
+    except FileNotFoundError:
+        return None
+    return status.st_ino, status.st_size, status.st_mtime_ns

@@ -1,0 +1,1 @@
+"""The invented village of the demo: its households, meters and past months."""
