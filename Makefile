@@ -12,7 +12,7 @@ SEEDS ?= 0:200
 SEED ?= 1
 COUNT ?= 100
 SHIPPED := .venv/shipped
-.PHONY: demo test test-services test-rest test-others test-all test-long durations lint check bench compare-speed fuzz mutants explore office kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
+.PHONY: demo test test-services test-rest test-others test-all test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
 
 # Without bytecode, every test worker and every validator would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -43,6 +43,8 @@ bench: .venv/.test        ## speed, with the naive baseline timed in the same ru
 	$(BIN)/gridpact bench $(ARGS)
 compare-speed: .venv/.test $(ASSUME)/.made ## this checkout beside version 0.1 and beside ASSUME
 	$(BIN)/python tools/compare_speed.py $(ARGS)
+compare-office: .venv/.test ## the office over HTTP beside version 0.2; ARGS="--keep FOLDER" reuses its communities
+	$(BIN)/python tools/compare_office.py $(ARGS)
 fuzz: .venv/.test         ## malformed transactions: each is rejected and changes nothing
 	$(BIN)/gridpact fuzz --count 100000 $(ARGS)
 mutants: .venv/.test      ## do the tests notice changes to the code that decides money? SEED=2 COUNT=300

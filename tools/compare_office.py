@@ -177,12 +177,15 @@ def measure(source: Path, old_source: Path, built: Path, members: int, *, full: 
                 task()
                 return time.perf_counter() - started
 
-            def change_address(street: str) -> None:
+            def time_address_change(street: str) -> float:
                 path = f"/office/members/{member_id}/edit"
-                page = office.submit(office.open(path), path, street=street)
-                if street not in page.text_content():
-                    sys.exit(f"the address was not changed: {page.text_content()}")
+                form = office.open(path)
+                wait_until_idle(pid)
+                started = time.perf_counter()
+                if street not in office.submit(form, path, street=street).text_content():
+                    sys.exit("the address was not changed")
                 office.open("/office")
+                return time.perf_counter() - started
 
             def import_day(seed: int) -> None:
                 files = {"files": ("day.csv", write_day(members, seed))}
@@ -199,10 +202,8 @@ def measure(source: Path, old_source: Path, built: Path, members: int, *, full: 
             figures["repeated member page"] = median(views)
             office.open("/office")
             if full:
-                wait_until_idle(pid)
-                streets = [f"New Street {number}" for number in range(REPEATS)]
-                changes = [time_task(lambda s=street: change_address(s)) for street in streets]
-                figures["address and overview"] = median(changes)
+                streets = (f"New Street {number}" for number in range(REPEATS))
+                figures["address and overview"] = median(map(time_address_change, streets))
             # The second file corrects every reading of the first, which is the same work.
             for seed, name in enumerate(("first import of a day", "next import of a day")):
                 wait_until_idle(pid)

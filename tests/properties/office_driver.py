@@ -15,18 +15,23 @@ from collections import Counter
 from contextlib import ExitStack
 from dataclasses import replace
 from datetime import UTC, date, datetime, time, timedelta
+from functools import cached_property
 from pathlib import Path
 from random import Random
 from unittest.mock import patch
 
 from tests.properties import office_model as model
 from tests.properties.office_model import CONSUMERS, DAYS, PLANT, POINTS, Entry, Transaction
+from tests.properties.office_requests import Clients
 
 from gridpact.community import ledger_cache
 from gridpact.community.actions import bookings
+from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.payments import BookPayments, RecordCashPayment
+from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.registration.editing import plan_edit
 from gridpact.community.actions.registration.update import apply_update, update_of
 from gridpact.community.actions.settings_file import SettingsText, read_settings_text, save_settings
@@ -87,6 +92,7 @@ class Sequence:
         self.cash = Counter()
         """Cents that members paid in cash, by reference."""
         self.uploaded_files, self.mandates, self.returned = set(), {}, []
+        self.seed = seed
         self.set_up()
 
     def set_up(self):
@@ -109,11 +115,24 @@ class Sequence:
 
     # Commands
 
-    def run(self, command):
-        """Run a command on a freshly opened office. One in five is killed and run again."""
+    @cached_property
+    def clients(self):
+        return Clients(self.folder, self.seed, self.counts)
+
+    def run(self, command, action=None, today=None):
+        """Run a command on a freshly opened office. One in five is killed and run again.
+
+        Args:
+            action: the same step as a request, which is sometimes sent instead of the command.
+        """
         if self.rng.random() < 0.2:
             self.kill(command, after_writes=self.rng.randrange(8))
-        return command(Office.open(self.folder))
+        return self.request(command, action, today)
+
+    def request(self, command, action, today=None):
+        if action is None or self.clients.rng.random() < 0.5:
+            return command(Office.open(self.folder))
+        return self.clients.send(action, today or self.today)
 
     def kill(self, command, after_writes):
         """Keep the folder as it is after some durable writes, so that no cleanup code counts."""
@@ -162,7 +181,7 @@ class Sequence:
         def import_readings(office):
             office.write(import_of(office, [path], {}, estimates=False).tasks, self.key)
 
-        self.run(import_readings)
+        self.run(import_readings, ImportReadings([path]), max(self.today, DAYS[-1]))
 
     def send_all_readings(self):
         self.send_readings(DAYS)
@@ -172,7 +191,7 @@ class Sequence:
             close(office, f"2026-{month:02}", self.key, self.today)
 
         try:
-            self.run(close_month)
+            self.run(close_month, ClosePeriod(f"2026-{month:02}"))
         except InputError as error:
             self.counts["closes refused"] += 1
             if "Close it first" in str(error):
@@ -279,7 +298,9 @@ class Sequence:
         numbers = [n for n, document in self.documents.items() if not document["cancels"]]
         if numbers := [number for number in numbers if number not in cancelled]:
             number = self.rng.choice(numbers)
-            self.run(lambda office: cancel(office, number, self.key, self.today))
+            self.run(
+                lambda office: cancel(office, number, self.key, self.today), CancelDocument(number)
+            )
             self.read_documents()
             self.counts["cancellations"] += 1
             if self.rng.random() < 0.6:
@@ -319,7 +340,12 @@ class Sequence:
         if free := [due for due in amounts if due.item.reference not in held]:
             due = self.rng.choice(free)
             reference, cents = due.item.reference, -(-abs(due.cents) // self.rng.choice([1, 2]))
-            entry = record_cash_payment(office, reference, cents, self.today, "", self.key)
+            entry = self.request(
+                lambda office: record_cash_payment(
+                    office, reference, cents, self.today, "", self.key
+                ),
+                RecordCashPayment(reference, cents, self.today),
+            )
             if self.rng.random() < 0.3:
                 self.run(lambda office: bookings.undo(office, [entry.label], self.key))
             else:
@@ -352,7 +378,9 @@ class Sequence:
         path = self.write_file(name, write(entries, itemised=self.rng.random() < 0.5))
         if self.uses_forms and self.rng.random() < 0.5:
             self.import_and_undo(self.write_file("b.xml", model.write_camt(entries, itemised=True)))
-        self.run(lambda office: bookings.book(office, [path], self.key, self.today))
+        self.run(
+            lambda office: bookings.book(office, [path], self.key, self.today), BookPayments([path])
+        )
         self.counts["repeated entries"] += sum(entry.day <= self.read_until for entry in entries)
         self.read_until = self.today
         self.answer_questions()

@@ -39,7 +39,7 @@ def count_invoice_as_collected(db, reference):
         pytest.param(
             {
                 "ledger.supply.handlers.compute_free_share_ppm": ignore_open_offers,
-                "community.contracts.actions.compute_free_share_ppm": ignore_open_offers,
+                "community.actions.contract_steps.compute_free_share_ppm": ignore_open_offers,
             },
             "not refused: offer",
             id="open offers reserve no share",

@@ -1,4 +1,4 @@
-"""The office under random sequences of events, and three faults that the sequences must expose."""
+"""The office under random sequences of events, and four faults that the sequences must expose."""
 
 from collections import Counter
 
@@ -57,6 +57,11 @@ def identify_by_row(folder):
             },
             "billed energy differs",
             id="a move entered after the import bills both tenants",
+        ),
+        pytest.param(
+            {"community.actions.execution.find_outcome": lambda *_: None},
+            "not applied exactly once",
+            id="a repeated request is applied again",
         ),
     ],
 )

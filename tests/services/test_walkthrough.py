@@ -31,9 +31,9 @@ import pytest
 from playwright.sync_api import Browser
 from tests.support.community_folder import ADA, BEN, SUN, SUNNY
 from tests.support.keyboard_user import KeyboardUser
+from tests.support.mail_server import MailServer
 from tests.support.searches import search
 from tests.support.waiting import HANG_S
-from tests.unit.community.periods.test_mail import MailServer
 
 PASSWORD, PASSPHRASE = "sonnenblume 17", "a long passphrase"
 MAY, JUNE = date(2026, 5, 1), date(2026, 6, 1)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.core.errors import Problem
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import (
     DayRange,
     Energy,
@@ -26,8 +26,10 @@ if TYPE_CHECKING:
 
 
 class Level(StrEnum):
-    """The weight of a finding. A check that stops an action raises InputError instead."""
+    """The weight of a finding."""
 
+    STOP = "stop"
+    """The action is not possible. Its plan raises the InputError of `build_stop`."""
     CONFIRM = "confirm"
     """A person at a terminal is asked before the action continues."""
     WARNING = "warning"
@@ -61,6 +63,19 @@ def list_findings(
 ) -> list[Finding]:
     """Return a finding for each text that is not None."""
     return [Finding(code, level, _to_message(text)) for text in texts if text is not None]
+
+
+def build_stop(code: str, problems: Iterable[Problem]) -> InputError:
+    """Return the error by which a check of the community's state stops an action."""
+    return InputError([Problem(item.where_source, item.message_source, code) for item in problems])
+
+
+def list_stops(error: InputError) -> list[Finding]:
+    """Return a finding for each problem of an error. Invalid input has the code `rejected`."""
+    return [
+        Finding(problem.code or "rejected", Level.STOP, _to_message(problem))
+        for problem in error.problems
+    ]
 
 
 def _to_message(text: Problem | Translatable | str) -> Message:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator, Mapping
 from datetime import date
 from functools import cached_property
@@ -58,6 +59,8 @@ class LedgerState(dict[str, Entry]):
         """
         super().__init__(entries)
         self.block = block
+        self.results: dict[str, Any] = {}
+        """Values that callers have derived from exactly this state, and want to use again."""
         old: Mapping[str, Entry] = previous or {}
         self._groups: dict[str, dict[str, _Group]] = {
             name: dict(groups)
@@ -138,7 +141,7 @@ class LedgerState(dict[str, Entry]):
         """Apply a function to a day's values by member id, once for each version of them."""
 
         def compute(group: _Group) -> Result:
-            return summarize({owner_of(key): entry.value for key, entry in group.items()})
+            return summarize({_get_owner(key): entry.value for key, entry in group.items()})
 
         return self._derive(namespace, day.isoformat(), summarize, compute)
 
@@ -176,20 +179,25 @@ class LedgerState(dict[str, Entry]):
         return cast("Result", group.results[name])
 
 
+def _get_owner(key: str) -> str:
+    return sys.intern(owner_of(key))  # The summaries of all days then share one string.
+
+
 def _list_versions(group: _Group) -> dict[str, int]:
     return {
-        owner_of(key): cast("DayEnergy | MemberDay", entry.value).version
+        _get_owner(key): cast("DayEnergy | MemberDay", entry.value).version
         for key, entry in group.items()
     }
 
 
-def _index_for_rules(group: _Group) -> dict[str, dict[str, bool]]:
+def _index_for_rules(group: _Group) -> Mapping[str, Mapping[str, Any]]:
     """Return the keys by the name of the index in which the ledger's rules look for them."""
     index: dict[str, dict[str, bool]] = {}
     for key in group:
         if name_index := LEAVES[parse_namespace(key)].group:
             index.setdefault(name_index(key), {})[key] = True
-    return index
+    # A day is one index. Its entries count as true, so the group itself saves a copy.
+    return dict.fromkeys(index, group) if len(index) == 1 else index
 
 
 class IndexedView(EntriesView):

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.database.connection import read_database
+from gridpact.community.database.cache import cache_query
 from gridpact.community.database.consistency import check_against_ledger, record_ledger_position
 from gridpact.community.database.invoices import select_closed_periods
 from gridpact.community.ledger_cache import LedgerCache
@@ -74,6 +74,7 @@ AT_ONCE = 5_000
 LOCK_WAIT_S = 60.0
 _SEND_ATTEMPTS = 3
 _ROLES = Role.OPERATOR | Role.METERING_OPERATOR | Role.VALIDATOR
+_read_closed_periods = cache_query(select_closed_periods)
 LIMITS = Limits(
     envelope_bytes=4096, payload_bytes=250_000, block_transactions=10_000, slots_per_phase=4096
 )
@@ -337,8 +338,7 @@ class Office:
         return IndexedView(self.genesis, self.entries)
 
     def _check_calendar(self) -> None:
-        with read_database(self.folder) as db:
-            errors = self.settings.calendar.check_closed(select_closed_periods(db))
+        errors = self.settings.calendar.check_closed(_read_closed_periods(self.folder))
         if problems := [Problem(SETTINGS, text) for text in errors]:
             raise InputError(problems)
 

@@ -21,6 +21,7 @@ from gridpact.community.database.invoices import (
     select_documents,
     select_last_numbers,
 )
+from gridpact.community.findings import build_stop
 from gridpact.community.invoicing.references import NUMBER, parse_issuer, parse_serial
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import command_line
@@ -108,7 +109,7 @@ def require_confirmed_restore(office: Office) -> None:
                 "PDFs and e-mails, and record those steps again after confirming."
             )
         )
-    raise InputError([Problem(str(office.folder), text) for text in texts])
+    raise build_stop("restore_unconfirmed", [Problem(str(office.folder), text) for text in texts])
 
 
 def require_matched_entries(office: Office) -> None:
@@ -134,7 +135,7 @@ def require_matched_entries(office: Office) -> None:
                 command=command_line("pay", office.folder),
             ).in_browser(Message("Match them first, under Payments.")),
         )
-        raise InputError([Problem(str(office.folder), text)])
+        raise build_stop("entries_unmatched_after_restore", [Problem(str(office.folder), text)])
 
 
 def finish_restore(office: Office) -> None:
@@ -208,7 +209,7 @@ def require_known_cancellations(office: Office, bills: Sequence[ClosedBill]) -> 
             numbers=", ".join(numbers),
             command=command_line("confirm-restore", office.folder, "--no-lost-cancellations"),
         )
-        raise InputError([Problem(str(office.folder), text)])
+        raise build_stop("cancellations_unknown", [Problem(str(office.folder), text)])
 
 
 def confirm_cancellations(office: Office) -> None:

@@ -39,7 +39,13 @@ class Problem:
     """The original, possibly translatable, object from which `message` was rendered. Pass this to a
     new problem to keep it translatable."""
 
-    def __init__(self, where: str | Translatable, message: str | Translatable) -> None:
+    code: str = field(compare=False, repr=False)
+    """The stable name of the check that has failed, if programs may want to tell it apart."""
+
+    def __init__(
+        self, where: str | Translatable, message: str | Translatable, code: str = ""
+    ) -> None:
+        object.__setattr__(self, "code", code)
         object.__setattr__(self, "where", str(where))
         object.__setattr__(self, "message", str(message))
         object.__setattr__(self, "where_source", where)

@@ -1,43 +1,79 @@
 """Commands, pages and the Python API give the same findings and records, in every mode."""
 
-from __future__ import annotations
-
-import json
+import inspect
 import re
-from contextlib import contextmanager
 from dataclasses import replace
 from datetime import UTC, date, datetime
+from pathlib import Path
 from shutil import copytree
+from threading import Thread
+from unittest.mock import patch
 
 import pytest
 from tests.support import community_folder, seller_invoices, trading_invoices
-from tests.support.trading_community import run
-from tests.support.web_forms import submit
-from tests.unit.apps.web.office_client import clicking, ended, press, send_files
+from tests.support.front_ends import open_front_end
+from tests.support.mail_server import MailServer
+from tests.support.sepa_office import ADA_IBAN, SUN_IBAN
 
-from gridpact import Community
+import gridpact.apps
 from gridpact.community import clock
-from gridpact.community.actions.billing import CancelDocument, ClosePeriod
-from gridpact.community.actions.entries import AddCashEntry, ReverseEntry
-from gridpact.community.actions.members import ImportMembers
-from gridpact.community.actions.payments import BookPayments, UndoBookings
-from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions import (
+    billing,
+    contract_steps,
+    entries,
+    member_devices,
+    members,
+    payments,
+    readings,
+    reminders,
+    settings,
+    terms,
+)
+from gridpact.community.actions.contracts import SignContractStep
+from gridpact.community.actions.settings_file import edit_settings, read_settings_text
+from gridpact.community.actions.types import Action
+from gridpact.community.agents import read_instructions
 from gridpact.community.database.requests import select_requests
+from gridpact.community.membership.applications import list_pending, store_application
+from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import Office
+from gridpact.community.membership.fields import format_member
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import SETTINGS, Office
+from gridpact.community.payments.balances import account_items, batches_of, entries_of
+from gridpact.community.payments.batches import prepare
+from gridpact.community.payments.direct import read_direct_items
+from gridpact.community.periods.design import Design, read_design
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.readings.formats import load_formats
+from gridpact.community.readings.inbox import INBOX, list_held
 from gridpact.community.views.books.entries import Category
 from gridpact.community.views.books.records import read_records
 
 PERIOD, DAY = "2026-11", date(2026, 12, 1)
 NOON_S = datetime(2026, 12, 3, 11, tzinfo=UTC).timestamp()
+PAYMENTS, CLOSING = "/office/payments", f"/office/closing/{PERIOD}"
+SHARING_TABLE = (
+    "Name;Zählpunkt;Richtung;IBAN\n"
+    f"Ada Moser;{community_folder.ADA};Verbrauch;{ADA_IBAN}\n"
+    f"Sun GmbH;{community_folder.SUN};Erzeugung;{SUN_IBAN}\n"
+)
+OF_ONE_MODE = {
+    "trading": {
+        member_devices.ReplaceInstructions,
+        member_devices.IssueMeterKey,
+        member_devices.RevokeMeterKey,
+        terms.ChangeTerms,
+    },
+    "contracts": {SignContractStep, payments.MarkDirectInvoice, payments.MarkForSellers},
+}
 
 
 def build_sharing(parent):
-    office = community_folder.new_office(parent)
+    office = community_folder.new_office(parent, SHARING_TABLE)
     community_folder.month(office)
-    readings = community_folder.day_file(parent, date(2026, 11, 5), sun=0.5)
-    return office.folder, readings, community_folder.TABLE.replace("Ada Moser", "Ada Lang")
+    correction = community_folder.day_file(parent, date(2026, 11, 5), sun=0.5)
+    return office.folder, correction, SHARING_TABLE.replace("Sun GmbH", "Sun AG")
 
 
 def build_trading(parent):
@@ -46,175 +82,414 @@ def build_trading(parent):
         trading_invoices.trade(folder, number + 1)
         trading_invoices.report(folder, number)
     trading_invoices.trade(folder, 32, 1)
-    readings = trading_invoices.write_day(parent, 30, sun=0.75)
-    return folder, readings, trading_invoices.TABLE.replace("Ada Moser", "Ada Lang")
+    correction = trading_invoices.write_day(parent, 30, sun=0.75)
+    return folder, correction, trading_invoices.TABLE.replace("Sun GmbH", "Sun AG")
 
 
 def build_contracts(parent):
     office = seller_invoices.make_market(parent)
-    readings = seller_invoices.write_readings(office, seller_invoices.FIRST_DAY, 1, Rosa=3)
-    return office.folder, readings, seller_invoices.TABLE.replace("Cyd;", "Cy;")
+    correction = seller_invoices.write_readings(office, seller_invoices.FIRST_DAY, 1, Rosa=3)
+    return office.folder, correction, seller_invoices.TABLE.replace("Cyd;", "Cy;")
 
 
-class Commands:
-    def __init__(self, folder):
-        self.folder, self.shown = folder, []
-
-    def run(self, *words):
-        *name, arguments = words
-        output = run("community", *name, self.folder, *arguments, "--json")
-        printed = json.loads(output[output.index("{\n") :])
-        self.shown += [finding["code"] for finding in printed.get("findings", ())]
-
-    def close(self):
-        self.run("close", [PERIOD])
-
-    def import_readings(self, path):
-        self.run("import", [path])
-
-    def import_members(self, path):
-        self.run("members", [path])
-
-    def cancel(self, number):
-        self.run("cancel", [number])
-
-    def book(self, path):
-        self.run("pay", [path])
-
-    def undo(self, entry):
-        self.run("pay", ["--undo", entry])
-
-    def add_cost(self):
-        self.run("entry", "add", ["Office", "--cost", "4.90", "--date", DAY])
-
-    def reverse(self, voucher):
-        self.run("entry", "reverse", [voucher])
+def find_ada(folder):
+    return next(item for item in read_people(folder) if item.member.name.startswith("Ada"))
 
 
-class Pages:
-    def __init__(self, client):
-        self.client, self.shown = client, []
-
-    def confirm(self, page, button):
-        self.shown += re.findall(r'data-finding="(\w+)"', page.text)
-        press(self.client, page, re.search(rf">({button})</button>", page.text)[1])
-
-    def close(self):
-        page = self.client.get(f"/office/closing/{PERIOD}/preview")
-        self.confirm(page, r"Issue \d+ documents?")
-
-    def import_readings(self, path):
-        self.confirm(send_files(self.client, "/office/readings", path), "Import readings")
-
-    def import_members(self, path):
-        self.confirm(send_files(self.client, "/office/members", path), "Import the table")
-
-    def cancel(self, number):
-        self.confirm(self.client.get(f"/office/documents/{number}/cancel"), "Cancel the document")
-
-    def book(self, path):
-        page = send_files(self.client, "/office/payments/statements", path)
-        self.confirm(page, "Book the statement")
-
-    def undo(self, entry):
-        ended(self.client, self.client.post(f"/office/payments/entries/{entry}/undo"))
-
-    def add_cost(self):
-        page = self.client.get("/office/payments/cash")
-        button = re.search(r'(?s)action="/office/payments/cash".*?>([^<>]+)</button>', page.text)[1]
-        submit(self.client, page, button, amount="4.90", day=str(DAY), category="Office")
-
-    reverse = undo
-
-
-class Program:
-    def __init__(self, folder):
-        self.community, self.shown = Community(folder), []
-
-    def apply(self, action):
-        receipt = self.community.apply(action, self.community.plan(action))
-        self.shown += [finding.code for finding in receipt.findings]
-
-    def close(self):
-        self.apply(ClosePeriod(PERIOD))
-
-    def import_readings(self, path):
-        self.apply(ImportReadings([path]))
-
-    def import_members(self, path):
-        self.apply(ImportMembers(path))
-
-    def cancel(self, number):
-        self.apply(CancelDocument(number))
-
-    def book(self, path):
-        self.apply(BookPayments([path]))
-
-    def undo(self, entry):
-        self.apply(UndoBookings([entry]))
-
-    def add_cost(self):
-        self.apply(AddCashEntry(DAY, -490, "", Category("Office")))
-
-    def reverse(self, voucher):
-        self.apply(ReverseEntry(voucher))
-
-
-@contextmanager
-def open_front_end(name, folder):
-    if name == "web":
-        with clicking(folder) as client:
-            yield Pages(client)
-    else:
-        yield {"command": Commands, "python": Program}[name](folder)
-
-
-def do_month(user, folder, readings, table):
-    """Bill a month, correct it, replace an invoice, and book and undo its payment."""
-    user.close()
-    user.import_readings(readings)
-    user.import_members(table)
-    documents = (row.document for row in issued_documents(Office.open(folder)))
-    invoice = next(item for item in documents if item.kind == "invoice" and not item.is_direct)
-    user.cancel(invoice.number)
-    user.close()
-    statement = table.with_name("bank.csv")
-    statement.write_text(
-        f"Buchungsdatum;Text;Betrag;Währung\n02.12.2026;{invoice.reference};+0,50;EUR\n", "utf-8"
+def find_invoice(folder):
+    """Return Ada's latest invoice that is paid to the office."""
+    member = find_ada(folder).id
+    documents = (
+        row.document for row in issued_documents(Office.open(folder)) if row.member == member
     )
-    user.book(statement)
-    user.undo("E1")
-    user.add_cost()
-    user.reverse("C1")
+    return [item for item in documents if item.kind == "invoice" and not item.is_direct][-1]
+
+
+def set_up(user, table):
+    """Change the settings, the design and the members, so that Ada's invoice will be overdue."""
+    folder, path = user.folder, "/office/settings/payments"
+    old = read_settings_text(folder)
+    user.do(
+        settings.SaveSettings(old._replace(text=edit_settings(old.text, {("due_days",): 0}))),
+        page=lambda pages: pages.submit(path, path, due_days="0"),
+    )
+    user.do(
+        billing.SaveDesign(Design(mail_text="Thank you.")),
+        page=lambda pages: pages.submit(*["/office/closing/design"] * 2, mail_text="Thank you."),
+    )
+    user.do(
+        members.ImportMembers(table),
+        ["members", table, "--json"],
+        lambda pages: pages.submit(pages.upload("/office/members", table), "/office/members/.*"),
+    )
+    ada, changes = find_ada(folder), {"email": "ada@example.com", "signed": "", "mandate": ""}
+    fields = format_member(ada.member, get_mode(Office.open(folder)).read_sites([ada])[ada.id])
+    edit = f"/office/members/{ada.id}/edit"
+    user.do(
+        members.EditMember(fields | changes, ada.id),
+        page=lambda pages: pages.submit(edit, edit, **changes, step="confirm"),
+    )
+
+
+def bill_month(user, correction):
+    """Close a month, correct its readings, replace an invoice, and deliver the documents."""
+
+    def close():
+        user.do(
+            billing.ClosePeriod(PERIOD, DAY),
+            ["close", PERIOD, "--date", DAY, "--json"],
+            lambda pages: pages.submit(f"{CLOSING}/preview?date={DAY}", CLOSING, date=str(DAY)),
+        )
+
+    close()
+    user.do(
+        readings.ImportReadings([correction]),
+        ["import", correction, "--json"],
+        lambda pages: pages.submit(
+            pages.upload("/office/readings", correction), "/office/readings/.*"
+        ),
+    )
+    user.do(
+        billing.SendDocuments(PERIOD),
+        ["send", PERIOD, "--json"],
+        lambda pages: pages.submit(CLOSING, f"{CLOSING}/letters"),
+    )
+    user.do(billing.MarkDelivered(PERIOD), page=lambda pages: pages.post(f"{CLOSING}/handed"))
+
+    def remind(pages):
+        pages.submit(*[f"{PAYMENTS}/reminders"] * 2, send="on")
+
+    # The command and the page write and send the reminders in one request.
+    user.do(reminders.Remind(), ["remind", "--send", "--json"], remind)
+    user.do(reminders.SendReminders(), ["status"], lambda _: None)
+    number = find_invoice(user.folder).number
+    cancel = f"/office/documents/{number}/cancel"
+    user.do(
+        billing.CancelDocument(number),
+        ["cancel", number, "--json"],
+        lambda pages: pages.submit(cancel, cancel),
+    )
+    user.do(
+        billing.ClosePeriod(PERIOD),
+        ["close", PERIOD, "--json"],
+        lambda pages: pages.submit(f"{CLOSING}/preview", CLOSING),
+    )
+
+
+def collect_payments(user):
+    """Book, undo and write off payments on Ada's invoice, and refund what she pays too much."""
+    folder, invoice = user.folder, find_invoice(user.folder)
+    reference, item = invoice.reference, f"{PAYMENTS}/items/{invoice.reference}"
+
+    def book(amount):
+        path = folder.parent / f"bank-{amount}.csv"
+        path.write_text(
+            f"Buchungsdatum;Text;Betrag;Währung\n02.12.2026;{reference};+{amount};EUR\n", "utf-8"
+        )
+        user.do(
+            payments.BookPayments([path]),
+            ["pay", path, "--json"],
+            lambda pages: pages.submit(
+                pages.upload(f"{PAYMENTS}/statements", path), f"{PAYMENTS}/statements/.*"
+            ),
+        )
+        return list(entries_of(Office.open(folder)).values())[-1]
+
+    first = book("0,40").id
+    user.do(
+        payments.UndoImport(range(first, first + 1)),
+        page=lambda pages: pages.post(f"{PAYMENTS}/imports/undo?first={first}&last={first}"),
+    )
+    label = book("0,50").label
+    user.do(
+        payments.UndoBookings([label]),
+        ["pay", "--undo", label, "--json"],
+        lambda pages: pages.post(f"{PAYMENTS}/entries/{label}/undo"),
+    )
+    user.do(
+        entries.CategorizeEntry(label, Category("Gifts")),
+        ["entry categorize", label, "Gifts", "--json"],
+        lambda pages: pages.post(f"{PAYMENTS}/entries/{label}/category", category="Gifts"),
+    )
+    open_cents = {item.reference: item.open_cents for item in account_items(Office.open(folder))}
+    cents = open_cents[reference] - 30
+    user.do(
+        payments.RecordCashPayment(reference, cents, DAY),
+        page=lambda pages: pages.submit(
+            item, f"{item}/cash", amount=f"{cents / 100}", day=str(DAY)
+        ),
+    )
+    user.do(
+        payments.WriteOff([reference]),
+        ["pay", "--write-off", reference, "--json"],
+        lambda pages: pages.submit(item, f"{item}/write-off"),
+    )
+    extra = book("5,00").label
+    user.do(
+        payments.BookPayments(paid={extra: reference}),
+        ["pay", "--for", f"{extra}={reference}", "--json"],
+        lambda pages: pages.post(f"{PAYMENTS}/entries/{extra}/assign", target=reference),
+    )
+    user.do(
+        payments.ConfirmRefunds([reference]),
+        ["pay", "--refund", reference, "--json"],
+        lambda pages: pages.submit(item, f"{item}/refund"),
+    )
+    files = f"{PAYMENTS}/files"
+    user.do(
+        payments.CreateBankFiles(),
+        ["pay", "--json"],
+        lambda pages: (pages.open(files), pages.post(files)),
+    )
+    name = batches_of(Office.open(folder))[-1].file
+    user.do(
+        payments.WithdrawBankFile(name),
+        ["pay", "--not-at-bank", name],
+        lambda pages: pages.post(f"{files}/{name}/lost"),
+    )
+    cash = f"{PAYMENTS}/cash"
+    user.do(
+        entries.AddCashEntry(DAY, -490, "", Category("Office")),
+        ["entry add", "Office", "--cost", "4.90", "--date", DAY, "--json"],
+        lambda pages: pages.submit(cash, cash, amount="4.90", day=str(DAY), category="Office"),
+    )
+    voucher = max(name for name in read_records(Office.open(folder)).entries if name[0] == "C")
+    user.do(
+        entries.ReverseEntry(voucher),
+        ["entry reverse", voucher, "--json"],
+        lambda pages: pages.post(f"{PAYMENTS}/entries/{voucher}/undo"),
+    )
+
+
+def manage_readings(user, correction):
+    """Let the inbox import one file and hold another, forget the format, and fill a gap."""
+    folder = user.folder
+    (inbox := folder / INBOX).mkdir(exist_ok=True)
+    (inbox / "broken.csv").write_text("no readings")
+    (inbox / "again.csv").write_text(correction.read_text("utf-8") + "\n", "utf-8")
+    user.do(
+        readings.ProcessInbox(0, 0),
+        ["inbox", "--min-age", 0, "--json"],
+        lambda pages: pages.post("/office/inbox"),
+    )
+    [held] = list_held(folder)
+    user.do(
+        readings.RejectInboxFile(held.name),
+        page=lambda pages: pages.post(f"/office/inbox/{held.sha256}/reject"),
+    )
+    name = min(load_formats(folder))
+    user.do(
+        readings.ForgetFormat(name),
+        ["formats", "--forget", name],
+        lambda pages: pages.post(f"/office/formats/{name}/forget"),
+    )
+    estimates = "/office/readings/estimates"
+    user.do(
+        readings.FillGaps(DAY, DAY),
+        page=lambda pages: pages.post(estimates, first=str(DAY), last=str(DAY)),
+    )
+
+
+def manage_members(user):
+    """Reject one applicant, admit another, and replace a key."""
+    folder, path = user.folder, "/office/members/applications"
+    user.do(
+        members.SwitchApplicationForm(is_on=True), page=lambda pages: pages.post(path, is_on="on")
+    )
+    fields = {"name": "Eva Roth", "point-0": f"AT{9:031}", "direction-0": "consumption"}
+    fields |= {"from-0": "2027-03-01", "country": "AT"}
+    for email in ("eva@example.org", "roth@example.org"):
+        store_application(
+            folder, fields | {"email": email}, "", datetime.fromtimestamp(NOON_S, UTC)
+        )
+    first, second = list_pending(folder)
+    user.do(
+        members.RejectApplication(first.number),
+        page=lambda pages: pages.post(f"{path}/{first.number}/reject"),
+    )
+    user.do(
+        members.ApproveApplication(second.number, second.fields),
+        page=lambda pages: pages.submit(*[f"{path}/{second.number}"] * 2, step="confirm"),
+    )
+    ada = find_ada(folder)
+    keys = f"/office/members/{ada.id}/keys"
+    user.do(
+        member_devices.ReplaceMemberKey(ada),
+        ["key", "--member", ada.id],
+        lambda pages: pages.post(keys, holder="office"),
+    )
+    user.do(
+        member_devices.CompleteMemberKey(ada), page=lambda pages: pages.post(f"{keys}/complete")
+    )
+
+
+def erase_and_restore(user):
+    eva = read_people(user.folder)[-1]
+    user.do(
+        members.EraseMember(eva.id),
+        ["forget", eva.id, "--json"],
+        lambda pages: pages.post(f"/office/members/{eva.id}/erase", number=eva.member.party.id),
+    )
+    user.do(
+        settings.ConfirmRestore("2026-0100"),
+        ["confirm-restore", "--last-number", "2026-0100", "--json"],
+    )
+
+
+def run_market(user):
+    """Change a member's instructions, its meter's key and the market's terms."""
+    ada, device = find_ada(user.folder), user.folder.parent / "device.toml"
+    member, server = f"/office/members/{ada.id}", "https://energy.example.org"
+    user.do(
+        member_devices.ReplaceInstructions(ada, {"buy_below": 21.0}),
+        ["instruct", ada.id, "--set", "buy_below=21.0", "--json"],
+        lambda pages: pages.submit(*[f"{member}/limits"] * 2, buy_below="21"),
+    )
+    user.do(
+        member_devices.IssueMeterKey(ada, server, device),
+        ["meter", ada.id, "--server", server, "--output", device],
+        lambda pages: pages.post(f"{member}/meter-key"),
+    )
+    user.do(
+        member_devices.RevokeMeterKey(ada),
+        ["meter", ada.id, "--revoke"],
+        lambda pages: pages.post(f"{member}/meter-key/revoke"),
+    )
+    first_day, path = date(2027, 1, 1), "/office/settings/market"
+    user.do(
+        terms.ChangeTerms({"retail": "31"}, first_day),
+        ["terms", "retail=31", "--from", first_day, "--json"],
+        lambda pages: pages.submit(path, path, retail="31", since=str(first_day)),
+    )
+
+
+def run_contracts(user):
+    """Make an offer, and let the office and then the seller mark a direct invoice."""
+    folder, first_day = user.folder, date(2027, 1, 1)
+    rosa, path = read_people(folder)[0], "/office/contracts/new"
+    values = {"share_ppm": 100_000, "price_micro_per_kwh": 110_000, "first_day": first_day}
+    user.do(
+        SignContractStep(
+            lambda office, key: contract_steps.offer(
+                office, rosa, key, clock.today(office), **values
+            )
+        ),
+        [
+            "contract offer",
+            rosa.id,
+            "--share",
+            10,
+            "--price",
+            11,
+            "--first-day",
+            first_day,
+            "--json",
+        ],
+        lambda pages: pages.submit(
+            path, path, share="10", price="11", first_day=str(first_day), is_signed="on"
+        ),
+    )
+    item = next(item for item in read_direct_items(Office.open(folder)).values() if item.open_cents)
+    number, cents = item.document.number, item.open_cents
+    user.do(payments.MarkForSellers([number], []), ["sales", PERIOD, "--paid", number])
+
+    def reopen(pages):
+        with pages.signed_in_as(rosa.id):
+            pages.post(f"/me/sales/{number}/unpaid", cents=str(cents), period=PERIOD)
+
+    user.do(payments.MarkDirectInvoice(rosa.id, number, cents, is_paid=False), page=reopen)
 
 
 def read_state(folder):
-    office = Office.open(folder)
+    office, people = Office.open(folder), read_people(folder)
     return {
         "documents": [replace(row.document, check_code="") for row in issued_documents(office)],
         "journal": read_records(office).journal,
-        "members": [person.member for person in read_people(folder)],
+        "batches": [(batch.day, batch.items) for batch in batches_of(office)],
+        "direct invoices": [item.open_cents for item in read_direct_items(office).values()],
+        "members": [person.member for person in people],
+        "instructions": [read_instructions(office, person) for person in people],
+        "contracts": [item.terms for item in list_contracts(office)],
+        "bills": {key: bill.total_nano for key, bill in office.entries.bills.items()},
+        "days": office.entries.days,
+        "terms": office.terms,
+        "settings": office.settings,
+        "design": read_design(folder),
+        "files": sorted(path.name for path in folder.glob("[dir]*/**/*.*")),
     }
 
 
-@pytest.mark.parametrize("build", [build_sharing, build_trading, build_contracts])
-def test_all_front_ends_give_equal_findings_and_records(build, tmp_path, monkeypatch):
-    original, readings, text = build(tmp_path)
+def list_actions(base=Action):
+    for kind in base.__subclasses__():
+        yield from list_actions(kind)
+        if not inspect.isabstract(kind) and kind.__module__.startswith("gridpact."):
+            yield kind
+
+
+def is_offered(kind, channel):
+    folder = Path(gridpact.apps.__file__).with_name({"command": "cli", "web": "web"}[channel])
+    return any(
+        re.search(rf"\b{kind.__name__}\b", path.read_text("utf-8")) for path in folder.rglob("*.py")
+    )
+
+
+def prepare_real_files(office, now):
+    """Write SEPA files even for the trading community, whose stepped clock makes it a rehearsal."""
+    with patch.object(Office, "is_rehearsal", new=False):
+        return prepare(office, now)
+
+
+@pytest.fixture
+def mail_server():
+    with MailServer() as server:
+        Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.mark.parametrize("mode", ["sharing", "trading", "contracts"])
+def test_all_front_ends_give_equal_findings_and_records(mode, tmp_path, monkeypatch, mail_server):
+    builders = {"sharing": build_sharing, "trading": build_trading, "contracts": build_contracts}
+    original, correction, text = builders[mode](tmp_path)
     (table := tmp_path / "renamed.csv").write_text(text, encoding="utf-8")
+    mail = {"server": "127.0.0.1", "port": mail_server.server_address[1], "sender": "a@example.org"}
+    changes = {("mail", key): value for key, value in mail.items()}
+    (original / SETTINGS).write_text(
+        edit_settings(read_settings_text(original).text, changes), "utf-8"
+    )
     read_time = clock.now
     monkeypatch.setattr(clock, "now", lambda office, _=None: read_time(office, NOON_S))
+    monkeypatch.setattr("gridpact.community.actions.imports.inbox.is_complete", lambda *_: True)
+    monkeypatch.setattr(payments, "prepare", prepare_real_files)
+    # Typesetting takes most of the time, and all front ends share it.
+    for module in ("periods.pdf_files", "actions.reminder_letters"):
+        monkeypatch.setattr(f"gridpact.community.{module}.write_pdf", lambda *_, **__: b"%PDF")
+    others = set().union(*(kinds for name, kinds in OF_ONE_MODE.items() if name != mode))
     earlier, results = len(select_requests(original)), []
-    for name in ("command", "web", "python"):
-        folder = copytree(original, tmp_path / name / "c")
-        with open_front_end(name, folder) as user:
-            do_month(user, folder, readings, table)
-        rows = select_requests(folder)[::-1][earlier:]
-        assert [(row.channel, row.state) for row in rows] == [(name, "done")] * 9
-        history = [(row.action, row.member, row.summary, list(row.findings)) for row in rows]
-        codes = {finding.code for row in rows for finding in row.findings}
-        assert {"correction", "member_renamed"} <= codes
-        # Previews tabulate corrections and unusual amounts, and duties follow the import.
-        tabulated = {"correction", "unusual_amount", "supplier_duties"} if name == "web" else set()
-        assert set(user.shown) == codes - tabulated
-        results.append(read_state(folder) | {"history": history})
-    assert results[0] == results[1] == results[2]
+    for channel in ("python", "command", "web"):
+        folder, mail_server.taken = copytree(original, tmp_path / channel / "c"), []
+        with open_front_end(channel, folder) as user:
+            set_up(user, table)
+            bill_month(user, correction)
+            collect_payments(user)
+            manage_readings(user, correction)
+            {"trading": run_market, "contracts": run_contracts}.get(mode, id)(user)
+            manage_members(user)
+            rows = select_requests(folder)[::-1][earlier:]  # An erasure removes their findings.
+            erase_and_restore(user)
+        assert {type(action) for action, _ in user.steps} == set(list_actions()) - others
+        # A user falls back on Python only for an action that its front end does not have.
+        for action, used in user.steps:
+            assert used == channel or not is_offered(type(action), channel)
+        rows += select_requests(folder)[::-1][earlier + len(rows) :]
+        expected = [(action.name, used, "done") for action, used in user.steps]
+        assert [(row.action, row.channel, row.state) for row in rows] == expected
+        stored = {(step, finding.code) for step, row in enumerate(rows) for finding in row.findings}
+        assert {"correction", "member_renamed"} <= {code for _, code in stored}
+        # The page after a step may already show the next step's findings.
+        assert stored <= user.shown
+        assert {code for _, code in user.shown} == {code for _, code in stored}
+        history = [(row.member, row.summary, list(row.findings)) for row in rows]
+        results.append(read_state(folder) | {"history": history, "mails": len(mail_server.taken)})
+    for name, expected in results[0].items():
+        assert [result[name] for result in results[1:]] == [expected] * 2, name

@@ -125,7 +125,9 @@ def problem_lines(problems: Sequence[Problem]) -> list[str]:
         alike.setdefault(kind, []).append(problem)
     lines = []
     for group in alike.values():
-        lines += [str(problem) for problem in group[:ALIKE_SHOWN]]
+        lines += [
+            f"{item} [{item.code}]" if item.code else str(item) for item in group[:ALIKE_SHOWN]
+        ]
         if more := group[ALIKE_SHOWN:]:
             ends = more[0].where, more[-1].where
             where = f", from {ends[0]} to {ends[1]}" if ends[0] != ends[1] else ""

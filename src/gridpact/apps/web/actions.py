@@ -11,7 +11,16 @@ from gridpact.apps.web.data.jobs import Job, JobResult, Work
 from gridpact.apps.web.request_context import SESSION, SUBMISSION, WebRequest, get_context
 from gridpact.apps.web.submissions import name_author
 from gridpact.community.actions import execution
-from gridpact.community.actions.types import Action, Outcome, Preview, Progress, Result, Session
+from gridpact.community.actions.types import (
+    Action,
+    Outcome,
+    Plan,
+    Preview,
+    Progress,
+    Result,
+    Session,
+)
+from gridpact.community.views.snapshot import Snapshot
 
 if TYPE_CHECKING:
     from gridpact.community.office import Office
@@ -57,9 +66,21 @@ def perform(
         return execution.perform(action, session, identify_request(request, author), seen)
 
 
+def apply_fresh_plan(
+    request: WebRequest, action: Action[Preview, Result], plan: Plan[Preview], snapshot: Snapshot
+) -> Outcome[Result]:
+    """Apply a plan that was just made from a snapshot, or plan again if that is outdated."""
+    community = get_context(request).community
+    with community.jobs.open_locked() as office:
+        session = open_session(request, office)
+        if community.read() is not snapshot:
+            plan = execution.make_plan(action, session)
+        return execution.apply_plan(action, plan, session, identify_request(request))
+
+
 def report(outcome: Outcome[Result], path: str = "") -> JobResult:
     """Return the result of a job that shows an outcome's summary and findings."""
-    return JobResult(outcome.summary, [finding.message for finding in outcome.findings], path)
+    return JobResult(outcome.summary, path=path, findings=outcome.findings)
 
 
 def start(

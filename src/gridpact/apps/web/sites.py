@@ -30,6 +30,7 @@ from gridpact.apps.web.setup.last_steps import LAST_STEPS
 from gridpact.apps.web.site import Part, Site
 from gridpact.apps.web.words import language_for
 from gridpact.community.office import LEDGER, SETTINGS
+from gridpact.community.views.money import dues
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.node.candidacy import CANDIDATE, read_candidate, require_started
 from gridpact.node.signer.keyfile import SigningKey
@@ -60,6 +61,7 @@ def open_site(
         return build_site(MarketFolder(path, node), name, node.genesis.currency)
     records = CommunitySource(path)
     office = records.read().office
+    dues(office)  # Each member's first page shows open amounts, which need all documents decoded.
     name, currency = office.settings.name, office.settings.currency
     devices = Devices(path / DEVICES, name, office.genesis_hash, read_wall_clock_s, currency)
     community = Community(records, Jobs(records, key), devices, mail_password)

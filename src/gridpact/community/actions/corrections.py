@@ -13,6 +13,7 @@ from gridpact.community.periods.documents import KINDS
 from gridpact.community.periods.issue_log import list_unreplaced, plans
 from gridpact.community.readings.staleness import simulate
 from gridpact.core.text.amounts import money_text
+from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.ledger.days.types import (
     BillDay,
     MemberDay,
@@ -48,15 +49,34 @@ class Correction(NamedTuple):
     currency: str
 
     def __str__(self) -> str:
+        return str(self.describe())
+
+    def describe(self) -> Message:
         """Describe the correction in one sentence."""
-        verb = "owes" if self.amount_nano < 0 else "gets"
-        amount = (
-            f"{money_text(abs(self.amount_nano))} {self.currency}" + " before VAT" * self.before_vat
+        member, currency, amount = self.member, self.currency, money_text(abs(self.amount_nano))
+        first, last = Plain(self.days[0]), Plain(self.days[-1])
+        return join_messages(
+            " ",
+            Message(
+                "{member} owes {amount} {currency}", member=member, amount=amount, currency=currency
+            )
+            if self.amount_nano < 0
+            else Message(
+                "{member} gets {amount} {currency}", member=member, amount=amount, currency=currency
+            ),
+            Message("before VAT", context="correction") if self.before_vat else "",
+            Message("on the document in place of {replaces},", replaces=self.replaces)
+            if self.replaces
+            else Message("on the next document,"),
+            Message("for the energy of {first}", first=first)
+            if first == last
+            else Message(
+                "for the energy of {days} days from {first} to {last}",
+                days=len(self.days),
+                first=first,
+                last=last,
+            ),
         )
-        what = f"the document in place of {self.replaces}" if self.replaces else "the next document"
-        first, *others = self.days
-        days = f"{len(self.days)} days from {first} to {others[-1]}" if others else first
-        return f"{self.member} {verb} {amount} on {what}, for the energy of {days}"
 
 
 def corrections(

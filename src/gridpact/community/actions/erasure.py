@@ -9,6 +9,7 @@ from gridpact.community.database.connection import compact_database, write_datab
 from gridpact.community.database.members import erase_member
 from gridpact.community.database.migration import erase_archived_member
 from gridpact.community.database.requests import erase_findings
+from gridpact.community.findings import build_stop
 from gridpact.community.membership.applications import erase_applications
 from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.predecessors import erase_from_predecessors
@@ -17,7 +18,7 @@ from gridpact.community.periods.issue_log import list_own_documents
 from gridpact.community.readings.copies import erase_copies
 from gridpact.community.trading.connections import remove_bus
 from gridpact.community.views.erasure import list_obstacles
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import Problem
 from gridpact.ledger.rules.erasures import NameErasure, erasure_key
 from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
@@ -60,7 +61,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
         if obstacles := [
             Problem(person.member.name, text) for text in list_obstacles(office, person)
         ]:
-            raise InputError(obstacles)
+            raise build_stop("erasure_blocked", obstacles)
         office.write([Task(Kind.CLOSE_ACCOUNT, CloseAccount(person.id, 0), None, name)], key)
     ledger = office.folder / LEDGER
     removed = None if runs_by_itself(ledger) else erase_closed(ledger, person.id)

@@ -16,7 +16,7 @@ from gridpact.community.database.requests import (
     insert_request,
     select_requests,
 )
-from gridpact.community.findings import Level, list_findings
+from gridpact.community.findings import Level, build_stop, list_findings, list_stops
 from gridpact.core.codec import sha256
 from gridpact.core.errors import GridpactError, InputError, Problem, StoreError
 from gridpact.core.text.translation import Message
@@ -77,7 +77,7 @@ def find_outcome(folder: Path, request: Request) -> LoggedRequest | None:
             "This request was sent before and was interrupted, so it is not repeated. Check "
             "whether its change was made. If not, enter it again as a new request."
         )
-        raise InputError([Problem("", text)])
+        raise build_stop("request_interrupted", [Problem("", text)])
     return latest
 
 
@@ -99,14 +99,14 @@ def make_plan(action: Action[Preview, Result], session: Session, seen: str = "")
 def require_seen(action: Action[Preview, Result], plan: Plan[Preview], seen: str) -> None:
     """Raise InputError if a person has confirmed a plan with another digest."""
     if seen and seen != plan.digest:
-        raise InputError([Problem("", action.outdated)])
+        raise build_stop("plan_outdated", [Problem("", action.outdated)])
 
 
 def require_no_warnings(plan: Plan[Preview], where: str) -> None:
     """Raise InputError if a plan has findings other than notes."""
     if codes := dict.fromkeys(item.code for item in plan.findings if item.level != Level.NOTE):
         text = Message("Nothing was changed, because of warnings: {codes}.", codes=", ".join(codes))
-        raise InputError([Problem(where, text)])
+        raise build_stop("strict", [Problem(where, text)])
 
 
 def apply_plan(
@@ -134,8 +134,12 @@ def apply_plan(
     try:
         outcome = action.apply(session, plan.preview)
     except GridpactError as error:
-        reasons = error.problems if isinstance(error, InputError) else [str(error)]
-        findings = [*plan.findings, *list_findings("rejected", Level.WARNING, reasons)]
+        stops = (
+            list_stops(error)
+            if isinstance(error, InputError)
+            else list_findings("failed", Level.STOP, [str(error)])
+        )
+        findings = [*plan.findings, *stops]
         with suppress(StoreError):  # The first error explains a full disk better.
             finish_request(folder, number, None, findings)
         raise

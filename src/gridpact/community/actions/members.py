@@ -241,5 +241,5 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
     return [
         *findings,
         *list_findings("member_remark", Level.WARNING, update.remarks),
-        *list_findings("correction", Level.NOTE, update.corrections),
+        *list_findings("correction", Level.NOTE, (item.describe() for item in update.changes)),
     ]

@@ -26,6 +26,7 @@ from gridpact.community.actions.types import (
 )
 from gridpact.community.findings import Level, list_findings
 from gridpact.community.readings.formats import forget_format
+from gridpact.community.readings.gaps import describe_waiting
 from gridpact.community.readings.inbox import MIN_AGE_S, reject_file
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -65,7 +66,7 @@ class ImportReadings(Action[Import, list[Path]]):
             *list_findings(
                 "allocation_differs", Level.WARNING, [_describe_differences(office, plan)]
             ),
-            *list_findings("correction", Level.NOTE, plan.corrections),
+            *list_findings("correction", Level.NOTE, (item.describe() for item in plan.changes)),
             *list_findings("estimated_days", Level.NOTE, plan.estimates),
             *list_findings("waiting_days", Level.NOTE, plan.waits),
         ]
@@ -123,7 +124,10 @@ class FillGaps(Action[GapFilling, None]):
             text = Message("The last day must not be before the first.")
             raise InputError([Problem("last", text)])
         plan = plan_gap_filling(office, self.first_day, self.last_day)
-        findings = list_findings("correction", Level.NOTE, map(str, plan.changes))
+        findings = list_findings(
+            "correction", Level.NOTE, (item.describe() for item in plan.changes)
+        )
+        findings += list_findings("waiting_days", Level.NOTE, describe_waiting(plan.waiting))
         return Plan(plan, findings, compute_digest((plan.settled, plan.changes)))
 
     def apply(self, session: Session, preview: GapFilling) -> Outcome[None]:

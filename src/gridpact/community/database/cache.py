@@ -10,7 +10,12 @@ from pathlib import Path
 from typing import Protocol, TypeVar
 
 from gridpact.community.database.connection import read_database
-from gridpact.community.database.versions import Version, is_unchanged, read_version, watch_tables
+from gridpact.community.database.versions import (
+    Version,
+    list_written_tables,
+    read_version,
+    watch_tables,
+)
 
 
 class FolderOwner(Protocol):
@@ -21,22 +26,8 @@ class FolderOwner(Protocol):
 
 Owner = TypeVar("Owner", bound=FolderOwner)
 Result = TypeVar("Result")
-
-
-def cache_by_version(read: Callable[[Owner], Result]) -> Callable[[Owner], Result]:
-    """Keep a function's last result, which must be a list or dictionary of immutable values."""
-    latest: tuple[object, Result] | None = None
-
-    @wraps(read)
-    def read_cached(office: Owner) -> Result:
-        nonlocal latest
-        # The version is read first, so that no result is older than its version.
-        version, cached = read_version(office.folder), latest
-        if version is None or cached is None or cached[0] != version:
-            cached = latest = version, read(office)
-        return copy(cached[1])
-
-    return read_cached
+_NO_ACCOUNTS = frozenset(("office", "members", "metering_points", "mandates", "sellers"))
+"""The tables that a change of members or a write to the ledger changes."""
 
 
 def cache_query(select: Callable[[sqlite3.Connection], Result]) -> Callable[[Path], Result]:
@@ -48,8 +39,10 @@ def cache_query(select: Callable[[sqlite3.Connection], Result]) -> Callable[[Pat
 
     def read(folder: Path) -> Result:
         nonlocal latest
+        # The version is read first, so that no result is older than its version.
         version, cached = read_version(folder), latest
-        if version and cached and is_unchanged(cached[1], cached[0], version):
+        written = list_written_tables(cached[0], version) if version and cached else None
+        if cached and written is not None and written.isdisjoint(cached[1]):
             _, tables, result = cached
         else:
             with read_database(folder) as db:
@@ -60,3 +53,32 @@ def cache_query(select: Callable[[sqlite3.Connection], Result]) -> Callable[[Pat
         return copy(result)
 
     return read
+
+
+@cache_query
+def read_member_numbers(db: sqlite3.Connection) -> dict[str, str]:
+    """Return the members' numbers by id."""
+    return dict(db.execute("SELECT id, number FROM members").fetchall())
+
+
+def cache_accounts(read: Callable[[Owner], Result]) -> Callable[[Owner], Result]:
+    """Keep the last result of a function that reads nothing of the members but their numbers.
+
+    The result must be a list or dictionary of immutable values.
+    """
+    latest: tuple[Version, dict[str, str], Result] | None = None
+
+    @wraps(read)
+    def read_cached(office: Owner) -> Result:
+        nonlocal latest
+        version, cached = read_version(office.folder), latest
+        numbers = read_member_numbers(office.folder) if version else {}
+        written = list_written_tables(cached[0], version) if version and cached else None
+        if cached and written is not None and written <= _NO_ACCOUNTS and numbers == cached[1]:
+            result = cached[2]
+        else:
+            result = read(office)
+        latest = (version, numbers, result) if version else None
+        return copy(result)
+
+    return read_cached

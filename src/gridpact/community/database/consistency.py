@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from gridpact.community.database.cache import cache_query
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.migration import check_issued_files
 from gridpact.community.database.versions import DATABASE, REVISION
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from gridpact.node.storage.store import LedgerStore
 
 _NAMES_SHOWN = 5
+_Bills = dict[BillKey, tuple[int, list[int]]]
 
 
 def record_ledger_position(folder: Path, store: LedgerStore) -> None:
@@ -57,15 +59,21 @@ def check_against_ledger(
     """
     if not any((folder / name).exists() for name in (DATABASE, REVISION)):
         check_issued_files(folder, entries)
+    bills = _read_bills(folder)
     with read_database(folder) as db:
-        texts = _compare(db, store, entries, may_lack_members=may_lack_members)
+        texts = _compare(db, store, entries, bills, may_lack_members=may_lack_members)
         problems = [Problem(str(folder), text) for text in texts]
     if problems:
         raise InputError(problems)
 
 
 def _compare(
-    db: Connection, store: LedgerStore, entries: LedgerState, *, may_lack_members: bool
+    db: Connection,
+    store: LedgerStore,
+    entries: LedgerState,
+    bills: _Bills,
+    *,
+    may_lack_members: bool,
 ) -> Iterator[Message]:
     height, record_hash = db.execute("SELECT ledger_height, record_hash FROM office").fetchone()
     if height and _hash_record(store, height) != record_hash:
@@ -76,7 +84,6 @@ def _compare(
         )
         return
     members = {member_id for (member_id,) in db.execute("SELECT id FROM members")}
-    bills = _summarise_bills(db)
     unknown_members = entries.memberships.keys() - members
     unknown_bills = {
         key.period
@@ -98,7 +105,8 @@ def _compare(
         )
 
 
-def _summarise_bills(db: Connection) -> dict[BillKey, tuple[int, list[int]]]:
+@cache_query
+def _read_bills(db: Connection) -> _Bills:
     """Return each bill's first number and document totals, as the ledger stores them."""
     totals = defaultdict(list)
     for bill_id, cents in db.execute("SELECT bill_id, owed_cents FROM invoices ORDER BY sequence"):

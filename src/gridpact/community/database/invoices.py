@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from functools import lru_cache
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -12,6 +11,7 @@ from gridpact.community.database.journal import Account, post
 from gridpact.community.database.sales import credit_sellers
 from gridpact.community.invoicing.references import parse_serial
 from gridpact.community.invoicing.types import Document
+from gridpact.core.codec import sha256
 from gridpact.core.model import BillLine
 from gridpact.ledger.days.types import issued_key
 from gridpact.ledger.supply.bills import parse_seller
@@ -89,10 +89,17 @@ class ClosedBill(msgspec.Struct, frozen=True):
         return issued_key(self.member, self.bill or period)
 
 
-# Documents never change, and decoding a year of them takes seconds in a large community.
-@lru_cache(maxsize=2**15)
+_DECODED_MAX = 2**15
+_decoded: dict[bytes, Document] = {}
+"""Documents by the hash of their content. Decoding a year of them takes seconds."""
+
+
 def _decode_document(content: bytes) -> Document:
-    return msgspec.json.decode(content, type=Document)
+    if (document := _decoded.get(digest := sha256(content))) is None:
+        if len(_decoded) >= _DECODED_MAX:
+            _decoded.clear()
+        document = _decoded[digest] = msgspec.json.decode(content, type=Document)
+    return document
 
 
 def select_bills(

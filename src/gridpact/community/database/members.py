@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import json
 from collections import defaultdict
-from dataclasses import astuple, fields
+from dataclasses import fields
 from datetime import date
+from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.mandates import save_mandates, select_mandates
@@ -85,6 +87,9 @@ _SAVE_MEMBER = (
 )
 
 
+_get_holding_values = attrgetter(*(field.name for field in fields(Holding)))
+
+
 def select_members(db: Connection) -> list[Person]:
     """Return all members, erased ones included, in the order of the latest member table."""
     holdings = defaultdict(list)
@@ -110,15 +115,28 @@ def select_members(db: Connection) -> list[Person]:
     return people
 
 
-def save_members(db: Connection, people: Sequence[Person]) -> None:
-    """Store all members. A member's row is updated in place, because invoices refer to it."""
-    db.execute("DELETE FROM metering_points")
+def save_members(db: Connection, people: Sequence[Person], stored: Sequence[Person] = ()) -> None:
+    """Store all members. A member's row is updated in place, because invoices refer to it.
+
+    Args:
+        stored: the result of `select_members`. Members that equal theirs are not written again.
+    """
+    changed = [
+        (position, person)
+        for position, person in enumerate(people)
+        if person not in stored[position : position + 1]
+    ]
+    # All old rows go first, because members may swap their metering points.
+    ids = json.dumps([person.id for _, person in changed])
+    db.execute(
+        "DELETE FROM metering_points WHERE member_id IN (SELECT value FROM json_each(?))", (ids,)
+    )
     # Members without invoices may swap numbers, and SQLite checks uniqueness after each row.
     db.executemany(
         "UPDATE members SET number = char(0) || id WHERE id = ? AND number != ?",
-        ((person.id, person.member.party.id) for person in people),
+        ((person.id, person.member.party.id) for _, person in changed),
     )
-    for position, person in enumerate(people):
+    for position, person in changed:
         member = person.member
         keys = person.public_key, person.sealed_key
         details = (getattr(member.party, name) for name in _PARTY_FIELDS)
@@ -127,7 +145,8 @@ def save_members(db: Connection, people: Sequence[Person]) -> None:
         db.execute(_SAVE_MEMBER, (person.id, position, *keys, *billing, *details))
         for holding in member.points:
             values = (
-                str(value) if isinstance(value, date) else value for value in astuple(holding)
+                str(value) if isinstance(value, date) else value
+                for value in _get_holding_values(holding)
             )
             db.execute(
                 "INSERT INTO metering_points VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",

@@ -31,12 +31,14 @@ def record_commit(before: Version | None, after: Version | None, tables: frozens
         _commits.append((before, after, tables))
 
 
-def is_unchanged(tables: frozenset[str], old: Version, new: Version) -> bool:
-    """Return whether only commits of this program to other tables lie between two versions."""
+def list_written_tables(old: Version, new: Version) -> set[str] | None:
+    """Return the tables that changed between two versions; None if another program has written."""
+    tables: set[str] = set()
     for before, after, written in tuple(_commits):
-        if before == old and old != new and written.isdisjoint(tables):
+        if before == old != new:
             old = after
-    return old == new
+            tables |= written
+    return tables if old == new else None
 
 
 def watch_tables(db: sqlite3.Connection, *actions: int) -> set[str]:

@@ -38,8 +38,9 @@ def read_people(folder: Path) -> list[Person]:
 
 def write_people(folder: Path, people: Sequence[Person]) -> None:
     """Replace the members of a community."""
+    stored = read_people(folder)
     with write_database(folder) as db:
-        save_members(db, people)
+        save_members(db, people, stored)
 
 
 def person_named(people: Sequence[Person], name: str, where: str) -> Person:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from nacl.utils import random
 
+from gridpact.community.findings import build_stop
 from gridpact.community.membership.terms import terms_of
 from gridpact.community.office import MARKET, Task, command_line
 from gridpact.core.errors import InputError, Problem
@@ -83,7 +84,7 @@ def require_enrolled(office: Office, people: Sequence[Person]) -> None:
                     name=person.member.name,
                 )
             )
-            raise InputError([Problem(str(office.folder), text)])
+            raise build_stop("members_interrupted", [Problem(str(office.folder), text)])
 
 
 def _ignore_order(terms: Membership) -> set[object]:

@@ -16,7 +16,7 @@ from gridpact.community.database.bank import (
     select_refunds,
 )
 from gridpact.community.database.batches import select_batches
-from gridpact.community.database.cache import cache_by_version, cache_query
+from gridpact.community.database.cache import cache_accounts, cache_query
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_owners
 from gridpact.community.database.sales import make_sales_reference, select_credited
@@ -75,7 +75,7 @@ def read_owners(office: Office) -> dict[str, str]:
     return _read_owners(office.folder)
 
 
-@cache_by_version
+@cache_accounts
 def read_sales_accounts(office: Office) -> list[OpenItem]:
     """Return an item for the money that was collected for each seller, without its payouts."""
     sellers = {
@@ -98,7 +98,7 @@ def read_sales_accounts(office: Office) -> list[OpenItem]:
         ]
 
 
-@cache_by_version
+@cache_accounts
 def account_items(office: Office) -> list[OpenItem]:
     """Return the owed and paid amounts of every payment reference, even if it is fully paid."""
     items = open_items(issued.document for issued in payable_documents(office))
@@ -118,7 +118,7 @@ def payable_items(office: Office) -> list[OpenItem]:
     ]
 
 
-@cache_by_version
+@cache_accounts
 def unconfirmed_refunds(office: Office) -> dict[str, int]:
     """Return the refunds that wait for a person's confirmation, in cents by reference.
 
@@ -171,7 +171,7 @@ def paid_and_sent(office: Office, reference: str) -> tuple[int, int]:
     return sum(paid), sum(cents for _, cents in sent)
 
 
-@cache_by_version
+@cache_accounts
 def to_replace(office: Office) -> dict[str, str]:
     """Return the billing period of each cancelled, unreplaced document, by payment reference.
 
@@ -199,8 +199,13 @@ class Due(NamedTuple):
     """Whether the amount is an overpayment whose refund nobody has confirmed."""
 
 
-def dues(office: Office) -> Iterator[Due]:
-    """Yield all open amounts, separating those that were sent to the bank."""
+@cache_accounts
+def dues(office: Office) -> list[Due]:
+    """Return all open amounts, separating those that were sent to the bank."""
+    return list(_list_dues(office))
+
+
+def _list_dues(office: Office) -> Iterator[Due]:
     batches = batches_of(office)
     attempts = trace_attempts(batches, payments_of(office))
     files = {(part, batch.day): batch.file for batch in batches for part in batch.items}

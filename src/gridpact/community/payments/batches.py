@@ -16,6 +16,7 @@ from gridpact.community.database.batches import (
     set_batch_state,
 )
 from gridpact.community.database.connection import read_database, write_database
+from gridpact.community.findings import build_stop
 from gridpact.community.payments.balances import FOLDER, batches_of, payments_of
 from gridpact.community.payments.orders import plan_files
 from gridpact.community.periods.issue_log import issued_documents
@@ -71,7 +72,9 @@ def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Proble
     known = _list_batches(office, without=unwritten)
     files = plan_files(office, known, now)
     if office.is_rehearsal and files.batches:
-        raise InputError([Problem(str(office.folder), _describe_rehearsal(office, files.batches))])
+        raise build_stop(
+            "rehearsal", [Problem(str(office.folder), _describe_rehearsal(office, files.batches))]
+        )
     folder = office.folder / FOLDER
     make_folder(folder)
     taken = {batch.file for batch in known} | {path.name for path in folder.iterdir()}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.database.cache import cache_by_version
+from gridpact.community.database.cache import cache_accounts
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.sales import (
     delete_direct_payment,
@@ -44,7 +44,7 @@ class DirectItem(NamedTuple):
         return (0 if self.document.cancels else self.document.total_cents) - self.paid_cents
 
 
-@cache_by_version
+@cache_accounts
 def read_direct_items(office: Office) -> dict[str, DirectItem]:
     """Return the direct invoices by payment reference."""
     latest = {d.reference: d for _, _, d in issued_documents(office) if d.is_direct}

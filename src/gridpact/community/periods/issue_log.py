@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.database.cache import cache_by_version, cache_query
+from gridpact.community.database.cache import cache_accounts, cache_query, read_member_numbers
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import (
     ClosedBill,
@@ -13,11 +13,11 @@ from gridpact.community.database.invoices import (
     select_last_serial,
 )
 from gridpact.community.database.repairs import with_member_number
+from gridpact.community.findings import build_stop
 from gridpact.community.invoicing.references import format_number, parse_issuer
 from gridpact.community.invoicing.types import Document
-from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, command_line
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.days.types import DocumentCount, count_key
 from gridpact.ledger.rules.keys import closure_key
@@ -62,14 +62,14 @@ class MemberDocument(NamedTuple):
     document: Document
 
 
-@cache_by_version
+@cache_accounts
 def issued_documents(office: Office) -> list[MemberDocument]:
     """Return all documents, ordered by period, each with its member's permanent number.
 
     Version 0.1 printed row numbers, which changed with the table; `plans` has the printed ones.
     """
     closed = _read_all_bills(office.folder)
-    numbers = {person.id: person.member.party.id for person in read_people(office.folder)}
+    numbers = read_member_numbers(office.folder)
     return [
         MemberDocument(period, bill.member, with_member_number(document, numbers[bill.member]))
         for period, bills in closed.items()
@@ -99,7 +99,15 @@ def list_unreplaced(
 
 def exclude_forgotten(office: Office, bills: Sequence[ClosedBill]) -> list[ClosedBill]:
     """Exclude the bills of erased members, whose ledger entries were removed on purpose."""
-    return [bill for bill in bills if closure_key(bill.member) not in office.entries]
+    erased = set(office.view.list_names(closure_key("")))
+    return [bill for bill in bills if bill.member not in erased]
+
+
+def is_on_ledger(office: Office, period: str, bills: Sequence[ClosedBill]) -> bool:
+    """Return whether the ledger has the numbers of all these bills of a period."""
+    issued = office.entries.issued
+    missing = [bill for bill in bills if (bill.member, bill.bill or period) not in issued]
+    return not exclude_forgotten(office, missing)
 
 
 def require_issued(office: Office, period: str = "") -> bool:
@@ -109,8 +117,7 @@ def require_issued(office: Office, period: str = "") -> bool:
         InputError: those of another period are not.
     """
     for name, bills in plans(office).items():
-        keys = (bill.issued_as(name) for bill in exclude_forgotten(office, bills))
-        if any(key not in office.entries for key in keys):
+        if not is_on_ledger(office, name, bills):
             if name == period:
                 return False
             text = Message(
@@ -119,7 +126,7 @@ def require_issued(office: Office, period: str = "") -> bool:
             ).in_browser(
                 Message("Billing this period was interrupted. Continue it on the Billing page.")
             )
-            raise InputError([Problem(name, text)])
+            raise build_stop("close_interrupted", [Problem(name, text)])
     return True
 
 

@@ -6,6 +6,7 @@ from collections import defaultdict
 from dataclasses import replace
 from datetime import date
 from decimal import Decimal
+from functools import lru_cache
 from statistics import median, median_low
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -123,12 +124,17 @@ def sum_ledger(office: Office) -> DayTotals:
 
 def _sum_day(energies: Mapping[str, DayEnergy]) -> dict[tuple[str, int], DayTotal]:
     return {
-        (point.point, direction): _sum_series(wh)
+        _name_series(point.point, direction): _sum_series(wh)
         for energy in energies.values()
         for point in energy.points
         for direction, wh in enumerate((point.taken_wh, point.given_wh))
         if wh
     }
+
+
+@lru_cache(maxsize=2**14)  # The sums of all days then share their keys.
+def _name_series(point: str, direction: int) -> tuple[str, int]:
+    return point, direction
 
 
 def _sum_series(wh: Sequence[int]) -> DayTotal:

@@ -60,37 +60,62 @@ def waiting_days(
         office.settings.is_trading
     ):  # days without members, or with readings from devices, need no file
         days = [day for day in days if day in waiting]
+    silent = set(days) - read
+    return describe_waiting({day: waiting.get(day, []) for day in days}, silent)
+
+
+def describe_waiting(
+    names: Mapping[date, list[str]], silent: Collection[date] = ()
+) -> Iterator[Message]:
+    """Describe each span of days that lack readings of the same members, or if `silent` of all."""
+    for count, days, members in _list_spans(names, silent):
+        yield Message(
+            "{days} waits for readings of {members}",
+            "{days} wait for readings of {members}",
+            count=count,
+            days=days,
+            members=members,
+        )
+
+
+def describe_estimated(
+    names: Mapping[date, list[str]], silent: Collection[date]
+) -> Iterator[Message]:
+    """Describe each span of days on which the same members' readings are estimated."""
+    for count, days, members in _list_spans(names, silent):
+        yield Message(
+            "{days} has estimated readings of {members}",
+            "{days} have estimated readings of {members}",
+            count=count,
+            days=days,
+            members=members,
+        )
+
+
+def describe_incomplete(names: Mapping[date, list[str]]) -> Iterator[Message]:
+    """Describe each span of days that an import skips because of gaps of the same members."""
+    for count, days, members in _list_spans(names, ()):
+        yield Message(
+            "{days} lacks some readings of {members}: not imported; add --estimate to fill gaps",
+            "{days} lack some readings of {members}: not imported; add --estimate to fill gaps",
+            count=count,
+            days=days,
+            members=members,
+        )
+
+
+def _list_spans(
+    names: Mapping[date, list[str]], silent: Collection[date]
+) -> Iterator[tuple[int, Message | Plain, Message | str]]:
     everyone = ["all members"]
-    for first, last, names in spans_of(
-        {day: waiting.get(day, []) if day in read else everyone for day in days}
+    for first, last, own in spans_of(
+        {day: everyone if day in silent else names[day] for day in names}
     ):
         members = (
-            Message("all members", context="readings of") if names is everyone else ", ".join(names)
+            Message("all members", context="readings of") if own is everyone else ", ".join(own)
         )
-        if first == last:
-            yield Message(
-                "{day} waits for readings of {members}", day=Plain(first), members=members
-            )
-        else:
-            yield Message(
-                "{first} to {last} wait for readings of {members}",
-                first=Plain(first),
-                last=Plain(last),
-                members=members,
-            )
-
-
-def in_spans(
-    waiting: Mapping[date, list[str]], verbs: tuple[str, str] = ("waits for", "wait for")
-) -> Iterator[str]:
-    """Describe each span of days that lack readings of the same members.
-
-    Args:
-        verbs: the singular and plural form of the sentence's verb.
-    """
-    for first, last, names in spans_of(waiting):
-        span = f"{first} to {last}" if last > first else str(first)
-        yield f"{span} {verbs[last > first]} readings of {', '.join(names)}"
+        span = Message("{first} to {last}", context="period", first=Plain(first), last=Plain(last))
+        yield (last - first).days + 1, span if last > first else Plain(first), members
 
 
 def spans_of(waiting: Mapping[date, list[str]]) -> Iterator[tuple[date, date, list[str]]]:

@@ -8,12 +8,13 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING
 
+from gridpact.community.findings import build_stop
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.office import MARKET, OFFICE, command_line
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.settlement import settling
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import Problem
 from gridpact.core.model import Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import rules_of
@@ -44,9 +45,14 @@ def find_stale_days(
     days = [day for day in office.open_days() if day <= last_day and office.is_shared(day)]
     if not days:
         return {}
-    tasks, stale = settling(office, people, days, {})
-    _, changed_days = simulate(office, [*plan_enrolment(office, people), *tasks])
-    return {day: [] for day in changed_days} | stale
+    # Closing asks for its preview and again for the issue, and each time would take as long as
+    # settling all open days did.
+    inputs, latest = (days, list(people), office.settings), office.entries.results.get("stale")
+    if latest is None or latest[0] != inputs:
+        tasks, stale = settling(office, people, days, {})
+        _, changed_days = simulate(office, [*plan_enrolment(office, people), *tasks])
+        latest = office.entries.results["stale"] = inputs, {day: [] for day in changed_days} | stale
+    return dict(latest[1])
 
 
 def require_current(office: Office, period: str) -> None:
@@ -78,7 +84,7 @@ def require_current(office: Office, period: str) -> None:
         )
         problems.append(Problem(period, text))
     if problems:
-        raise InputError(problems)
+        raise build_stop("days_outdated", problems)
 
 
 def describe_waiting_days(waiting: Mapping[date, list[str]]) -> Iterator[Message]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Mapping
 from datetime import date, timedelta, tzinfo
 from enum import StrEnum
@@ -89,50 +90,73 @@ def assess_days(
     if start is None or max(first, start) > min(last, today):
         return []
     holdings = [
-        (Meter(person.id, person.member.name, holding.point), point_id(holding.point), holding)
+        (Meter(person.id, person.member.name, holding.point), holding.first_day, holding.last_day)
         for person in restrict_to_contracts(office, people)
         for holding in person.member.holdings
     ]
-    starts, ends = (
-        {terms.first_day for *_, terms in holdings},
-        {terms.last_day for *_, terms in holdings},
-    )
-    held: list[tuple[Meter, _Point]] = []
-    points: set[_Point] = set()
-    result = []
-    for day in (days := days_between(max(first, start), min(last, today))):
-        if day == days[0] or day in starts or day - timedelta(days=1) in ends:
-            held = [
-                (meter, (meter.member, key))
-                for meter, key, terms in holdings
-                if terms.first_day <= day <= terms.last_day
-            ]
-            points = {point for _, point in held}
-        coverage, settled = DayCoverage(day, len(held), [], []), settled_day(office, day)
-        # A day that has ended was billed, and its readings and marks have left the state.
-        if settled is None or not settled.ended:
-            read, measured = office.entries.summarize_day("energy", day, _list_read_points)
-            marked = office.entries.summarize_day("marks", day, _list_marked_points)
-            doubtful = (points - measured) | (points & marked)
-            for meter, point in held if doubtful else ():
-                if point in doubtful:
-                    state = (
-                        Coverage.ESTIMATED
-                        if point in read
-                        else _assess_slots(office, meter.member, day)
-                    )
-                    if state is Coverage.MISSING:
-                        coverage.missing.append(meter)
-                    elif state is Coverage.ESTIMATED:
-                        coverage.estimated.append(meter)
-        if held and (day < today or not coverage.missing):
-            result.append(coverage)
+    # Several parts of a page ask, and most changes of members leave the answer as it is.
+    inputs, known = (holdings, office.settings), office.entries.results.get("coverage")
+    if known is None or known[0] != inputs:
+        known = office.entries.results["coverage"] = inputs, {}
+    by_day: dict[date, DayCoverage] = known[1]
+    days = days_between(max(first, start), min(last, today))
+    by_day.update(_assess(office, holdings, [day for day in days if day not in by_day]))
+    coverages = (by_day[day] for day in days)
+    return [
+        item for item in coverages if item.meter_count and (item.day < today or not item.missing)
+    ]
+
+
+def _assess(
+    office: Office, holdings: Sequence[tuple[Meter, date, date]], days: Sequence[date]
+) -> dict[date, DayCoverage]:
+    changes = sorted({first for _, first, _ in holdings}), sorted({last for *_, last in holdings})
+    result: dict[date, DayCoverage] = {}
+    # The same meters take part from one first or last day of a holding to the next.
+    for _, run in groupby(
+        days, lambda day: (bisect_right(changes[0], day), bisect_left(changes[1], day))
+    ):
+        run_days = list(run)
+        held = [
+            (meter, (meter.member, point_id(meter.point)))
+            for meter, first, last in holdings
+            if first <= run_days[0] <= last
+        ]
+        points = {point for _, point in held}
+        result |= {day: _assess_day(office, day, held, points) for day in run_days}
     return result
 
 
-def _list_read_points(energies: Mapping[str, DayEnergy]) -> tuple[set[_Point], set[_Point]]:
+def _assess_day(
+    office: Office, day: date, held: Sequence[tuple[Meter, _Point]], points: set[_Point]
+) -> DayCoverage:
+    coverage, settled = DayCoverage(day, len(held), [], []), settled_day(office, day)
+    if settled is not None and settled.ended:
+        return coverage  # The day was billed, and its readings and marks have left the state.
+    read, measured = office.entries.summarize_day("energy", day, _list_read_points)
+    marked = office.entries.summarize_day("marks", day, _list_marked_points)
+    doubtful, is_traded = (points - measured) | (points & marked), not office.is_shared(day)
+    for meter, point in held if doubtful else ():
+        if point in doubtful:
+            state = Coverage.ESTIMATED if point in read else Coverage.MISSING
+            if is_traded and point not in read:
+                state = _assess_slots(office, meter.member, day)
+            if state is Coverage.MISSING:
+                coverage.missing.append(meter)
+            elif state is Coverage.ESTIMATED:
+                coverage.estimated.append(meter)
+    return coverage
+
+
+def _list_read_points(
+    energies: Mapping[str, DayEnergy],
+) -> tuple[frozenset[_Point], frozenset[_Point]]:
     """Return the metering points that have readings, and those without any estimated value."""
-    read = {(member, item.point) for member, energy in energies.items() for item in energy.points}
+    read = _share(
+        frozenset(
+            (member, item.point) for member, energy in energies.items() for item in energy.points
+        )
+    )
     estimated = {
         (member, item.point)
         for member, energy in energies.items()
@@ -142,14 +166,18 @@ def _list_read_points(energies: Mapping[str, DayEnergy]) -> tuple[set[_Point], s
     return read, read - estimated if estimated else read
 
 
+@lru_cache(maxsize=4)
+def _share(points: frozenset[_Point]) -> frozenset[_Point]:
+    """Return an equal set that is in memory already, as most days have the same points."""
+    return points
+
+
 def _list_marked_points(marks: Mapping[str, DayMarks]) -> set[_Point]:
     return {(member, item.point) for member, own in marks.items() for item in own.points}
 
 
 def _assess_slots(office: Office, member: str, day: date) -> Coverage:
     """Assess a day without a file by the member's traded slots, from a device or an estimate."""
-    if office.is_shared(day):
-        return Coverage.MISSING
     traded = office.value(traded_key(member, MARKET, day.isoformat()), TradedDay)
     slots, end_s = traded.slots if traded else [], _find_end_s(day, office.settings.zone)
     if not slots or slots[-1].start_s + office.market.slot_length_s < end_s:

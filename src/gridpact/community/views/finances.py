@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking import SepaFiles
 from gridpact.community.database.bank import PENDING, Entry
+from gridpact.community.database.cache import cache_accounts
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.reminders import Reminder, select_reminders
 from gridpact.community.database.sales import make_sales_reference
@@ -134,7 +135,12 @@ class Finances:
     @cached_property
     def flows(self) -> Flows:
         """The movements of the bank account."""
-        return sum_flows(self.records.journal)
+        return _read_flows(self.office)
+
+
+@cache_accounts
+def _read_flows(office: Office) -> Flows:
+    return sum_flows(read_records(office).journal)
 
 
 _latest: list[Finances] = []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Sequence
 from datetime import date, timedelta
 from enum import StrEnum
@@ -12,7 +13,12 @@ from gridpact.community.member_types import Person
 from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
-from gridpact.community.periods.issue_log import DOCUMENTS, exclude_forgotten, list_unreplaced
+from gridpact.community.periods.issue_log import (
+    DOCUMENTS,
+    exclude_forgotten,
+    is_on_ledger,
+    list_unreplaced,
+)
 from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.community.views.snapshot import Snapshot
@@ -75,10 +81,11 @@ def find_state(snapshot: Snapshot, name: str, bills: Sequence[ClosedBill], today
     """Return the state of a period that has these closed bills."""
     office = snapshot.office
     if bills:
-        folder, remaining = office.folder / DOCUMENTS / name, exclude_forgotten(office, bills)
-        numbers = [document.number for bill in remaining for document in bill.documents]
-        if any(item.issued_as(name) not in office.entries for item in remaining) or not all(
-            (folder / f"{number}.pdf").exists() for number in numbers
+        folder = office.folder / DOCUMENTS / name
+        files = set(os.listdir(folder)) if folder.is_dir() else set()  # noqa: PTH208 - much faster
+        documents = (item for bill in exclude_forgotten(office, bills) for item in bill.documents)
+        if not is_on_ledger(office, name, bills) or any(
+            f"{document.number}.pdf" not in files for document in documents
         ):
             return State.INTERRUPTED
         members = {item.id for item in snapshot.members}

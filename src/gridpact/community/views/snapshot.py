@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.database.bank import Entry
 from gridpact.community.database.versions import DATABASE as OFFICE_DATABASE
 from gridpact.community.database.versions import REVISION
+from gridpact.community.invoicing.types import Document
 from gridpact.community.ledger_cache import (
     LedgerCache,
     has_office_claims,
@@ -19,13 +20,17 @@ from gridpact.community.ledger_cache import (
     read_block,
     read_stamp,
 )
+from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.ledger_state import Block
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import FOLDER, booked_until, dues, entries_of
 from gridpact.community.payments.direct import DirectItem, read_direct_items
 from gridpact.community.periods.issue_log import DOCUMENTS, plans, read_member_bills
+from gridpact.community.readings.amounts import sum_ledger
 from gridpact.community.views.energy.totals import OfficeTerms
+from gridpact.community.views.proof_comparison import Comparison
+from gridpact.community.views.verification import verify_document
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
@@ -73,7 +78,7 @@ class Snapshot:
     @cached_property
     def dues(self) -> list[Due]:
         """Open amounts between the members and the community."""
-        return list(dues(self.office))
+        return dues(self.office)
 
     @cached_property
     def direct_items(self) -> dict[str, DirectItem]:
@@ -98,6 +103,18 @@ class Snapshot:
         """Return a member's closed bills with their billing periods, the latest first."""
         return self._read_member_bills(member)
 
+    def verify(self, bill: ClosedBill, document: Document) -> Comparison:
+        """Check an issued document against the ledger; raises like `verify_document`."""
+        if (comparison := self._comparisons.get(document.number)) is None:
+            with self.office.ledger() as store:
+                comparison = verify_document(store, bill, document)
+            self._comparisons[document.number] = comparison
+        return comparison
+
+    @cached_property
+    def _comparisons(self) -> dict[str, Comparison]:
+        return {}
+
     @cached_property
     def _read_member_bills(self) -> Callable[[str], list[tuple[str, ClosedBill]]]:
         return lru_cache(maxsize=64)(partial(read_member_bills, self.office))
@@ -111,6 +128,7 @@ _OFFICE_PROPERTIES = (
     "entries_by_reference",
     "booked_until",
     "_read_member_bills",
+    "_comparisons",
 )
 """Cached properties of a snapshot that trading cannot change."""
 
@@ -145,6 +163,10 @@ class CommunitySource:
         """Do in advance what would make the first write to the ledger slow."""
         with read_ledger(self.folder / LEDGER) as view:
             self._cache.prepare_writing(view.store)
+        # Every import consults these summaries of the stored days, which the state then keeps.
+        office = self.read().office
+        sum_ledger(office)
+        unsettled_days(office)
 
     def _follow_market(self) -> Snapshot | None:
         """Advance the cached snapshot to the latest block; None if it must be fully reloaded."""

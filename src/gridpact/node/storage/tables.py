@@ -6,7 +6,8 @@ import contextlib
 import hashlib
 import os
 import sqlite3
-from collections.abc import Container, Iterable, Iterator, Mapping
+import sys
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import takewhile
 from pathlib import Path
 from typing import Any, cast
@@ -144,7 +145,7 @@ class LedgerTables:
             return writers(self._db)
 
     def entries(
-        self, known: Mapping[str, Entry] | None = None, encoded: Container[str] = ()
+        self, known: Mapping[str, Entry] | None = None, encoded: Collection[str] = ()
     ) -> Iterator[tuple[str, Entry]]:
         """Read the live state, to which the last record commits; see `read_entries`.
 
@@ -194,9 +195,11 @@ class LedgerTables:
             return has_archive(self._db)
 
     def _decode_rows(
-        self, rows: Iterable[Any], known: Mapping[str, Entry], encoded: Container[str] = ()
+        self, rows: Iterable[Any], known: Mapping[str, Entry], encoded: Collection[str] = ()
     ) -> Iterator[tuple[str, Entry]]:
-        for key, salt, value in rows:
+        for name, salt, value in rows:
+            # Two states of one ledger then share their keys. A damaged row may have any type.
+            key = sys.intern(name) if (known or encoded) and isinstance(name, str) else name
             if (old := known.get(key)) and (old.salt, old.encoded) == (salt, value):
                 yield key, old
                 continue

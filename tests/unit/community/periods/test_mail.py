@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 import ssl
 import threading
 from collections.abc import Callable, Iterator
@@ -11,7 +10,6 @@ from datetime import UTC, datetime, timedelta
 from email import message_from_bytes, policy
 from ipaddress import ip_address
 from pathlib import Path
-from socketserver import StreamRequestHandler, ThreadingTCPServer
 
 import msgspec
 import pytest
@@ -20,6 +18,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from tests.support.community_folder import ADA, SUN, TODAY, join, month, set_email
 from tests.support.document_cases import INVOICE
+from tests.support.mail_server import DENIED, PASSWORD, USER, MailServer
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
@@ -40,86 +39,6 @@ from gridpact.node.signer.keyfile import unlock
 
 NOW = datetime(2026, 12, 4, 9, tzinfo=UTC)
 PERIOD = "2026-11"
-USER, PASSWORD = "kasse", "geheim"
-DENIED = "554 5.7.1 Relay access denied"
-
-
-class MailServer(ThreadingTCPServer):
-    """Takes messages from whoever greets it; it knows neither `nobody` nor `stranger`."""
-
-    allow_reuse_address = daemon_threads = True
-
-    def __init__(self, tls: ssl.SSLContext | None = None) -> None:
-        super().__init__(("127.0.0.1", 0), Session)
-        self.tls = tls
-        self.taken: list[bytes] = []
-        self.auth, self.password = "250 AUTH PLAIN", PASSWORD
-        self.relays = True
-        """Whether it takes messages for other servers."""
-        self.answers_left = 1000
-        """To messages; after them it takes one and hangs up."""
-
-    def handle_error(self, request: object, client_address: object) -> None:
-        """A client that hangs up is the test's business."""
-
-
-class Session(StreamRequestHandler):
-    server: MailServer
-
-    def say(self, text: str) -> None:
-        self.wfile.write(text.encode() + b"\r\n")
-
-    def finish(self) -> None:
-        super().finish()
-        self.request.close()
-
-    def handle(self) -> None:
-        self.say("220 here")
-        greeted = False
-        while line := self.rfile.readline().decode().strip():
-            word = line.split()[0].upper()
-            if word in {"AUTH", "MAIL", "RCPT", "DATA"} and not greeted:
-                self.say("503 Error: send HELO first")
-            elif word == "EHLO":
-                greeted = True
-                encrypted = isinstance(self.request, ssl.SSLSocket)
-                offer = self.server.tls is not None and not encrypted
-                self.say("250-here\r\n" + "250-STARTTLS\r\n" * offer + self.server.auth)
-            elif word == "STARTTLS" and self.server.tls is not None:
-                self.say("220 go on")
-                greeted = False
-                self.request = self.server.tls.wrap_socket(
-                    self.request, server_side=True, do_handshake_on_connect=False
-                )
-                self.request.do_handshake()
-                self.setup()
-            elif line == "AUTH LOGIN":
-                answers = []
-                for _ in range(2):
-                    self.say("334 go on")
-                    answers.append(base64.b64decode(self.rfile.readline()).decode())
-                self.say("235 welcome" if answers == [USER, self.server.password] else "535 wrong")
-            elif word == "AUTH":
-                right = base64.b64encode(f"\0{USER}\0{self.server.password}".encode()).decode()
-                self.say("235 welcome" if line.endswith(right) else "535 wrong")
-            elif word == "MAIL" and "stranger" in line:
-                self.say("530 log in first")
-            elif word == "RCPT" and not self.server.relays:
-                self.say(DENIED.replace("Relay", f"{line.partition(':')[2]}: Relay"))
-            elif word == "RCPT" and "nobody" in line:
-                self.say("550 no such person")
-            elif word == "DATA":
-                self.say("354 go on")
-                data = b""
-                while (row := self.rfile.readline()) != b".\r\n":
-                    data += row
-                self.server.taken.append(data)
-                self.server.answers_left -= 1
-                if self.server.answers_left < 0:
-                    return
-                self.say("250 taken")
-            else:
-                self.say("221 bye" if word == "QUIT" else "250 fine")
 
 
 Start = Callable[..., MailServer]

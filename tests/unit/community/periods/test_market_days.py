@@ -115,7 +115,8 @@ def test_a_preview_counts_days_once_if_they_are_billed_meanwhile(folder):
 
     reader, writer = Office.open(folder), Office.open(folder)
     expected = list_lines(reader)
-    assert (tasks := plan_day_billing(writer))
+    tasks = plan_day_billing(writer)
+    assert tasks
     writer.write(tasks, unlock(folder / KEY))
     assert list_lines(reader) == expected
 

@@ -87,7 +87,9 @@ def test_a_member_that_a_file_lacks_is_estimated_as_far_as_it_is_known(office: O
     assert found.waiting == {day: ["Ben Kern"] for day in NOVEMBER[9:12]}
     found = import_of(office, late, {}, estimates=True)
     assert (found.waiting, found.settled) == ({}, NOVEMBER[9:12])
-    assert found.estimates == ["2026-11-10 to 2026-11-12 have estimated readings of Ben Kern"]
+    assert list(map(str, found.estimates)) == [
+        "2026-11-10 to 2026-11-12 have estimated readings of Ben Kern"
+    ]
 
 
 def test_nobody_is_estimated_from_nothing(office: Office) -> None:

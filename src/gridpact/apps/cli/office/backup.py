@@ -66,6 +66,7 @@ def confirm_restore(
             "cancelled each of them again.",
         ),
     ] = False,
+    as_json: Json = False,
 ) -> None:
     """Confirm that you have checked a restored backup, so that it issues documents again.
 
@@ -74,14 +75,16 @@ def confirm_restore(
     from gridpact.community.actions.settings import ConfirmRestore
     from gridpact.community.views.documents import Numbering, parse_issuer
 
+    output = JsonOutput(command, as_json)
     runner, action = Runner(command, folder), ConfirmRestore(last_number, no_lost_cancellations)
     office, outcome = runner.office, runner.apply(action, runner.plan(action))
     issuers = {"", *(parse_issuer(number.strip()) for number in (last_number or "").split(","))}
-    numbers = (
+    numbers = [
         Numbering(office, runner.session.today, name).take_number() for name in sorted(issuers)
-    )
+    ]
     typer.echo(f"confirmed; the next document is {' or '.join(numbers)}")
     runner.report(outcome.findings)
+    output.print(next_numbers=numbers, findings=runner.encode_findings())
 
 
 def rebuild(

@@ -74,6 +74,7 @@ def forget(
     folder: Folder,
     name: Annotated[str, typer.Argument(help="Name or number of the member.")],
     passphrase_file: Passphrase = None,
+    as_json: Json = False,
 ) -> None:
     """Erase a former member's personal data: readings, bill lines, address and keys.
 
@@ -86,6 +87,7 @@ def forget(
     from gridpact.community.actions.members import EraseMember
     from gridpact.community.office import command_line
 
+    output = JsonOutput(command, as_json)
     runner, action = Runner(command, folder, passphrase_file), EraseMember(name)
     outcome = runner.apply(action, runner.plan(action))
     remove_forgotten(folder)
@@ -101,3 +103,4 @@ def forget(
         "Delete the member's rows from the member table: `members` rejects them, or without a "
         "member number registers the member again."
     )
+    output.print(member=outcome.result.member, findings=runner.encode_findings())

@@ -8,7 +8,9 @@ from typing import Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import DryRun, Folder
+from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.office.runner import PasswordFile, Runner, read_mail_password
+from gridpact.apps.cli.options import Json
 
 
 def send(
@@ -20,6 +22,7 @@ def send(
     ] = None,
     password_file: PasswordFile = None,
     dry_run: DryRun = False,
+    as_json: Json = False,
 ) -> None:
     """E-mail a period's invoices and credit notes, and list those that must be printed.
 
@@ -31,6 +34,7 @@ def send(
     from gridpact.community.office import SETTINGS
     from gridpact.core.text.amounts import counted
 
+    output = JsonOutput(command, as_json)
     runner, action = Runner(command, folder), SendDocuments(period, again or ())
     runner.session.read_mail_password = lambda: read_mail_password(password_file)
     plan = runner.plan(action)
@@ -39,8 +43,10 @@ def send(
     if dry_run:
         for letter in mailed:
             typer.echo(f"would go to {letter.name}, {letter.address}: {letter.numbers}")
+        output.print(dry_run=True, sent=[], findings=runner.encode_findings())
         return
-    for letter, rejection in runner.apply(action, plan).result:
+    outcome = runner.apply(action, plan)
+    for letter, rejection in outcome.result:
         if rejection:
             failures[str(rejection)].append(letter)
         else:
@@ -53,5 +59,11 @@ def send(
             numbers = ", ".join(letter.numbers for letter in failed)
             typer.echo(f"! not sent to {names}, {error}: {numbers}")
     typer.echo(f"{counted(len(mailed) - sum(map(len, failures.values())), 'message')} sent")
+    accepted = (letter for letter, rejection in outcome.result if not rejection)
+    output.print(
+        dry_run=False,
+        sent=[document.number for letter in accepted for document in letter.documents],
+        findings=[finding.to_json() for finding in (*plan.findings, *outcome.findings)],
+    )
     if failures:
         raise typer.Exit(1)

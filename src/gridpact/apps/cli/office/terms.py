@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
+from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.office.market_options import parse_assignments
 from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
@@ -40,6 +42,7 @@ def terms(
     ] = None,
     passphrase_file: Passphrase = None,
     strict: Strict = False,
+    as_json: Json = False,
 ) -> None:
     """Show the market terms of a trading community, or change them from a future day.
 
@@ -55,8 +58,10 @@ def terms(
 
     if first_day is not None and not changes:
         raise InputError([Problem("--from", "needs a change, such as retail=29")])
+    output = JsonOutput(command, as_json)
     if not changes and has_duties(folder) and not (folder / SETTINGS).is_file():
-        _print_terms(_read_validator_terms(folder))
+        _print_terms(history := _read_validator_terms(folder))
+        output.print(terms=_encode_terms(history), findings=[])
         return
     runner = Runner(command, folder, passphrase_file, strict=strict) if changes else None
     office = runner.office if runner else open_office(folder)
@@ -77,6 +82,14 @@ def terms(
     for warning in dict.fromkeys(text for dated in coming for text in warn_of_low_prices(dated)):
         if warning not in map(str, runner.findings if runner else ()):
             typer.echo(f"! {warning}")
+    findings = runner.encode_findings() if runner else []
+    output.print(terms=_encode_terms(office.terms.terms), findings=findings)
+
+
+def _encode_terms(history: Sequence[MarketTerms]) -> list[dict[str, str]]:
+    from gridpact.community.views.market import format_terms
+
+    return [{"first_day": dated.first_day, **format_terms(dated)} for dated in history]
 
 
 def _print_terms(history: Sequence[MarketTerms]) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, timedelta, tzinfo
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.data.expected_prices import ExpectedPrices, average_contract_prices
@@ -68,6 +69,15 @@ def forecast(folder: MarketFolder, now: datetime, member: str = "") -> Forecast 
     Args:
         now: the market time in the members' time zone.
     """
+    if folder.history.is_far_behind():
+        return None  # The server catches up in the background.
+    hour = now.replace(minute=0, second=0, microsecond=0).isoformat()
+    return folder.history.remember(
+        ("forecast", member, hour), partial(_compute, folder, now, member)
+    )
+
+
+def _compute(folder: MarketFolder, now: datetime, member: str) -> Forecast | None:
     history, today, zone = folder.history, now.date(), now.tzinfo
     known = history.sum_days(today - timedelta(days=AGE_DAYS_MAX), today)
     days = list(known)[-DAYS_MAX - 1 :]  # the last one may be today, and incomplete

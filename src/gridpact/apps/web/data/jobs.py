@@ -9,6 +9,7 @@ from secrets import token_urlsafe
 from threading import Event, Lock, Thread
 
 from gridpact.community.actions.office_key import check_key
+from gridpact.community.findings import Finding
 from gridpact.community.office import Office, lock_folder
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.core.errors import GridpactError, InputError, Problem, Translatable
@@ -32,6 +33,8 @@ class JobResult:
     """The page to show next, if it is not the one from which the job was started."""
     undo: str = ""
     """Path to which an Undo button posts."""
+    findings: Sequence[Finding] = ()
+    """The findings of an action that no preview has shown; they count as warnings."""
 
 
 @dataclass(slots=True)

@@ -51,6 +51,8 @@ class Agent(NamedTuple):
 def read_agent(context: RequestContext) -> Agent | None:
     """Return the member's agent; None in a market without agents, and after the member has left."""
     person = find_person(context)
+    if not context.folder.has_market:
+        return None
     with context.folder.read_ledger() as view:
         market = view.genesis.markets[0]
         if not (MARKETS[market.mechanism].agent and is_real_market(view, market.market)):

@@ -28,7 +28,6 @@ from gridpact.community.views.documents import (
     repair_bics,
 )
 from gridpact.community.views.snapshot import Snapshot
-from gridpact.community.views.verification import verify_document
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
 from gridpact.ledger.kernel.proofs import ProofError
@@ -151,8 +150,7 @@ def read_details(context: RequestContext, row: InvoiceRow) -> InvoiceDetails:
     document = repair_bics(row.document)
     texts = page_of(replace(document, language=context.translator.language), with_payment=False)
     try:
-        with context.folder.read_ledger() as view:
-            comparison = verify_document(view.store, row.bill, document)
+        comparison = context.community.read().verify(row.bill, document)
     except ProofError as error:
         _log.error("a document differs from the ledger", number=document.number, reason=str(error))
         return InvoiceDetails(row, texts, "failed")

@@ -35,7 +35,7 @@ def show_job(
     has_ended, next_path = job.ended.wait(LATER_S if later else FIRST_S), job.back
     if has_ended and job.result is not None:
         next_path = job.result.path or job.back
-        if not job.result.warnings:
+        if not (job.result.warnings or job.result.findings):
             return redirect(request, next_path, job.result.summary, job.result.undo)
     problems = [Problem("", _BUG)] if job.error is None else list_problems(job.error)
     response = render(

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.corrections import Correction, corrections
 from gridpact.community.csv_files import csv_bytes
+from gridpact.community.findings import build_stop
 from gridpact.community.ledger_days import energy_of, settled_day, unsettled_days
 from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.directory import read_people
@@ -26,7 +27,13 @@ from gridpact.community.readings.amounts import (
 )
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.formats import load_formats, remember_formats
-from gridpact.community.readings.gaps import days_with_readings, in_spans, silent_days
+from gridpact.community.readings.gaps import (
+    days_with_readings,
+    describe_estimated,
+    describe_incomplete,
+    describe_waiting,
+    silent_days,
+)
 from gridpact.community.readings.gross_values import warn_of_gross_values
 from gridpact.community.readings.import_log import hash_file, record_imported
 from gridpact.community.readings.intervals import align_intervals
@@ -41,7 +48,7 @@ from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.quality import Marks, describe_ignored, find_marks
 from gridpact.community.readings.settlement import settling
 from gridpact.community.readings.updates import find_updates, plan_reports
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.metering.folders import describe_skipped, listed
@@ -107,20 +114,17 @@ class Import(NamedTuple):
     def left_out(self) -> list[str]:
         """Warnings about skipped or questionable readings."""
         warnings = *self.doubts, *self.gross_values, *self.comparison.outliers
-        return [*map(str, warnings), *self.skipped_days]
+        return list(map(str, (*warnings, *self.skipped_days)))
 
     @property
-    def skipped_days(self) -> list[str]:
+    def skipped_days(self) -> list[Message]:
         """One sentence per span of days that are skipped because they are incomplete."""
-        gaps = in_spans(self.gaps, ("lacks some", "lack some"))
-        return [f"{text}: not imported; add --estimate to fill gaps" for text in gaps]
+        return list(describe_incomplete(self.gaps))
 
     @property
-    def estimates(self) -> list[str]:
+    def estimates(self) -> list[Message]:
         """One sentence per span of estimated days."""
-        return list(
-            in_spans(self._abbreviate_names(self.estimated), ("has estimated", "have estimated"))
-        )
+        return list(describe_estimated(self.estimated, self.silent))
 
     @property
     def quality(self) -> list[Message]:
@@ -128,15 +132,9 @@ class Import(NamedTuple):
         return [*self.marks.describe(), *describe_ignored(self.ignored)]
 
     @property
-    def waits(self) -> list[str]:
+    def waits(self) -> list[Message]:
         """One sentence per span of days that cannot be settled yet."""
-        return list(in_spans(self._abbreviate_names(self.waiting)))
-
-    def _abbreviate_names(self, names_by_day: Mapping[date, list[str]]) -> dict[date, list[str]]:
-        return {
-            day: ["all members"] if day in self.silent else names_by_day[day]
-            for day in names_by_day
-        }
+        return list(describe_waiting(self.waiting, self.silent))
 
     @property
     def corrections(self) -> list[str]:
@@ -261,7 +259,7 @@ def require_past(plan: Import, today: date, files: Sequence[Path]) -> None:
             "has readings of {day}, which is in the future; check the year in the files",
             day=Plain(plan.days[-1]),
         )
-        raise InputError([Problem(files[0].name, text)])
+        raise build_stop("readings_in_future", [Problem(files[0].name, text)])
 
 
 def differences_file(office: Office, plan: Import) -> Path:

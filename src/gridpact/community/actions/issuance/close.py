@@ -13,6 +13,7 @@ from gridpact.community.actions.issuance.issue import issue_bills
 from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.actions.issuance.replacements import draft_replacements
 from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.findings import build_stop
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.ledger_days import settled_day, unsettled_days
 from gridpact.community.membership.directory import read_people
@@ -127,7 +128,7 @@ def drafts(
             day=issue_date,
             today=today,
         )
-        raise InputError([Problem("--date", text)])
+        raise build_stop("date_in_future", [Problem("--date", text)])
     if not require_issued(office, period):
         require_enrolled(office, read_people(office.folder))
         return []  # the stored bills are completed first
@@ -172,22 +173,22 @@ def _require_chronological(office: Office, issue_date: date, today: date) -> Non
             number=number,
             latest=latest,
         )
-        raise InputError([Problem("--date", text)])
+        raise build_stop("date_before_last_document", [Problem("--date", text)])
 
 
 def _require_settled(office: Office, period: str, today: date) -> None:
     _, last_day = office.settings.days_of(period)
     if last_day >= today:
         message = Message("The period ends on {day}. Close it after that.", day=last_day)
-        raise InputError([Problem(period, message)])
+        raise build_stop("period_not_over", [Problem(period, message)])
     if last_day < (first_day := get_mode(office).get_first_day()):
         message = Message("Trading begins on {day}. Close a later period.", day=first_day)
-        raise InputError([Problem(period, message)])
+        raise build_stop("period_before_start", [Problem(period, message)])
     people = read_people(office.folder)
     if open_days := days_to_settle(office, people, period):
         if traded_days := [day for day in open_days if not office.is_shared(day)]:
             reasons = explain_open_days(office, traded_days)
-            raise InputError([Problem(period, reason) for reason in reasons])
+            raise build_stop("days_not_final", [Problem(period, reason) for reason in reasons])
         waiting = list(waiting_days(office, people, open_days))
         # Readings of an interrupted import are settled by the next one.
         waiting = waiting or [
@@ -212,12 +213,12 @@ def _require_settled(office: Office, period: str, today: date) -> None:
                 ),
             )
             problems.append(Problem(period, text))
-        raise InputError(problems)
+        raise build_stop("readings_missing", problems)
 
 
 def _require_final_values(office: Office, period: str) -> None:
     if reasons := explain_wait_for_final_values(office, read_people(office.folder), period):
-        raise InputError([Problem(period, reason) for reason in reasons])
+        raise build_stop("provisional_values", [Problem(period, reason) for reason in reasons])
 
 
 def _require_no_stranded_corrections(office: Office, period: str) -> None:
@@ -238,7 +239,7 @@ def _require_no_stranded_corrections(office: Office, period: str) -> None:
             continue
         if all(settled_day(office, day) is None for day in days_between(*settings.days_of(name))):
             text = Message("It has corrections that are on no invoice yet. Close it first.")
-            raise InputError([Problem(name, text)])
+            raise build_stop("earlier_corrections_open", [Problem(name, text)])
 
 
 def _draft_bills(
@@ -299,7 +300,7 @@ def _draft_bills(
     except InputError as error:
         problems += error.problems
     if problems:
-        raise InputError(list(dict.fromkeys(problems)))
+        raise build_stop("document_incomplete", list(dict.fromkeys(problems)))
 
 
 def _has_only_unbilled_days(office: Office, period: str) -> bool:

@@ -12,6 +12,7 @@ import msgspec
 
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.invoices import insert_bill
+from gridpact.community.findings import build_stop
 from gridpact.community.json_lists import write_list
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task, command_line
@@ -19,7 +20,7 @@ from gridpact.community.payments.ledger_balances import update_ledger_balances
 from gridpact.community.periods.issue_log import DOCUMENTS, PLAN, exclude_forgotten, read_bills
 from gridpact.community.periods.pdf_files import stage_pdfs
 from gridpact.core.codec import sha256
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import Problem
 from gridpact.core.model import Bill
 from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT
@@ -92,7 +93,7 @@ def _require_unused_numbers(office: Office, bills: Sequence[ClosedBill]) -> None
                 "`{command}`. Otherwise move such files out of the folder.",
                 command=command_line("confirm-restore", office.folder, "--last-number", "NUMBER"),
             )
-            raise InputError([Problem(str(path), text)])
+            raise build_stop("number_in_use", [Problem(str(path), text)])
 
 
 def _make_task(office: Office, period: str, bill: ClosedBill) -> Task:

@@ -149,6 +149,7 @@ def plan_update(
             plants[task.body.owner] = f"; plant of {task.payload.p_max_w / 1000:g} kW"
     old_buses = read_buses(office.folder) if buses else {}
     moves = {key: f"; bus {bus}" for key, bus in buses.items() if bus != old_buses.get(key)}
+    touched = {*plants, *moves, *with_new_terms}
     waiting = {day: names for day, names in settlement.waiting.items() if day in open_days}
     return Update(
         people=people,
@@ -158,6 +159,7 @@ def plan_update(
             + (differences or "; its tariff's price or its days of participation changed")
             for person in people
             if person.id in before
+            and (before[person.id] != person.member or person.id in touched)
             and (
                 (
                     differences := describe_differences(before[person.id], person.member)

@@ -11,7 +11,7 @@ from sqlite3 import Connection
 from msgspec.structs import replace
 
 from gridpact.community.views.energy import cache
-from gridpact.community.views.energy.changes import index_period_bills
+from gridpact.community.views.energy.changes import index_period_bills, index_reports
 from gridpact.community.views.energy.day_source import DaySource, Report, read_memberships
 from gridpact.community.views.energy.day_table import DayTable, MemberResult
 from gridpact.community.views.energy.public_sums import sum_public_rows
@@ -21,7 +21,7 @@ from gridpact.community.views.energy.traded_days import divide_traded_day
 from gridpact.core.codec import decode
 from gridpact.core.model import BillLine, LineKind
 from gridpact.energy.tables.calendar import parse_zone
-from gridpact.ledger.days.types import CommunityDay, Membership, day_key
+from gridpact.ledger.days.types import CommunityDay, Membership, day_key, membership_key, midnight_s
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.supply.bills import parse_contract
 from gridpact.operations.view import StoreView
@@ -53,6 +53,32 @@ class Builder:
         """Return the days in a range whose totals are missing or outdated, the latest first."""
         query = "SELECT day FROM days WHERE is_stale AND day BETWEEN ? AND ? ORDER BY day DESC"
         return [day for (day,) in self.db.execute(query, (first.isoformat(), last.isoformat()))]
+
+    def has_data(self, member: str, day: date) -> bool:
+        """Return whether a member or the community has totals on a day.
+
+        The first of a large community's ended days takes seconds to compute. Until it is computed,
+        a member that took part on it counts as having totals.
+        """
+        name = day.isoformat()
+        if self.list_stale_days(day, day):
+            totals = self.view.get(day_key(self._market, name), CommunityDay)
+            if totals is not None and not self._list_slot_starts(name):
+                if member != cache.COMMUNITY and not self._takes_part(member, name):
+                    return False
+                if totals.ended:
+                    return True
+            self.build_totals(name)
+        return bool(cache.select_days(self.db, member, day, day))
+
+    def list_incomplete_days(self, count: int) -> list[str]:
+        """Return those of the latest days that lack their totals or slots, the latest first."""
+        query = (
+            "SELECT day FROM (SELECT * FROM days LEFT JOIN community_days AS sums USING (day) "
+            "WHERE is_stale OR sums.day IS NOT NULL ORDER BY day DESC LIMIT ?) "
+            "WHERE is_stale OR times IS NULL ORDER BY day DESC"
+        )
+        return [day for (day,) in self.db.execute(query, (count,))]
 
     def build_totals(self, day: str) -> None:
         """Compute a day's totals. Dividing a shared day into slots is slow, so that can wait."""
@@ -87,11 +113,11 @@ class Builder:
     def _open_day(self, day: str) -> DaySource:
         # A view keeps every value that it has read, so each day gets its own.
         view, db = StoreView(self.view.store), self.db
-        query = "SELECT start_s FROM market_slots WHERE day = ? ORDER BY start_s"
-        starts = [start_s for (start_s,) in db.execute(query, (day,))]
+        starts = self._list_slot_starts(day)
         reports, lines = {}, defaultdict(list)
         if (totals := view.get(day_key(self._market, day), CommunityDay)) and totals.ended:
             self._index_bills(day)
+            index_reports(db, view.store)
             query = "SELECT member, seq, has_marks, ledger FROM reports WHERE day = ?"
             reports = {member: Report(*row) for member, *row in db.execute(query, (day,))}
             query = "SELECT member, line FROM bill_lines WHERE day = ? ORDER BY rowid"
@@ -102,6 +128,15 @@ class Builder:
                     sale = replace(line, kind=LineKind.SALE, amount_nano=-line.amount_nano)
                     lines[seller].append(sale)
         return DaySource(view, day, self._zone, self._memberships, starts, reports, lines)
+
+    def _list_slot_starts(self, day: str) -> list[int]:
+        query = "SELECT start_s FROM market_slots WHERE day = ? ORDER BY start_s"
+        return [start_s for (start_s,) in self.db.execute(query, (day,))]
+
+    def _takes_part(self, member: str, day: str) -> bool:
+        membership = self.view.get(membership_key(member, self._market), Membership)
+        terms = membership.participations if membership else ()
+        return any(term.since_s <= midnight_s(day) < term.until_s for term in terms)
 
     def _index_bills(self, day: str) -> None:
         """Index the bills' lines by day, unless the index already covers this day's final lines."""

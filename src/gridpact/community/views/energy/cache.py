@@ -15,7 +15,7 @@ from gridpact.community.views.energy.day_table import ROWS, Rows, list_slots, me
 from gridpact.community.views.energy.types import Slot, Totals
 from gridpact.core.files import OWNER_ONLY
 
-VERSION = 2
+VERSION = 3
 """Cache format version. Increase it when the schema or a value's meaning changes."""
 FILE = "history.sqlite"
 COMMUNITY, PUBLIC = "/community", "/public"
@@ -37,6 +37,7 @@ CREATE TABLE IF NOT EXISTS claims (key TEXT PRIMARY KEY, day TEXT NOT NULL) WITH
 CREATE TABLE IF NOT EXISTS reports (
   day TEXT, member TEXT, seq INTEGER NOT NULL, has_marks INTEGER NOT NULL, ledger TEXT NOT NULL,
   PRIMARY KEY (day, member)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS reports_position (height INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS bills (key TEXT PRIMARY KEY, lines INTEGER NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS bill_lines (day TEXT NOT NULL, member TEXT NOT NULL, line BLOB NOT NULL);
 CREATE INDEX IF NOT EXISTS bill_lines_by_day ON bill_lines (day);

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import date
-from pathlib import Path
 from sqlite3 import Connection
 
 import msgspec
@@ -33,6 +32,7 @@ from gridpact.ledger.rules.terms import is_date
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.succession.types import IMPORT
 from gridpact.node.storage.predecessors import list_predecessors
+from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.view import StoreView, read_ledger
 
 _DAY_BODIES = (ReportDay, SettleDay, SettleTimedDay, BillDay, EndDay)
@@ -62,11 +62,9 @@ def follow_ledger(db: Connection, view: StoreView) -> None:
     identity = sha256(repr(traits).encode()).hex()
     position = db.execute("SELECT identity, height, record, open_slot FROM position").fetchone()
     if position is None:
-        height, open_slot = 0, ""
-        # A ledger that starts from a snapshot lacks the transactions of its first days.
+        # Every settled day is stale, so old transactions matter only if they are still pending.
+        height, open_slot = 0 if view.keys("claim/") else store.height(), ""
         _mark_stale(db, map(parse_last_part, view.keys("day/")))
-        for folder in reversed(list(list_predecessors(store.folder, view.genesis))):
-            _index_earlier_reports(db, folder)
     else:
         known_identity, height, record, open_slot = position
         if (known_identity, record) != (identity, store.record_bytes(height) or b""):
@@ -81,22 +79,32 @@ def follow_ledger(db: Connection, view: StoreView) -> None:
     db.execute("INSERT INTO position VALUES (?, ?, ?, ?)", row)
 
 
-def _index_earlier_reports(db: Connection, folder: Path) -> None:
-    """Index the readings on a frozen ledger, which are the only copy once their day has ended."""
-    with read_ledger(folder) as view:
-        for seq, data in view.store.accepted_envelopes(0):
-            envelope = _read_envelope(data)
-            if KINDS[envelope.kind].body is ReportDay:
-                body = decode(ReportDay, envelope.public)
-                has_marks = envelope.kind == Kind.MARKED_DAY_ENERGY
-                row = body.day, body.participant, seq, has_marks, folder.name
-                db.execute("REPLACE INTO reports VALUES (?, ?, ?, ?, ?)", row)
+def index_reports(db: Connection, store: LedgerStore) -> None:
+    """Index the transactions with readings, which are their only copy once a day has ended."""
+    (height,) = db.execute("SELECT height FROM reports_position").fetchone() or (None,)
+    if height is None:
+        for folder in reversed(list(list_predecessors(store.folder, store.genesis))):
+            with read_ledger(folder) as frozen:
+                _index_reports(db, frozen.store, 0, folder.name)
+    if height != store.height():
+        _index_reports(db, store, height or 0, "")
+        db.execute("DELETE FROM reports_position")
+        db.execute("INSERT INTO reports_position VALUES (?)", (store.height(),))
+
+
+def _index_reports(db: Connection, store: LedgerStore, after_height: int, ledger: str) -> None:
+    for seq, data in store.accepted_envelopes(after_height):
+        envelope = _read_envelope(data)
+        if KINDS[envelope.kind].body is ReportDay:
+            body = decode(ReportDay, envelope.public)
+            row = body.day, body.participant, seq, envelope.kind == Kind.MARKED_DAY_ENERGY, ledger
+            db.execute("REPLACE INTO reports VALUES (?, ?, ?, ?, ?)", row)
 
 
 def _follow_transactions(db: Connection, view: StoreView, after_height: int) -> None:
-    market, days, reports = view.genesis.markets[0].market, set(), []
+    market, days = view.genesis.markets[0].market, set()
     claims = dict(db.execute("SELECT key, day FROM claims"))
-    for seq, data in view.store.accepted_envelopes(after_height):
+    for _, data in view.store.accepted_envelopes(after_height):
         envelope = _read_envelope(data)
         if KINDS[envelope.kind].body is SetMembership:
             claims[claim_key(envelope.sender, envelope.nonce)] = _UNBILLED_DAYS
@@ -107,11 +115,8 @@ def _follow_transactions(db: Connection, view: StoreView, after_height: int) -> 
             continue
         if isinstance(body, ReportDay):
             days.add(body.day)
-            has_marks = envelope.kind == Kind.MARKED_DAY_ENERGY
-            reports.append((body.day, body.participant, seq, has_marks, ""))
         else:
             claims[claim_key(envelope.sender, envelope.nonce)] = body.day
-    db.executemany("REPLACE INTO reports VALUES (?, ?, ?, ?, ?)", reports)
     # A deferred transaction changes its day at the next barrier, which may be in a later block.
     pending = set(view.keys("claim/")) if claims else set()
     db.execute("DELETE FROM claims")

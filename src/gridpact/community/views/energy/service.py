@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import sqlite3
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from contextlib import AbstractContextManager, suppress
 from datetime import date
+from functools import partial
 from pathlib import Path
 from threading import RLock
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, TypeVar, cast
 
 from gridpact.community.ledger_cache import read_stamp
 from gridpact.community.views.energy import cache
@@ -26,6 +27,10 @@ if TYPE_CHECKING:
 
 RECENT_DAYS = 21
 """Number of latest days whose slots are computed before a page asks for them."""
+RESULTS_MAX = 200
+"""Number of query results in memory. All members' pages ask for the same public sums."""
+WAITING_MEMBER_DAYS_MAX = 5000
+"""Members times days that an optional part of a page may compute; this takes about two seconds."""
 _Result = TypeVar("_Result")
 
 
@@ -51,10 +56,15 @@ class History:
         self._db: sqlite3.Connection | None = None
         self._followed_office: OfficeTerms | None = None
         self._followed_stamp: object = None
+        self._results: dict[Hashable, object] = {}
 
     def list_days(self, member: str, first: date, last: date) -> dict[date, Totals]:
         """Return a member's totals of each day, in chronological order."""
-        return self._query(first, last, lambda b: cache.select_days(b.db, member, first, last))
+
+        def select(builder: Builder) -> dict[date, Totals]:
+            return cache.select_days(builder.db, member, first, last)
+
+        return dict(self._query(first, last, select, (member, first, last)))
 
     def sum_member(self, member: str, first: date, last: date) -> Totals:
         """Return a member's totals over a range of days."""
@@ -71,17 +81,15 @@ class History:
     def find_span(self, member: str = cache.COMMUNITY) -> tuple[date, date] | None:
         """Return the first and last day with data of a member, or by default of any member."""
 
-        def find(builder: Builder, order: str) -> date | None:
-            query = f"SELECT day FROM days ORDER BY day {order}"  # noqa: S608
-            for (name,) in builder.db.execute(query).fetchall():
-                day = date.fromisoformat(name)
-                if builder.list_stale_days(day, day):
-                    builder.build_totals(name)
-                if cache.select_days(builder.db, member, day, day):
-                    return day
-            return None
+        def find(builder: Builder) -> tuple[date | None, date | None]:
+            rows = builder.db.execute("SELECT day FROM days ORDER BY day").fetchall()
+            days, has_data = (
+                [date.fromisoformat(day) for (day,) in rows],
+                partial(builder.has_data, member),
+            )
+            return next(filter(has_data, days), None), next(filter(has_data, reversed(days)), None)
 
-        first, last = self._run(lambda builder: (find(builder, "ASC"), find(builder, "DESC")))
+        first, last = self._run(find)
         return (first, last) if first and last else None
 
     def read_slots(self, member: str, day: date) -> list[Slot]:
@@ -99,7 +107,8 @@ class History:
             builder.build_slots(day.isoformat())
             return cache.select_slots(builder.db, member, day, hourly=hourly)
 
-        return self._run(lambda builder: {day: read(builder, day) for day in days})
+        key = member, tuple(days), hourly
+        return dict(self._run(lambda builder: {day: read(builder, day) for day in days}, key))
 
     def read_members_slots(self, day: date) -> dict[int, dict[str, Slot]]:
         """Return all members' settled slots of a day, by start and member. They are not public."""
@@ -148,37 +157,62 @@ class History:
             market = view.genesis.markets[0].market
             return not (is_real_market(view, market) or view.keys("membership/"))
 
+    def remember(self, key: Hashable, compute: Callable[[], _Result]) -> _Result:
+        """Return a result that depends only on the ledger, the office's terms and a key."""
+        results = self._run(lambda _: self._results)  # A change replaces this dictionary.
+        if key not in results:
+            results[key] = compute()
+        return cast("_Result", results[key])
+
+    def is_far_behind(self) -> bool:
+        """Return whether the latest days lack so much that a page should not wait for them all."""
+        members = len(self._community.read().people) if self._community else 0
+        if members * RECENT_DAYS <= WAITING_MEMBER_DAYS_MAX:
+            return False
+        days = self._run(lambda builder: builder.list_incomplete_days(RECENT_DAYS))
+        return members * len(days) > WAITING_MEMBER_DAYS_MAX
+
     def update(self) -> bool:
         """Precompute one missing part of the cache; return False if the cache is up to date."""
 
         def step(builder: Builder) -> bool:
+            # The latest days come first, because most pages show them.
+            for day in builder.list_incomplete_days(RECENT_DAYS)[:1]:
+                if builder.list_stale_days(*[date.fromisoformat(day)] * 2):
+                    builder.build_totals(day)
+                builder.build_slots(day)
+                return True
             if stale := builder.list_stale_days(date.min, date.max):
                 builder.build_totals(stale[0])
                 return True
             days = [day for (day,) in builder.db.execute("SELECT day FROM community_days")]
-            if any(map(builder.build_slots, sorted(days, reverse=True)[:RECENT_DAYS])):
-                return True
             for month in {day[:7] for day in days}:
                 cache.sum_month(builder.db, month)
             return False
 
         return self._run(step)
 
-    def _query(self, first: date, last: date, select: Callable[[Builder], _Result]) -> _Result:
+    def _query(
+        self, first: date, last: date, select: Callable[[Builder], _Result], key: Hashable = None
+    ) -> _Result:
         def work(builder: Builder) -> _Result:
             for day in builder.list_stale_days(first, last):
                 builder.build_totals(day)
             return select(builder)
 
-        return self._run(work)
+        return self._run(work, key)
 
-    def _run(self, work: Callable[[Builder], _Result]) -> _Result:
-        """Run work on a current cache, which is replaced if it is outdated or unusable."""
+    def _run(self, work: Callable[[Builder], _Result], key: Hashable = None) -> _Result:
+        """Run work on a current cache, which is replaced if it is outdated or unusable.
+
+        Args:
+            key: identifies the work, if its result may be kept in memory until the cache changes.
+        """
         office = self._community.read().terms if self._community else None
         with self._lock:
             try:
                 with suppress(NotCachedError):
-                    return self._read_cache(work, office)
+                    return self._read_cache(work, office, key)
                 return self._transact(work, office, self._ledger / CACHE)
             except (ForeignCacheError, sqlite3.Error, OSError):
                 self.close()
@@ -190,16 +224,23 @@ class History:
             return self._transact(work, office, None)
 
     def _read_cache(
-        self, work: Callable[[Builder], _Result], office: OfficeTerms | None
+        self, work: Callable[[Builder], _Result], office: OfficeTerms | None, key: Hashable
     ) -> _Result:
         """Run work without opening the ledger, if nothing has changed since the last time."""
         stamp = read_stamp(self._ledger)
         is_current = stamp == self._followed_stamp and office is self._followed_office
         if self._db is None or stamp is None or not is_current:
             raise NotCachedError
+        if key in self._results:
+            return cast("_Result", self._results[key])
         self._db.execute("BEGIN")
         with self._db:
-            return work(Builder(self._db, None, office))
+            result = work(Builder(self._db, None, office))
+        if len(self._results) >= RESULTS_MAX:
+            self._results = {}
+        if key is not None:
+            self._results[key] = result
+        return result
 
     def _transact(
         self, work: Callable[[Builder], _Result], office: OfficeTerms | None, folder: Path | None
@@ -207,7 +248,7 @@ class History:
         if self._db is None:
             with self._read_ledger():  # the cache's folder must not precede a simulation's ledger
                 self._db, self._followed_office = cache.connect(folder), None
-        stamp = read_stamp(self._ledger)
+        stamp, self._results = read_stamp(self._ledger), {}
         # Locking the cache first keeps another server from moving it beyond this snapshot.
         self._db.execute("BEGIN IMMEDIATE")
         with self._db, self._read_ledger() as view:

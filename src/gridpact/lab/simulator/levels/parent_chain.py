@@ -7,7 +7,7 @@ out of order, so the rule itself must reject the invalid ones.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -75,7 +75,7 @@ class MasterLedger(LedgerStore):
             draft.commit()
 
     def entries(
-        self, known: Mapping[str, Entry] | None = None, encoded: Container[str] = ()
+        self, known: Mapping[str, Entry] | None = None, encoded: Collection[str] = ()
     ) -> Iterator[tuple[str, Entry]]:
         """Return all state entries."""
         return iter(self.state.entries.items())

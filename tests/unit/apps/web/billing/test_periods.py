@@ -7,8 +7,8 @@ from threading import Thread
 
 import pytest
 from tests.support.community_folder import KEY, TODAY, day_file, set_email, take, unlock
+from tests.support.mail_server import MailServer
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
-from tests.unit.community.periods.test_mail import MailServer
 
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.office import SETTINGS, Office

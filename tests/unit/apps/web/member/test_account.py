@@ -11,9 +11,9 @@ from threading import Thread
 import pytest
 from litestar.testing import TestClient
 from tests.support.community_folder import SUN, set_email
+from tests.support.mail_server import USER, MailServer
 from tests.unit.apps.web.conftest import PASSWORD, join, sign_in
 from tests.unit.apps.web.office_client import words_of
-from tests.unit.community.periods.test_mail import USER, MailServer
 
 from gridpact.apps.web.accounts import FILE, RESET_S, Role
 from gridpact.apps.web.app import make_app

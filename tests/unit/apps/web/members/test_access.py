@@ -6,10 +6,10 @@ from threading import Thread
 
 import pytest
 from tests.support.community_folder import set_email
+from tests.support.mail_server import MailServer
 from tests.unit.apps.web.conftest import PASSWORD
 from tests.unit.apps.web.members.conftest import change_settings, list_invalid_fields, submit
 from tests.unit.apps.web.office_client import clicking, words_of
-from tests.unit.community.periods.test_mail import MailServer
 
 from gridpact.apps.web.accounts import Role
 

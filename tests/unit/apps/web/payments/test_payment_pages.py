@@ -10,11 +10,11 @@ from threading import Thread
 import pytest
 from pypdf import PdfReader
 from tests.support.community_folder import set_email
+from tests.support.mail_server import MailServer
 from tests.support.sepa_office import BEN_IBAN, close_month, configure
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 from tests.unit.apps.web.payments.conftest import TODAY, read_journal, sum_account, write_statement
 from tests.unit.community.banking.test_sepa import checked
-from tests.unit.community.periods.test_mail import MailServer
 
 from gridpact.apps.web.office.payments import listing
 from gridpact.community.database.journal import Account

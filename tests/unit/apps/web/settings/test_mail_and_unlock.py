@@ -5,9 +5,9 @@ from __future__ import annotations
 from threading import Thread
 
 import pytest
+from tests.support.mail_server import MailServer
 from tests.support.web_forms import read_errors, submit
 from tests.unit.apps.web.office_client import clicking, words_of
-from tests.unit.community.periods.test_mail import MailServer
 
 from gridpact.apps.web.duties import build_roster
 from gridpact.community.actions.office_key import replace_key

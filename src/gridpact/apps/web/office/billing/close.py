@@ -53,7 +53,7 @@ def preview_period(request: WebRequest, name: FromPath[str]) -> Response[str]:
         plan = _load_preview(snapshot, name, today, issue_date) if form.is_valid else plan
     except InputError as error:
         problems = [  # The page's title names the period.
-            Problem("", problem.message_source) if problem.where == name else problem
+            Problem("", problem.message_source, problem.code) if problem.where == name else problem
             for problem in error.problems
         ]
         form.add_problems(InputError(problems), {"--date": "date"})

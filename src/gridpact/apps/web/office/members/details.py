@@ -20,6 +20,7 @@ from gridpact.apps.web.office.members.rows import read_standings
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.membership.applications import find_approved
+from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.labels import KINDS, STATES
 from gridpact.community.views.books.statements import compute_account_statements
 from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
@@ -41,14 +42,21 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
     standing = read_standings(snapshot, context.now)[member_id]
     finances = read_finances(snapshot, context.today)
     months = sum_by_month(context.folder.history.list_days(member_id, date.min, date.max))
-    invoices = [row for row in finances.invoices if row.member == member_id]
+    records = finances.records
+    own_records = replace(
+        records,
+        journal=[row for row in records.journal if row.member == member_id],
+        documents={
+            key: item for key, item in records.documents.items() if item.member == member_id
+        },
+        parties={member_id: member.party},
+    )
+    invoices = list_invoices(office, own_records, context.today)
     used_years = {day.year for day in (*months, *(row.day for row in invoices))}
     years = sorted(used_years | {context.today.year})
     chosen = {str(year): year for year in years}.get(request.query_params.get("year", ""))
     year = chosen or max(used_years, default=context.today.year)
     months = {month: totals for month, totals in sorted(months.items()) if month.year == year}
-    journal = [row for row in finances.records.journal if row.member == member_id]
-    own_records = replace(finances.records, journal=journal, parties={member_id: member.party})
     describe = partial(_describe_fields, currency=office.settings.currency)
     return render(
         request,

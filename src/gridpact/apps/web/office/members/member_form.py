@@ -8,7 +8,7 @@ from typing import Any
 
 from litestar import Response
 
-from gridpact.apps.web.actions import perform, start
+from gridpact.apps.web.actions import apply_fresh_plan, start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.office.members import labels
@@ -119,7 +119,7 @@ def submit_form(request: WebRequest, use: MemberForm, form: Form) -> Response[An
         return start(request, action, use.back, present=use.present)
     if preview.is_empty:
         return redirect(request, use.back, Message("Nothing has changed."))
-    result = use.present(perform(request, action))
+    result = use.present(apply_fresh_plan(request, action, plan, snapshot))
     return redirect(request, result.path, result.summary)
 
 

@@ -16,6 +16,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context, get_finan
 from gridpact.community.actions.payments import (
     CreateBankFiles,
     WithdrawBankFile,
+    check_unmatched_entries,
 )
 from gridpact.community.actions.types import compute_digest
 from gridpact.community.views.finances import Finances
@@ -85,6 +86,7 @@ def show_files(request: WebRequest) -> Response[str]:
         payouts=[-item.cents for *_, item in payments if item.cents < 0],
         files=_list_files(finances),
         preview=compute_digest(batches),
+        unmatched=check_unmatched_entries(finances.office),
     )
 
 

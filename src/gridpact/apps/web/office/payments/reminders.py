@@ -183,7 +183,7 @@ def _render(request: WebRequest, form: Form) -> Response[str]:
         finances=finances,
         form=form,
         due=[(reminder, identify_reminder(reminder)) for reminder in plan.reminders],
-        skipped=[(row, REASONS[reason]) for row, reason in plan.skipped],
+        skipped=[(row, reason, REASONS[reason]) for row, reason in plan.skipped],
         likely_payers=list_likely_payers(finances.books, finances.records),
         unsent=unsent,
         mailable=[r.id for r in unsent if r.mail == "unsent" and address_of(parties[r.member])],

@@ -16,6 +16,7 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.imports.gap_filling import GapFilling
 from gridpact.community.actions.readings import FillGaps
+from gridpact.community.actions.types import Plan
 from gridpact.community.views.completeness import assess_days
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -40,15 +41,17 @@ def preview_estimates(request: WebRequest) -> Response[str]:
             "last": str(max(gaps or [yesterday])),
         }
     days_range = _read_range(form, yesterday)
-    plan = GapFilling({}, [], {}, [], [])
+    planned = Plan(GapFilling({}, [], {}, [], []))
     if days_range:
-        plan = FillGaps(*days_range).plan(snapshot.office, context.today).preview
+        planned = FillGaps(*days_range).plan(snapshot.office, context.today)
+    plan = planned.preview
     return render(
         request,
         "office/readings/estimates.html",
         status=200 if form.is_valid else 422,
         form=form,
         plan=plan,
+        digest=planned.digest,
         waiting=list_ranges(plan.waiting),
         **summarize_totals(request, snapshot, plan.totals, plan.settled),
     )
@@ -64,7 +67,8 @@ def store_estimates(request: WebRequest) -> Redirect:
     days_range = _read_range(form, context.today - timedelta(1))
     if days_range is None:
         raise InputError([Problem("", Message("Choose days that are over."))])
-    return start(request, FillGaps(*days_range), f"{PATH}?month={days_range[1]:%Y-%m}")
+    back = f"{PATH}?month={days_range[1]:%Y-%m}"
+    return start(request, FillGaps(*days_range), back, form.values.get("seen", ""))
 
 
 def _read_range(form: Form, yesterday: date) -> tuple[date, date] | None:

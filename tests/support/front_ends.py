@@ -1,0 +1,110 @@
+"""Three users who carry out the same actions: by commands, on pages, and from Python."""
+
+import json
+import re
+from contextlib import contextmanager
+from html import unescape
+
+from tests.support.trading_community import run
+from tests.support.web_forms import read_form
+from tests.unit.apps.web.office_client import clicking, ended, send_files, words_of
+
+from gridpact import Community
+from gridpact.apps.web.accounts import Role
+
+
+class Program:
+    """Uses `gridpact.Community`. The other users do so for an action that they cannot reach."""
+
+    channel = "python"
+
+    def __init__(self, folder):
+        self.folder, self.community = folder, Community(folder)
+        self.steps = []
+        """Each action, with the channel that carried it out."""
+        self.shown = set()
+        """The codes of the findings that the user has seen, with the number of their step."""
+
+    def do(self, action, command=None, page=None):
+        """Carry out an action, given also as a command's words and as a function of `Pages`."""
+        codes = self.try_own_way(command, page)
+        channel = "python" if codes is None else self.channel
+        if codes is None:
+            receipt = self.community.apply(action, self.community.plan(action))
+            codes = [finding.code for finding in receipt.findings]
+        self.shown |= {(len(self.steps), code) for code in codes}
+        self.steps.append((action, channel))
+
+    def try_own_way(self, _command, _page):
+        return None
+
+
+class Commands(Program):
+    channel = "command"
+
+    def try_own_way(self, command, _page):
+        if command is None:
+            return None
+        name, *arguments = command
+        output = run("community", *name.split(), self.folder, *arguments)
+        if "--json" not in arguments:
+            return []
+        printed, _ = json.JSONDecoder().raw_decode(output[output.index("{\n") :])
+        return [finding["code"] for finding in printed.get("findings", ())]
+
+
+class Pages(Program):
+    channel = "web"
+
+    def __init__(self, folder, client):
+        super().__init__(folder)
+        self.client, self._codes = client, []
+
+    def try_own_way(self, _command, page):
+        if page is None:
+            return None
+        self._codes = []
+        page(self)
+        return self._codes
+
+    def open(self, path):
+        return self._read(self.client.get(path))
+
+    def upload(self, path, file):
+        return self._read(send_files(self.client, path, file))
+
+    def post(self, path, **values):
+        return self._read(self.client.post(path, data=values))
+
+    def submit(self, page, path, **changes):
+        """Submit the last form of a page that posts to a path, with the values that it shows."""
+        page = self.open(page) if isinstance(page, str) else page
+        forms = re.findall(r'(?s)<form [^>]*method="post".*?</form>', page.text)
+        forms = [form for form in forms if re.search(f'action="{path}["?]', unescape(form))]
+        assert forms, words_of(page)
+        page._text = forms[-1].replace("</form>", "<button>any</button></form>")
+        action, values = read_form(page, "any")
+        return self.post(action, **values | changes)
+
+    @contextmanager
+    def signed_in_as(self, member):
+        site, office = self.client.app.state.site, self.client.cookies["session"]
+        account = site.accounts.guest(member, Role.MEMBER, member)
+        self.client.cookies["session"] = site.accounts.begin_session(account, site.now_s())
+        yield
+        self.client.cookies["session"] = office
+
+    def _read(self, response):
+        page = ended(self.client, response)
+        assert page.is_success, words_of(page)
+        self._codes += re.findall(r'data-finding="(\w+)"', page.text)
+        return page
+
+
+@contextmanager
+def open_front_end(channel, folder):
+    if channel == "web":
+        with clicking(folder) as client:
+            yield Pages(folder, client)
+    else:
+        yield {"command": Commands, "python": Program}[channel](folder)
