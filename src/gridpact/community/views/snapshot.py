@@ -9,6 +9,8 @@ from functools import cached_property, lru_cache, partial
 from threading import Lock
 from typing import TYPE_CHECKING
 
+import msgspec
+
 from gridpact.community.database.bank import Entry
 from gridpact.community.database.versions import DATABASE as OFFICE_DATABASE
 from gridpact.community.database.versions import REVISION
@@ -31,6 +33,7 @@ from gridpact.community.readings.amounts import sum_ledger
 from gridpact.community.views.energy.totals import OfficeTerms
 from gridpact.community.views.proof_comparison import Comparison
 from gridpact.community.views.verification import verify_document
+from gridpact.core.codec import sha256
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
@@ -105,14 +108,15 @@ class Snapshot:
 
     def verify(self, bill: ClosedBill, document: Document) -> Comparison:
         """Check an issued document against the ledger; raises like `verify_document`."""
-        if (comparison := self._comparisons.get(document.number)) is None:
+        key = sha256(msgspec.json.encode((bill, document)))
+        if (comparison := self._comparisons.get(key)) is None:
             with self.office.ledger() as store:
                 comparison = verify_document(store, bill, document)
-            self._comparisons[document.number] = comparison
+            self._comparisons[key] = comparison
         return comparison
 
     @cached_property
-    def _comparisons(self) -> dict[str, Comparison]:
+    def _comparisons(self) -> dict[bytes, Comparison]:
         return {}
 
     @cached_property

@@ -31,11 +31,11 @@ from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.apps.web.site import Part
 from gridpact.apps.web.sites import open_site
+from gridpact.community import mail_server
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.membership.applications import set_accepting, store_application
 from gridpact.community.office import LEDGER
-from gridpact.community.periods import mail
 from gridpact.community.views.energy.cache import FILE as HISTORY
 
 HOSTS = ["testserver.local"]
@@ -327,8 +327,8 @@ def serve(kind, request, parent, *, is_thorough=False):
         serve_wizard(parent) if kind == "W" else serve_site(kind, parent / "c") as server,
     ):
         # The forms may store any text as the mail server.
-        patch.setattr(mail, "SMTP", refuse)
-        patch.setattr(mail, "SMTP_SSL", refuse)
+        patch.setattr(mail_server, "SMTP", refuse)
+        patch.setattr(mail_server, "SMTP_SSL", refuse)
         if is_thorough and kind != "W":
             crawl_site(server)
         yield server

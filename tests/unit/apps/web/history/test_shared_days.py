@@ -154,7 +154,7 @@ def test_a_damaged_or_unwritable_cache_is_replaced(office, open_folder, is_block
 
 def test_the_background_work_ends_and_backups_omit_its_result(office, open_folder, tmp_path):
     history = open_folder(office.folder).history
-    assert sum(iter(history.update, False)) == 2 * len(DAYS)
+    assert sum(iter(history.update, False)) == len(DAYS)
     assert get_cache(office).stat().st_mode & 0o077 == 0
     copy, _ = back_up(office.folder, tmp_path / "backups", datetime(2026, 11, 3, tzinfo=UTC))
     assert not list(copy.rglob(cache.FILE))

@@ -35,7 +35,7 @@ def office(folder, tmp_path) -> Office:
 
 def describe(office: Office, serial: int, member: str = "m1") -> str:
     snapshot = CommunitySource(office.folder).read()
-    documents = (document for _, bill in snapshot.documents[member] for document in bill.documents)
+    documents = (document for _, bill in snapshot.list_bills(member) for document in bill.documents)
     document = next(item for item in documents if item.number == f"2026-{serial:04}")
     state = describe_payment(snapshot, member, document)
     return ": ".join(map(str, [state.label, *state.details])).replace("\N{NO-BREAK SPACE}", " ")
