@@ -159,8 +159,13 @@ class LedgerState(dict[str, Entry]):
         state.entries.update(self)
         for namespace, groups in self._groups.items():
             if LEAVES[namespace].group is not None:
-                for day in groups:
-                    state.apply({}, self._derive(namespace, day, "index", _index_for_rules))
+                for day, group in groups.items():
+                    names = self._derive(namespace, day, "indexes", _list_index_names)
+                    if len(names) == 1:  # All of a day's keys are in one index. Entries are true.
+                        state.apply({}, dict.fromkeys(names, cast("dict[str, bool]", group)))
+                    else:
+                        for key, entry in group.items():
+                            state.put(key, entry)
         return state
 
     def _index_bills(self, namespace: str, wire_type: type[WireType]) -> dict[BillKey, WireType]:
@@ -190,14 +195,9 @@ def _list_versions(group: _Group) -> dict[str, int]:
     }
 
 
-def _index_for_rules(group: _Group) -> Mapping[str, Mapping[str, Any]]:
-    """Return the keys by the name of the index in which the ledger's rules look for them."""
-    index: dict[str, dict[str, bool]] = {}
-    for key in group:
-        if name_index := LEAVES[parse_namespace(key)].group:
-            index.setdefault(name_index(key), {})[key] = True
-    # A day is one index. Its entries count as true, so the group itself saves a copy.
-    return dict.fromkeys(index, group) if len(index) == 1 else index
+def _list_index_names(group: _Group) -> set[str]:
+    """Return the names of the indexes in which the ledger's rules look for a group's keys."""
+    return {name(key) for key in group if (name := LEAVES[parse_namespace(key)].group)}
 
 
 class IndexedView(EntriesView):

@@ -14,8 +14,11 @@ from tests.support import community_folder, seller_invoices, trading_invoices
 from tests.support.front_ends import open_front_end
 from tests.support.mail_server import MailServer
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN
+from tests.unit.apps.cli.small_run import call
+from tests.unit.apps.web.office_client import clicking
 
 import gridpact.apps
+from gridpact import Community
 from gridpact.community import clock
 from gridpact.community.actions import (
     billing,
@@ -49,6 +52,7 @@ from gridpact.community.readings.formats import load_formats
 from gridpact.community.readings.inbox import INBOX, list_held
 from gridpact.community.views.books.entries import Category
 from gridpact.community.views.books.records import read_records
+from gridpact.core.errors import InputError
 
 PERIOD, DAY = "2026-11", date(2026, 12, 1)
 NOON_S = datetime(2026, 12, 3, 11, tzinfo=UTC).timestamp()
@@ -491,3 +495,15 @@ def test_all_front_ends_give_equal_findings_and_records(mode, tmp_path, monkeypa
         results.append(read_state(folder) | {"history": history, "mails": len(mail_server.taken)})
     for name, expected in results[0].items():
         assert [result[name] for result in results[1:]] == [expected] * 2, name
+
+
+def test_a_check_that_stops_an_action_has_its_code_in_every_front_end(tmp_path):
+    office = community_folder.new_office(tmp_path)
+    community_folder.take(office, community_folder.day_file(tmp_path, community_folder.FIRST))
+    with pytest.raises(InputError) as error:
+        Community(office.folder).plan(billing.ClosePeriod(PERIOD))
+    assert {problem.code for problem in error.value.problems} == {"readings_missing"}
+    result = call("community", "close", office.folder, PERIOD, "--json")
+    assert (result.code, result.out, "[readings_missing]" in result.err) == (2, "", True)
+    with clicking(office.folder) as client:
+        assert 'data-finding="readings_missing"' in client.get(f"{CLOSING}/preview").text

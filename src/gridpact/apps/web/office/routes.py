@@ -28,7 +28,7 @@ from gridpact.apps.web.site import Part
 from gridpact.core.errors import GridpactError, InputError
 
 DEMO_BYTES_MAX = 10 * 2**20
-_SECTIONS = (members, readings, billing, payments, reports, settings)
+_SECTIONS = (members, contracts, readings, billing, payments, reports, settings)
 _GUARDS = [only(Role.OPERATOR)]
 
 
@@ -36,8 +36,7 @@ def build_office_parts(folder: MarketFolder, board: TaskBoard) -> list[Part]:
     """Return the office's routes, and the background work of its sections."""
     if folder.community is None:
         return [Part([redirect_to_network])]
-    sections = (*_SECTIONS, contracts) if folder.has_contracts else _SECTIONS
-    parts = [section.build_part(folder.community) for section in sections]
+    parts = [section.build_part(folder.community) for section in _SECTIONS]
     handlers = [handler for part in parts for handler in part.handlers]
     router = Router(
         "/office",

@@ -37,8 +37,10 @@ _XLSX = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 
 
 def read_rows(request: WebRequest) -> tuple[Snapshot, list[ContractRow]]:
-    """Return the offers and contracts."""
+    """Return the offers and contracts; these pages exist only in an organiser's market."""
     context = get_context(request)
+    if not context.folder.has_contracts:
+        raise NotFoundException
     snapshot = context.community.read()
     return snapshot, list_contract_rows(snapshot.office, snapshot.people.values(), context.today)
 
