@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.imports.checks import check_import
 from gridpact.community.actions.imports.gap_filling import GapFilling, plan_gap_filling
 from gridpact.community.actions.imports.importer import (
     Import,
-    differences_file,
     import_of,
     keep_findings,
     require_past,
@@ -57,19 +57,7 @@ class ImportReadings(Action[Import, list[Path]]):
             office, self.files, self.settings, estimates=self.estimate, mapped=self.profiles
         )
         require_past(plan, today, self.files)
-        findings = [
-            *list_findings("unusual_amount", Level.CONFIRM, plan.comparison.outliers),
-            *list_findings("doubtful_readings", Level.WARNING, plan.doubts),
-            *list_findings("gross_values", Level.WARNING, plan.gross_values),
-            *list_findings("incomplete_days", Level.WARNING, plan.skipped_days),
-            *list_findings("marked_values", Level.WARNING, plan.quality),
-            *list_findings(
-                "allocation_differs", Level.WARNING, [_describe_differences(office, plan)]
-            ),
-            *list_findings("correction", Level.NOTE, (item.describe() for item in plan.changes)),
-            *list_findings("estimated_days", Level.NOTE, plan.estimates),
-            *list_findings("waiting_days", Level.NOTE, plan.waits),
-        ]
+        findings = check_import(office, plan)
         digest = compute_digest((plan.digests, plan.days, plan.changes))
         return Plan(plan, findings, digest, needs_key=bool(plan.tasks))
 
@@ -83,28 +71,6 @@ class ImportReadings(Action[Import, list[Path]]):
             count=len(preview.settled),
         )
         return Outcome(keep_findings(session.office, preview), summary)
-
-
-def _describe_differences(office: Office, plan: Import) -> Message | None:
-    if not plan.differences:
-        return None
-    return Message(
-        "the grid operator's allocation is billed; the {key} key would allocate {count} reading "
-        "differently, see {file}",
-        "the grid operator's allocation is billed; the {key} key would allocate {count} readings "
-        "differently, see {file}",
-        count=len(plan.differences),
-        key=office.sharing_key,
-        file=str(differences_file(office, plan)),
-    ).in_browser(
-        Message(
-            "The grid operator's allocation is billed. The community's key would allocate {count} "
-            "reading differently.",
-            "The grid operator's allocation is billed. The community's key would allocate {count} "
-            "readings differently.",
-            count=len(plan.differences),
-        )
-    )
 
 
 @dataclass(frozen=True)

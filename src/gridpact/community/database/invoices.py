@@ -236,8 +236,8 @@ def _post_document(db: Connection, document: Document) -> None:
     amounts: dict[Account, int] = defaultdict(int)
     for line in document.lines:
         # A premium for certificates is part of the price of green energy.
-        is_supply = line.is_energy or line.item in ("certificates", "grid-energy")
-        other = Account.OTHER_INCOME if line.item == "penalty" else Account.FEES
+        is_supply = line.type in ("energy", "certificates", "grid-energy")
+        other = Account.OTHER_INCOME if line.type == "penalty" else Account.FEES
         amounts[energy if is_supply else other] += line.net_cents
     vat = Account.OUTPUT_VAT if is_invoice else Account.INPUT_VAT
     amounts[vat] = document.total_cents - document.net_cents

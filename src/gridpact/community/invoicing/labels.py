@@ -156,7 +156,7 @@ def summarize(document: Document, translator: Translator) -> list[str]:
         fees = translator.format_cents(fee_cents)
         sentences.append(
             Message("This comparison leaves out the other items of {amount}.", amount=fees)
-            if any(line.item and not line.is_energy for line in document.lines)
+            if any(not (line.is_energy or line.is_fee) for line in document.lines)
             else Message("This comparison leaves out the fees of {amount}.", amount=fees)
         )
     if document.rehearsal:

@@ -18,6 +18,8 @@ from gridpact.core.units import NANO_PER_CENT, floor_divide
 
 Item = Literal["energy", "certificates", "grid-energy", "network-fee", "handling-fee", "penalty"]
 """The kinds of charge that a market bills, in the order in which an invoice lists them."""
+RowType = Item | Literal["recurring-fee", "one-off-fee"]
+"""The thing that a row bills: an item of the ledger, or one of the community's own fees."""
 Purpose = Literal["invoice", "self_billed", "penalties"]
 """The purpose of a document. A member has at most one valid document per purpose and period.
 
@@ -95,9 +97,29 @@ class Line:
     """The thing that a market billed; unset for shared energy and for the community's own fees."""
 
     @property
+    def type(self) -> RowType:
+        """The thing that the line bills."""
+        if self.item:
+            return self.item
+        if self.one_off_fee:
+            return "one-off-fee"
+        # The ledger has the hash of each issued document, so its stored form cannot get a type.
+        return "energy" if self.unit == "kWh" else "recurring-fee"
+
+    @property
     def is_energy(self) -> bool:
         """Whether the line is for energy between members."""
-        return self.item == "energy" if self.item else self.unit == "kWh"
+        return self.type == "energy"
+
+    @property
+    def is_fee(self) -> bool:
+        """Whether the line is for one of the community's own fees, which no ledger line backs."""
+        return self.type in ("recurring-fee", "one-off-fee")
+
+    @property
+    def energy_wh(self) -> int:
+        """The energy between members that the line bills; none if it is a lump sum."""
+        return self.quantity_milli if self.is_energy and self.unit == "kWh" else 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,13 +222,12 @@ class Document:
     @property
     def purpose(self) -> Purpose:
         """`penalties` if the document bills a contractual penalty, and otherwise its `kind`."""
-        return "penalties" if any(line.item == "penalty" for line in self.lines) else self.kind
+        return "penalties" if any(line.type == "penalty" for line in self.lines) else self.kind
 
     @property
     def energy_wh(self) -> int:
         """The billed energy between members."""
-        lines = (line for line in self.lines if line.is_energy and line.unit == "kWh")
-        return sum(line.quantity_milli for line in lines)
+        return sum(line.energy_wh for line in self.lines)
 
     @property
     def set_off_cents(self) -> int:

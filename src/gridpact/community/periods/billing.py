@@ -180,8 +180,11 @@ class Writer:
         cents = round_to_cents([row.amount_nano for row in rows])
         if cents != [round_to_cents([row.amount_nano])[0] for row in rows]:
             notes = [*notes, translator.render(SHARED_ROUNDING)]
-        energy_rows = (row for row in rows if row.unit == "kWh" and row.item in (UNSET, "energy"))
-        energy_wh = sum(row.quantity_milli for row in energy_rows)
+        lines = tuple(
+            Line(**row._asdict(), net_cents=net_cents)
+            for row, net_cents in zip(rows, cents, strict=True)
+        )
+        energy_wh = sum(line.energy_wh for line in lines)
         comparison_notes = self._note_comparisons(kind, compared) if energy_wh > 0 else []
         collects = kind == "invoice" and self.sepa and self.community.creditor_id
         pair = (self.community, member.party)
@@ -204,10 +207,7 @@ class Writer:
                     and holding.last_day >= self.first_day
                 )
             ),
-            lines=tuple(
-                Line(**row._asdict(), net_cents=net_cents)
-                for row, net_cents in zip(rows, cents, strict=True)
-            ),
+            lines=lines,
             notes=(*notes, *comparison_notes),
             reference="",
             mandate=member.mandate if collects else None,

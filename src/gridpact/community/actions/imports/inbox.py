@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from gridpact.community import clock
+from gridpact.community.actions.imports.checks import check_import
 from gridpact.community.actions.imports.importer import Import
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import Office
@@ -114,12 +115,17 @@ def _examine(
     ]
     issued = office.issued_periods()
     invoiced = [day for day in result.days if office.settings.period(day) in issued]
+    findings = check_import(office, result)
+
+    def describe(code: str) -> list[str]:
+        return [str(finding) for finding in findings if finding.code == code]
+
     for reason, details in (
         (Reason.FORMAT, unconfirmed),
-        (Reason.OUTLIER, list(map(str, result.comparison.outliers))),
-        (Reason.DOUBT, list(map(str, result.doubts))),
-        (Reason.GAPS, result.left_out if result.gaps else []),
-        (Reason.INVOICED, result.corrections or list(map(str, invoiced))),
+        (Reason.OUTLIER, describe("unusual_amount")),
+        (Reason.DOUBT, describe("doubtful_readings")),
+        (Reason.GAPS, describe("incomplete_days")),
+        (Reason.INVOICED, describe("correction") or list(map(str, invoiced))),
     ):
         if details:
             return HeldFile(path.name, digest, reason, details)

@@ -70,7 +70,7 @@ def list_corrections(document: Document) -> list[Line]:
     return [
         line
         for line in document.lines
-        if (line.item or line.is_energy)
+        if not line.is_fee
         and line.first_day
         and not document.first_day <= line.first_day <= document.last_day
     ]
@@ -124,4 +124,4 @@ def sum_documents(documents: Sequence[Document]) -> Totals:
 
 
 def _sum_energy(lines: Iterable[Line]) -> int:
-    return sum(line.quantity_milli for line in lines if line.is_energy and line.unit == "kWh")
+    return sum(line.energy_wh for line in lines)
