@@ -344,7 +344,7 @@ def test_trading_and_auditing_need_nothing_that_only_unix_has():
         ("core.codec", "from gridpact import run", "higher layer"),
         ("energy.carbon", "def f():\n    from gridpact.ledger import kernel", "higher layer"),
         ("node", "if TYPE_CHECKING:\n    from gridpact import apps", "higher layer"),
-        ("community.preview", "import gridpact.simulation.scenario", "real bills"),
+        ("community.views.preview", "import gridpact.simulation.scenario", "real bills"),
         ("node", "from gridpact.codec import encode", "former path"),
         ("markets.blocks.clearing", "import gridpact.markets.blocks.solver.model", "never run"),
     ],

@@ -76,6 +76,9 @@ TESTS = (
     "tests/unit/ledger/settlement",
     "tests/unit/markets/order_book/ledger",
     "tests/unit/markets/sharing",
+    "tests/unit/community/actions/issuance",
+    "tests/unit/community/actions/test_contract_steps.py",
+    "tests/unit/community/trading/test_market_days.py",
     "tests/unit/community/banking",
     "tests/unit/community/books",
     "tests/unit/community/contracts",
@@ -86,7 +89,7 @@ TESTS = (
     "tests/unit/community/tariffs",
     "tests/unit/community/test_billing_calendar.py",
     "tests/unit/community/test_office.py",
-    "tests/unit/community/test_preview.py",
+    "tests/unit/community/views/test_preview.py",
     "tests/unit/community/test_prices.py",
 )
 """The tests that run against mutants, besides the doctests of the mutated files."""

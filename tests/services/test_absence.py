@@ -13,7 +13,7 @@ from tests.support.community_folder import day_file, new_office, take
 from tests.support.erasure_cases import find_files
 from tests.support.running_community import Processes
 from tests.support.trading_community import admit, run
-from tests.unit.community.succession.test_move import DAYS, TABLE
+from tests.unit.community.actions.succession.test_move import DAYS, TABLE
 
 from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.office import KEY, LEDGER, Office

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
 
 Step = Callable[[Office, SigningKey], SupplyContract]
-"""A function of `contracts.actions` with its other arguments bound."""
+"""A function of `contract_steps` with its other arguments bound."""
 
 
 class SignedStep(NamedTuple):

@@ -1,13 +1,11 @@
-"""The state of each open amount, and the office's next step for it."""
+"""The state of each open amount."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, NamedTuple, get_args
-from urllib.parse import quote
 
 from gridpact.community.payments.balances import WRITE_OFF_MAX_CENTS
 from gridpact.community.views.reminders import LEVEL_MAX
-from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -19,19 +17,8 @@ if TYPE_CHECKING:
     from gridpact.community.payments.balances import Due
     from gridpact.community.views.books.records import Records
 
-PATH = "/office/payments"
-SEND_REMINDER = Message("Send reminder")
 State = Literal["overdue", "overpaid", "cancelled", "to_pay", "advanced", "open", "at_bank"]
 """States of an open amount, in the order of the list."""
-_CHIPS: dict[State, tuple[Message, str]] = {
-    "overdue": (Message("Overdue"), "bad"),
-    "overpaid": (Message("Overpaid"), "wait"),
-    "cancelled": (Message("Awaiting replacement"), "wait"),
-    "to_pay": (Message("To pay out"), "wait"),
-    "advanced": (Message("Deducted from next payouts"), "wait"),
-    "open": (Message("Not due yet"), ""),
-    "at_bank": (Message("With the bank"), "ok"),
-}
 
 
 class OpenAmount(NamedTuple):
@@ -48,39 +35,10 @@ class OpenAmount(NamedTuple):
     can_remind: bool
 
     @property
-    def chip(self) -> tuple[Message, str]:
-        """The state's label and tone."""
-        return _CHIPS[self.state]
-
-    @property
-    def path(self) -> str:
-        """The page on which the amount is settled by hand."""
-        return f"{PATH}/items/{quote(self.due.item.reference, safe='')}"
-
-    @property
     def can_write_off(self) -> bool:
         """Whether the amount is a remainder small enough to be written off."""
         due = self.due
         return not (due.sent or due.waits_for) and abs(due.cents) <= WRITE_OFF_MAX_CENTS
-
-    @property
-    def next_step(self) -> tuple[Message, str]:
-        """The label and the page of the most useful action."""
-        if self.state == "cancelled":
-            return Message("Issue replacement"), f"/office/closing/{self.due.waits_for}"
-        if self.state == "at_bank":
-            return Message("Import bank statement"), f"{PATH}/statements"
-        if self.is_planned:
-            return Message("Create SEPA file"), f"{PATH}/files"
-        if self.can_write_off:
-            return Message("Write off"), self.path
-        if self.state == "overpaid":
-            return Message("Refund", context="verb"), self.path
-        if self.can_remind:
-            return SEND_REMINDER, f"{PATH}/reminders?member={self.member}"
-        if self.state == "to_pay" and self.party.iban:  # That page says why the payout is held.
-            return Message("Show next payouts"), f"{PATH}/files"
-        return Message("Record cash payment"), self.path
 
 
 def list_open_amounts(

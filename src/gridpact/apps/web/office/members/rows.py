@@ -10,6 +10,7 @@ from typing import Literal, NamedTuple, get_args
 from unicodedata import normalize
 
 from gridpact.apps.web.office.members.lookup import PATH
+from gridpact.apps.web.office.payments.amount_links import choose_next_step
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.member_types import Member, Person
 from gridpact.community.modes.lookup import get_mode
@@ -108,7 +109,7 @@ def _compute_standings(snapshot: Snapshot, today: date) -> dict[str, Standing]:
         statuses = _list_statuses(member, own, today, has_gaps=person.id in gaps)
         action = Message("Open", context="verb"), f"{PATH}/{person.id}"
         if statuses[0] == "overdue":
-            action = own[0].next_step
+            action = choose_next_step(own[0])
         elif statuses[0] == "missing":
             action = Message("Fill gaps"), f"/office/readings?month={gaps[person.id]:%Y-%m}"
         texts = (person.id, party.id, party.name, party.street, party.town, party.email, party.iban)

@@ -11,6 +11,8 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.payments import amount_links
+from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.entry_rows import describe_entry
 from gridpact.apps.web.office.payments.listing import build_listing, spell_amount
 from gridpact.apps.web.office.payments.other_entries import read_cents, read_past_day
@@ -24,7 +26,7 @@ from gridpact.community.actions.payments import (
     compute_item_digest,
 )
 from gridpact.community.views.books.cash_flow import summarize_month
-from gridpact.community.views.open_amounts import PATH, OpenAmount
+from gridpact.community.views.open_amounts import OpenAmount
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -45,6 +47,7 @@ def show_payments(request: WebRequest) -> Response[str]:
     return render(
         request,
         "office/payments/open.html",
+        links=amount_links,
         finances=finances,
         listing=listing,
         listed_cents=[amount.due.cents for amount in listing.matches],
@@ -123,6 +126,7 @@ def _render_item(request: WebRequest, reference: str, form: Form | None = None) 
     return render(
         request,
         "office/payments/item.html",
+        links=amount_links,
         status=422 if form else 200,
         item=item,
         member=finances.subjects[reference].member,

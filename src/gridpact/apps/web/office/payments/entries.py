@@ -12,6 +12,7 @@ from litestar.params import FromPath
 from gridpact.apps.web.actions import perform
 from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.entry_rows import (
     ListedEntry,
     describe_cash_entry,
@@ -31,7 +32,6 @@ from gridpact.community.actions.entries import CategorizeEntry, ReverseEntry
 from gridpact.community.actions.payments import (
     UndoBookings,
 )
-from gridpact.community.views.open_amounts import PATH
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.community.database.bank import PENDING, State
-from gridpact.community.views.open_amounts import PATH
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

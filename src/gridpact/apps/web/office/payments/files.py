@@ -10,6 +10,7 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.actions import perform, start
 from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.listing import build_listing
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
@@ -21,7 +22,6 @@ from gridpact.community.actions.payments import (
 from gridpact.community.actions.types import compute_digest
 from gridpact.community.views.finances import Finances
 from gridpact.community.views.money import FOLDER, batches_of, find_batches
-from gridpact.community.views.open_amounts import PATH
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

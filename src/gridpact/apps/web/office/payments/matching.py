@@ -9,6 +9,7 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.entries import render_entry
 from gridpact.apps.web.office.payments.listing import build_listing, spell_amount
 from gridpact.apps.web.office.payments.suggestions import suggest
@@ -17,7 +18,6 @@ from gridpact.apps.web.request_context import WebRequest, get_finances
 from gridpact.community.actions.payments import (
     BookPayments,
 )
-from gridpact.community.views.open_amounts import PATH
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

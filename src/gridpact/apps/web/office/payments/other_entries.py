@@ -9,13 +9,13 @@ from litestar import Response, get, post
 
 from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.entries import AddCashEntry
 from gridpact.community.views.books.entries import Category, EntryRow
 from gridpact.community.views.books.records import charges_vat
 from gridpact.community.views.finances import Finances
-from gridpact.community.views.open_amounts import PATH
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE

@@ -16,6 +16,7 @@ from pypdf import PdfWriter
 from gridpact.apps.web.actions import perform, start, start_job
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.listing import build_listing
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, get_finances
@@ -31,7 +32,6 @@ from gridpact.community.mail_server import address_of
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.finances import Finances
-from gridpact.community.views.open_amounts import PATH
 from gridpact.community.views.reminders import (
     DAYS,
     DAYS_MAX,

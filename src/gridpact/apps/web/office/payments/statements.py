@@ -14,6 +14,7 @@ from gridpact.apps.web.actions import perform, start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.forms import Form, build_form, get_form
+from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.entry_rows import describe_entry
 from gridpact.apps.web.office.payments.matching import UNMATCHED
 from gridpact.apps.web.office.payments.questions import list_options, list_questions, read_answers
@@ -25,7 +26,6 @@ from gridpact.community.actions.payments import (
     UndoImport,
 )
 from gridpact.community.actions.types import Outcome as ActionOutcome
-from gridpact.community.views.open_amounts import PATH
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

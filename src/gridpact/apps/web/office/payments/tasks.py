@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.views.finances import Finances, read_finances
-from gridpact.community.views.open_amounts import PATH
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

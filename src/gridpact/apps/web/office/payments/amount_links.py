@@ -1,0 +1,48 @@
+"""The label, the page and the next step of an open amount."""
+
+from __future__ import annotations
+
+from urllib.parse import quote
+
+from gridpact.community.views.open_amounts import OpenAmount, State
+from gridpact.core.text.translation import Message
+
+PATH = "/office/payments"
+_CHIPS: dict[State, tuple[Message, str]] = {
+    "overdue": (Message("Overdue"), "bad"),
+    "overpaid": (Message("Overpaid"), "wait"),
+    "cancelled": (Message("Awaiting replacement"), "wait"),
+    "to_pay": (Message("To pay out"), "wait"),
+    "advanced": (Message("Deducted from next payouts"), "wait"),
+    "open": (Message("Not due yet"), ""),
+    "at_bank": (Message("With the bank"), "ok"),
+}
+
+
+def get_chip(amount: OpenAmount) -> tuple[Message, str]:
+    """Return the label and the tone of an amount's state."""
+    return _CHIPS[amount.state]
+
+
+def locate_amount(amount: OpenAmount) -> str:
+    """Return the page on which an amount is settled by hand."""
+    return f"{PATH}/items/{quote(amount.due.item.reference, safe='')}"
+
+
+def choose_next_step(amount: OpenAmount) -> tuple[Message, str]:
+    """Return the label and the page of the most useful action."""
+    if amount.state == "cancelled":
+        return Message("Issue replacement"), f"/office/closing/{amount.due.waits_for}"
+    if amount.state == "at_bank":
+        return Message("Import bank statement"), f"{PATH}/statements"
+    if amount.is_planned:
+        return Message("Create SEPA file"), f"{PATH}/files"
+    if amount.can_write_off:
+        return Message("Write off"), locate_amount(amount)
+    if amount.state == "overpaid":
+        return Message("Refund", context="verb"), locate_amount(amount)
+    if amount.can_remind:
+        return Message("Send reminder"), f"{PATH}/reminders?member={amount.member}"
+    if amount.state == "to_pay" and amount.party.iban:  # That page says why the payout is held.
+        return Message("Show next payouts"), f"{PATH}/files"
+    return Message("Record cash payment"), locate_amount(amount)
