@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Collection
 from datetime import date, timedelta
 from itertools import pairwise
 from typing import TYPE_CHECKING, Literal
@@ -45,6 +46,17 @@ class BillingCalendar:
         if length == "year":
             return f"{day.year}"
         return f"{day.year}-q{month // 3 + 1}" if length == "quarter" else f"{day.year}-{month:02}"
+
+    def choose_open_period(self, day: date, closed: Collection[str]) -> str:
+        """Return the period that bills a day: its own if that is open, else the next to be billed.
+
+        >>> calendar = BillingCalendar("month")
+        >>> [calendar.choose_open_period(date(2026, m, 9), {"2026-06", "2026-08"}) for m in (6, 7)]
+        ['2026-09', '2026-07']
+        """
+        if (own := self.name_period(day)) not in closed:
+            return own
+        return self.name_period(max(self.days_of(name)[1] for name in closed) + timedelta(days=1))
 
     def days_of(self, period: str) -> tuple[date, date]:
         """Return the first and the last day of a billing period.

@@ -52,7 +52,7 @@ class Problem:
         object.__setattr__(self, "message_source", message)
 
     def __str__(self) -> str:
-        return f"{self.where}: {self.message}"
+        return f"{self.where}: {self.message}" if self.where else self.message
 
 
 class InputError(GridpactError):

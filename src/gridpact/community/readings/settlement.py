@@ -79,7 +79,7 @@ def settling(
         for holding in person.member.holdings
     ]
     tasks, waiting = [], {}
-    unbilled = first_unbilled_day(office)
+    unbilled, closed = first_unbilled_day(office), office.issued_periods()
     for day in sorted(days):
         known = settled_day(office, day)
         holders = {
@@ -111,7 +111,7 @@ def settling(
             continue
         if not office.is_shared(day):
             continue  # the node settles its slots
-        period = office.settings.period(max(day, unbilled))  # closed bills take no more lines
+        period = office.settings.calendar.choose_open_period(day, closed)
         prices = _choose_prices(office, day, known, unbilled)
         fields = (MARKET, day.isoformat(), period, *prices, int(stated), 0)
         kind, body = Kind.SETTLE_DAY, SettleDay(*fields)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections import defaultdict
-from datetime import date, datetime, timedelta
+from datetime import date, datetime
 from typing import TYPE_CHECKING, cast
 
 from gridpact.community.database.connection import read_database
@@ -51,11 +51,10 @@ def plan_day_billing(office: Office, pending: Sequence[Task] = ()) -> list[Task]
         return []
     # The database also knows a period whose close was interrupted before it reached the ledger.
     with read_database(office.folder) as db:
-        ends = [office.settings.days_of(name)[1] for name in select_closed_periods(db)]
-    first_open = max(ends) + timedelta(days=1) if ends else date.min
+        closed, calendar = select_closed_periods(db), office.settings.calendar
     draft = simulate(office, pending)[0].draft(0)
     bodies = (
-        BillDay(MARKET, day.isoformat(), office.settings.period(max(day, first_open)), 0)
+        BillDay(MARKET, day.isoformat(), calendar.choose_open_period(day, closed), 0)
         for day in days
         if is_due(draft, office.market, day.isoformat())
     )

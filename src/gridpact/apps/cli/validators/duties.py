@@ -102,5 +102,7 @@ def advance_rehearsal(folder: Path, until: datetime, passphrase_file: Path | Non
 
 def _check_no_node_runs(folder: Path) -> None:
     if is_listening(door_path(folder)):
-        text = "a node is already running in this folder; stop it first"
+        text = (
+            "a node is already running in this folder, perhaps in `gridpact serve`; stop it first"
+        )
         raise InputError([Problem(str(folder), text)])

@@ -8,6 +8,7 @@ from threading import Event
 import pytest
 from msgspec import structs
 from pypdf import PdfReader
+from tests.support import community_folder
 from tests.support.community_folder import ADA, SUN, TODAY, day_file, join, month, new_office, take
 
 from gridpact.community import clock
@@ -207,6 +208,25 @@ def test_today_is_the_date_in_the_time_zone_of_the_community(tmp_path):
     for zone, expected in (("Europe/Vienna", date(2026, 7, 1)), ("UTC", date(2026, 6, 30))):
         (office.folder / SETTINGS).write_text(example("Sonnfeld", zone, "en"), "utf-8")
         assert clock.today(Office.open(office.folder), now_s) == expected
+
+
+@pytest.mark.parametrize("late_days", [[15], range(1, 31)])
+def test_a_month_that_is_closed_after_a_later_one_bills_all_its_days(tmp_path, late_days):
+    office = community_folder.new_office(tmp_path)
+    key, september = unlock(office.folder / KEY), [date(2026, 9, day) for day in range(1, 31)]
+
+    def import_days(days):
+        for day in days:
+            community_folder.take(office, community_folder.day_file(tmp_path, day))
+
+    community_folder.month(office)
+    import_days(day for day in september if day.day not in late_days)
+    close(office, "2026-11", key, date(2026, 12, 3))
+    import_days(day for day in september if day.day in late_days)
+    close(office, "2026-09", key, date(2026, 12, 3))
+    billed_wh = [row.document.energy_wh for row in issued_documents(office) if row.member == "m1"]
+    assert billed_wh == [30 * 8000] * 2
+    assert "2026-12" not in {key.name for key in office.entries.bills}
 
 
 def test_a_period_that_holds_only_corrections_cannot_be_skipped(office):
