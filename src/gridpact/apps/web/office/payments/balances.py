@@ -47,7 +47,7 @@ def show_payments(request: WebRequest) -> Response[str]:
     return render(
         request,
         "office/payments/open.html",
-        links=amount_links,
+        amount_links=amount_links,
         finances=finances,
         listing=listing,
         listed_cents=[amount.due.cents for amount in listing.matches],
@@ -126,7 +126,7 @@ def _render_item(request: WebRequest, reference: str, form: Form | None = None) 
     return render(
         request,
         "office/payments/item.html",
-        links=amount_links,
+        amount_links=amount_links,
         status=422 if form else 200,
         item=item,
         member=finances.subjects[reference].member,
