@@ -81,7 +81,7 @@ def has_office_claims(state: LedgerState) -> bool:
 
 
 class LedgerCache:
-    """Reads and writes one ledger, and decodes only what has changed. Any thread may use it."""
+    """Reads and writes one ledger, and decodes only changed entries. Any thread may use it."""
 
     def __init__(self, *, with_archive: bool = True) -> None:
         """Create an empty cache.

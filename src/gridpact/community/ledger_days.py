@@ -61,5 +61,5 @@ def find_first_correctable_day(office: Office) -> date:
 
 
 def list_ended_days(office: Office) -> list[date]:
-    """Return the settled days that can no longer be corrected, in order."""
+    """Return the settled days that have ended, and so are final, in order."""
     return [day for day, sums in office.entries.days.items() if sums.ended]

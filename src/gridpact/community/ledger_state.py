@@ -67,7 +67,7 @@ class LedgerState(dict[str, Entry]):
             for name, groups in (previous._groups if previous else {}).items()  # noqa: SLF001
         }
         changed = [key for key, entry in self.items() if old.get(key) is not entry]
-        if len(self) - sum(key not in old for key in changed) < len(old):
+        if len(self) - sum(key not in old for key in changed) < len(old):  # Keys were removed.
             changed += old.keys() - self.keys()
         copied = set()
         for key in changed:
@@ -161,7 +161,8 @@ class LedgerState(dict[str, Entry]):
             if LEAVES[namespace].group is not None:
                 for day, group in groups.items():
                     names = self._derive(namespace, day, "indexes", _list_index_names)
-                    if len(names) == 1:  # All of a day's keys are in one index. Entries are true.
+                    if len(names) == 1:
+                        # This is much faster than `put`. Each entry counts as "is listed".
                         state.apply({}, dict.fromkeys(names, cast("dict[str, bool]", group)))
                     else:
                         for key, entry in group.items():

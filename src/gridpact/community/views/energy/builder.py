@@ -80,6 +80,12 @@ class Builder:
         )
         return [day for (day,) in self.db.execute(query, (count,))]
 
+    def complete_day(self, day: date) -> None:
+        """Compute a day's totals and slots, as far as they are missing or outdated."""
+        if self.list_stale_days(day, day):
+            self.build_totals(day.isoformat())
+        self._build_slots(day.isoformat())
+
     def build_totals(self, day: str) -> None:
         """Compute a day's totals. Dividing a shared day into slots is slow, so that can wait."""
         source, table = self._open_day(day), None
@@ -93,15 +99,13 @@ class Builder:
         if table is not None:
             self._write_slots(source, table)
 
-    def build_slots(self, day: str) -> bool:
-        """Compute the slots of a day whose totals are current; return whether they were missing."""
+    def _build_slots(self, day: str) -> None:
+        """Compute the slots of a day whose totals are current, unless they are stored."""
         query = "SELECT 1 FROM days JOIN community_days USING (day) WHERE day = ? AND times IS NULL"
-        if not self.db.execute(query, (day,)).fetchone():
-            return False
-        source = self._open_day(day)
-        table = divide_shared_day(source, source.totals) if source.totals else DayTable([], {})
-        self._write_slots(source, table)
-        return True
+        if self.db.execute(query, (day,)).fetchone():
+            source = self._open_day(day)
+            table = divide_shared_day(source, source.totals) if source.totals else DayTable([], {})
+            self._write_slots(source, table)
 
     def _write_slots(self, source: DaySource, table: DayTable) -> None:
         rows = {**table.members, cache.COMMUNITY: table.sum_members()}

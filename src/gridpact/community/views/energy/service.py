@@ -83,10 +83,8 @@ class History:
 
         def find(builder: Builder) -> tuple[date | None, date | None]:
             rows = builder.db.execute("SELECT day FROM days ORDER BY day").fetchall()
-            days, has_data = (
-                [date.fromisoformat(day) for (day,) in rows],
-                partial(builder.has_data, member),
-            )
+            days = [date.fromisoformat(day) for (day,) in rows]
+            has_data = partial(builder.has_data, member)
             return next(filter(has_data, days), None), next(filter(has_data, reversed(days)), None)
 
         first, last = self._run(find)
@@ -102,9 +100,7 @@ class History:
         """Return a member's settled slots of several days, or their sums by hour."""
 
         def read(builder: Builder, day: date) -> list[Slot]:
-            for stale in builder.list_stale_days(day, day):
-                builder.build_totals(stale)
-            builder.build_slots(day.isoformat())
+            builder.complete_day(day)
             return cache.select_slots(builder.db, member, day, hourly=hourly)
 
         key = member, tuple(days), hourly
@@ -114,9 +110,7 @@ class History:
         """Return all members' settled slots of a day, by start and member. They are not public."""
 
         def read(builder: Builder) -> dict[int, dict[str, Slot]]:
-            for stale in builder.list_stale_days(day, day):
-                builder.build_totals(stale)
-            builder.build_slots(day.isoformat())
+            builder.complete_day(day)
             by_start: dict[int, dict[str, Slot]] = defaultdict(dict)
             query = "SELECT member FROM slots WHERE day = ?"
             for (member,) in builder.db.execute(query, (day.isoformat(),)).fetchall():
@@ -177,10 +171,8 @@ class History:
 
         def step(builder: Builder) -> bool:
             # The latest days come first, because most pages show them.
-            for day in builder.list_incomplete_days(RECENT_DAYS)[:1]:
-                if builder.list_stale_days(*[date.fromisoformat(day)] * 2):
-                    builder.build_totals(day)
-                builder.build_slots(day)
+            if recent := builder.list_incomplete_days(RECENT_DAYS):
+                builder.complete_day(date.fromisoformat(recent[0]))
                 return True
             if stale := builder.list_stale_days(date.min, date.max):
                 builder.build_totals(stale[0])
