@@ -7,7 +7,7 @@ from tests.test_architecture import list_internal_imports, read_sources
 
 LAYERS = (
     # formats, which know nothing about a folder
-    "typesetting json_lists csv_files findings demo_guard billing_calendar",
+    "typesetting json_lists csv_files findings demo_guard folder_lock billing_calendar",
     "invoicing",
     "banking bill_items member_types",
     "tariffs settings_errors settings_template",
@@ -16,7 +16,7 @@ LAYERS = (
     "ledger_state",
     "ledger_cache database",
     "office",
-    "clock ledger_days restore mail_server",
+    "clock creation ledger_days restore mail_server",
     # rules
     "membership",
     "agents mail_password readings",

@@ -35,11 +35,12 @@ from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.registration.editing import plan_edit
 from gridpact.community.actions.registration.update import apply_update, update_of
 from gridpact.community.actions.settings_file import SettingsText, read_settings_text, save_settings
+from gridpact.community.creation import create
 from gridpact.community.database.connection import read_database
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.fields import format_member
 from gridpact.community.membership.sites import Site
-from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, create
+from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import dues, entries_of, unconfirmed_refunds
 from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.cash import record_cash_payment

@@ -10,9 +10,10 @@ from pathlib import Path
 
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.registration.update import apply_update, update_of
+from gridpact.community.creation import create
 from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.tax_profile import read_profile
-from gridpact.community.office import KEY, Office, create
+from gridpact.community.office import KEY, Office
 from gridpact.community.settings import example
 from gridpact.core.model import Bill
 from gridpact.markets.sharing.rules import SharingKey

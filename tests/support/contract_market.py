@@ -10,8 +10,9 @@ from datetime import date, timedelta
 from tests.support.community_folder import FIRST, SUNNY, join, take, with_sender
 
 from gridpact.community.actions import contract_steps as actions
+from gridpact.community.creation import create
 from gridpact.community.membership.directory import person_named, read_people
-from gridpact.community.office import KEY, Office, create
+from gridpact.community.office import KEY, Office
 from gridpact.community.settings import CONTRACTS, example
 from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node.signer.keyfile import unlock

@@ -9,7 +9,7 @@ DENIED = "554 5.7.1 Relay access denied"
 
 
 class MailServer(ThreadingTCPServer):
-    """Takes messages from whoever greets it; it knows neither `nobody` nor `stranger`."""
+    """An SMTP server that rejects the sender `stranger` and the recipient `nobody`."""
 
     allow_reuse_address = daemon_threads = True
 

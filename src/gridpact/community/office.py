@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import shlex
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing
 from copy import copy
 from dataclasses import dataclass, field
 from datetime import date
@@ -20,30 +20,22 @@ from gridpact.community.database.consistency import check_against_ledger, record
 from gridpact.community.database.invoices import select_closed_periods
 from gridpact.community.ledger_cache import LedgerCache
 from gridpact.community.ledger_state import IndexedView, LedgerState
-from gridpact.community.settings import CONTRACTS, PROFILE_FILE, SHARING, Settings, read_settings
+from gridpact.community.settings import CONTRACTS, Settings, read_settings
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import LOCK, take_lock, write_atomically, written_aside
-from gridpact.core.model import Clock, Party, Role, Verdict
+from gridpact.core.model import Clock, Party, Verdict
 from gridpact.core.text.translation import Message
-from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
+from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.rules.genesis import (
-    FallbackRule,
     Genesis,
-    GenesisParty,
-    Limits,
     Market,
-    Validator,
 )
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, RULES, RulesInForce, claim_key, party_key
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
 from gridpact.markets.sharing.rules import (
-    MIDDLE,
-    SharingKey,
-    SharingRules,
     has_supply_contracts,
     sharing_rules,
 )
@@ -51,9 +43,7 @@ from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.duty_key import has_duties
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
-from gridpact.node.engine.identity import EMBEDDED
-from gridpact.node.engine.local import LiveLedger
-from gridpact.node.signer.keyfile import SigningKey, new_key, public_key
+from gridpact.node.signer.keyfile import SigningKey, public_key
 from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.view import LedgerView
 
@@ -71,13 +61,8 @@ MOVE_MARKS = ("retired", "committed")
 INTERVAL_S = 900
 AT_ONCE = 5_000
 """Maximum number of transactions per write, so that they and their barrier fit in one block."""
-LOCK_WAIT_S = 60.0
 _SEND_ATTEMPTS = 3
-_ROLES = Role.OPERATOR | Role.METERING_OPERATOR | Role.VALIDATOR
 _read_closed_periods = cache_query(select_closed_periods)
-LIMITS = Limits(
-    envelope_bytes=4096, payload_bytes=250_000, block_transactions=10_000, slots_per_phase=4096
-)
 
 
 class Task(NamedTuple):
@@ -132,71 +117,6 @@ def _describe_rejection(what: str, verdict: Verdict) -> Problem:
     return Problem(what, Message("the ledger rejected it: {reason}", reason=reason))
 
 
-def create(
-    folder: Path,
-    settings: str,
-    key: SharingKey,
-    passphrase: bytes | None,
-    finish: Callable[[Path], None] = lambda _: None,
-    profile: Path | None = None,
-) -> None:
-    """Create a community's folder atomically.
-
-    Args:
-        settings: text of its `community.toml`.
-        key: the permanent key by which energy is shared.
-        passphrase: encrypts the office's key; with None, anyone who can read the folder can sign.
-        finish: called with the temporary folder just before it is renamed.
-        profile: the community's own tax profile, which is copied into the folder.
-    Raises:
-        InputError: the folder is not empty, or the passphrase is empty.
-    """
-    with create_folder(folder, settings, passphrase, profile) as aside:
-        market = Market(MARKET, INTERVAL_S, SHARING, SharingRules(key, MIDDLE, [], []))
-        genesis = Genesis(
-            version=GENESIS_VERSION,
-            app_version=RULES_VERSION,
-            chain=MARKET,
-            currency=read_settings(aside / SETTINGS).currency,
-            network="",
-            previous=b"",
-            markets=[market],
-            parties=[GenesisParty(OFFICE, public_key(aside / KEY), int(_ROLES))],
-            validators=[Validator(OFFICE, 1)],
-            limits=LIMITS,
-            fallback=FallbackRule(quorum=1, delay_s=86_400),
-        )
-        create_ledger(aside, genesis, EMBEDDED)
-        finish(aside)
-
-
-def require_empty(folder: Path) -> None:
-    """Raise InputError unless the folder is absent or empty."""
-    if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
-        raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
-
-
-@contextmanager
-def create_folder(
-    folder: Path, settings: str, passphrase: bytes | None, profile: Path | None
-) -> Iterator[Path]:
-    """Yield a temporary folder with the settings and a new office key, which becomes `folder`."""
-    require_empty(folder)
-    with written_aside(folder) as aside:
-        write_atomically(aside / SETTINGS, settings.encode())
-        if profile is not None:
-            write_atomically(aside / PROFILE_FILE, profile.read_bytes())
-        new_key(aside / KEY, passphrase)
-        yield aside
-
-
-def create_ledger(folder: Path, genesis: Genesis, engine: str) -> None:
-    """Create a community's ledger and the office's database."""
-    with closing(LedgerStore.create(folder / LEDGER, genesis)) as store:
-        LiveLedger(store, engine)  # writes the first state
-        record_ledger_position(folder, store)
-
-
 def check_currency(settings: Settings, currency: str) -> None:
     """Raise InputError unless the settings have the currency of the ledger's genesis file."""
     if settings.currency != currency:
@@ -218,29 +138,6 @@ def _require_same(key: str, wanted: str, actual: str) -> None:
             actual=actual,
         )
         raise InputError([Problem(SETTINGS, message)])
-
-
-@contextmanager
-def lock_folder(folder: Path, on_wait: Callable[[], None] = lambda: None) -> Iterator[None]:
-    """Lock a community against other programs. The lock ends with the process that holds it.
-
-    Args:
-        on_wait: called once if another program holds the lock.
-    Raises:
-        InputError: that program has not finished within `LOCK_WAIT_S`.
-    """
-    deadline = time.monotonic() + LOCK_WAIT_S
-    with (folder / LOCK).open("ab") as file:
-        if not take_lock(file.fileno()):
-            on_wait()
-            while not take_lock(file.fileno()):
-                if time.monotonic() > deadline:
-                    text = Message(
-                        "another command is changing this community; try again when it has finished"
-                    )
-                    raise InputError([Problem(str(folder), text)])
-                time.sleep(0.1)
-        yield
 
 
 @dataclass(slots=True)

@@ -14,7 +14,8 @@ from gridpact.community.actions import execution
 from gridpact.community.actions.bookings import Question, list_unmatched
 from gridpact.community.actions.office_key import check_key
 from gridpact.community.actions.types import Action, Plan, Preview, Result, Session
-from gridpact.community.office import KEY, Office, lock_folder
+from gridpact.community.folder_lock import lock_folder
+from gridpact.community.office import KEY, Office
 from gridpact.community.restore import is_restored
 from gridpact.community.views.books.invoice_list import InvoiceRow, list_invoices
 from gridpact.community.views.books.records import read_records

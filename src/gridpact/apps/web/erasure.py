@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.apps.web.accounts import FILE, Accounts
 from gridpact.community.views.members import read_people
-from gridpact.node.storage.tables import store_errors
+from gridpact.node.storage.errors import store_errors
 
 if TYPE_CHECKING:
     from pathlib import Path

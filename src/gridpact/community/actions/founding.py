@@ -13,16 +13,8 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from gridpact.community.office import (
-    KEY,
-    LIMITS,
-    MARKET,
-    OFFICE,
-    SETTINGS,
-    create_folder,
-    create_ledger,
-    require_empty,
-)
+from gridpact.community.creation import LIMITS, create_folder, create_ledger, require_empty
+from gridpact.community.office import KEY, MARKET, OFFICE, SETTINGS
 from gridpact.community.settings import CO2_MAX, read_settings
 from gridpact.community.trading.terms import build_first_terms, change_terms
 from gridpact.community.trading.validators import Consortium, locate_local_validators
@@ -122,7 +114,7 @@ def create_trading_community(
     finish: Callable[[Path], None] = lambda _: None,
     profile: Path | None = None,
 ) -> Genesis:
-    """Create a trading community's folder atomically; see `gridpact.community.office.create`.
+    """Create a trading community's folder atomically; see `gridpact.community.creation.create`.
 
     Raises:
         InputError: a folder is not empty, or a choice or the grid model is wrong.

@@ -33,7 +33,7 @@ from gridpact.community.database.versions import (
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.text.translation import Message
-from gridpact.node.storage.tables import store_errors
+from gridpact.node.storage.errors import store_errors
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -16,7 +16,7 @@ import msgspec
 from gridpact.community.findings import Finding, Level
 from gridpact.core.files import OWNER_ONLY
 from gridpact.core.text.stored_messages import decode_message, encode_message
-from gridpact.node.storage.tables import store_errors
+from gridpact.node.storage.errors import store_errors
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

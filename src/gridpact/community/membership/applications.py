@@ -17,7 +17,7 @@ from gridpact.community.member_types import Person
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY
 from gridpact.core.text.translation import Message
-from gridpact.node.storage.tables import store_errors
+from gridpact.node.storage.errors import store_errors
 
 FILE = "applications.sqlite"
 PENDING_MAX = 200

@@ -18,7 +18,7 @@ from gridpact.community.readings.import_log import hash_file
 from gridpact.community.readings.inbox import IMPORTED, INBOX
 from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, read_text, write_atomically
-from gridpact.node.storage.tables import store_errors
+from gridpact.node.storage.errors import store_errors
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

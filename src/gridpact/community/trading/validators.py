@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING
 import msgspec
 from nacl.utils import random
 
-from gridpact.community.office import OFFICE, require_empty
+from gridpact.community.creation import require_empty
+from gridpact.community.office import OFFICE
 from gridpact.consensus.engines import NETWORK_ENGINES
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem

@@ -13,8 +13,9 @@ from gridpact.community.actions.bookings import book
 from gridpact.community.actions.issuance.close import drafts, end_days
 from gridpact.community.actions.issuance.issue import record_bills
 from gridpact.community.actions.registration.update import apply_update, update_of
+from gridpact.community.creation import create
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import INTERVAL_S, KEY, Office, create
+from gridpact.community.office import INTERVAL_S, KEY, Office
 from gridpact.community.payments.balances import payable_items
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings
 from gridpact.community.readings.settlement import settling

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.folder_lock import lock_folder
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import KEY, Office, lock_folder
+from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.mail import hand_over, letters_of
 from gridpact.community.readings.estimates import with_estimates

@@ -16,7 +16,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from gridpact.core.errors import StoreError, invariant
-from gridpact.node.storage.tables import store_errors
+from gridpact.node.storage.errors import store_errors
 
 WAITING_MAX = 100_000
 WAITING_BYTES_MAX = 256 * 2**20

@@ -24,8 +24,8 @@ from gridpact.ledger.rules.erasures import ERASURE_LEAF, ErasureRequest
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.privacy.erasure import delete_rows
 from gridpact.node.privacy.personal_data import scan_payloads
+from gridpact.node.storage.errors import store_errors
 from gridpact.node.storage.store import DATABASE, LedgerStore, delete_cache
-from gridpact.node.storage.tables import store_errors
 
 ERASED = "erased.json"
 """File in a ledger's folder that lists the members whom this validator has erased."""

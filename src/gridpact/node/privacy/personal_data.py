@@ -23,7 +23,8 @@ from gridpact.ledger.rules.interfaces import nobody
 from gridpact.ledger.rules.keys import closure_key, metering_key
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter
 from gridpact.ledger.succession.types import CarriedEntries, ImportState
-from gridpact.node.storage.tables import LedgerTables, StoredTransaction
+from gridpact.node.storage.rows import StoredTransaction
+from gridpact.node.storage.tables import LedgerTables
 
 NAMED_MAX = 8
 """Maximum number of participants listed in an error message."""

@@ -11,7 +11,7 @@ from gridpact.node.replica.blocks import Point
 from gridpact.node.replica.folders import RETIRED
 from gridpact.node.replica.host import Host
 from gridpact.node.replica.trace import delete_traces
-from gridpact.node.storage.tables import store_errors
+from gridpact.node.storage.errors import store_errors
 
 
 def purge_log(home: Path, height: int, compact: Compact | None, host: Host) -> bool:

@@ -24,8 +24,8 @@ from gridpact.node.engine.clock import is_plausible
 from gridpact.node.engine.identity import require_engine
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.replica.blocks import Block, Point, proposal_of
+from gridpact.node.storage.errors import store_errors
 from gridpact.node.storage.store import LedgerStore
-from gridpact.node.storage.tables import store_errors
 from gridpact.node.verification.commit_proofs import complete_from
 
 

@@ -24,7 +24,7 @@ from gridpact.consensus.trace import (
     frame_bytes,
 )
 from gridpact.core.log import get_logger
-from gridpact.node.storage.tables import store_errors
+from gridpact.node.storage.errors import store_errors
 
 TRACE_BYTES_MAX = 2**30
 """Maximum size of one trace file."""

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from gridpact.core.files import OWNER_ONLY, write_durably
 from gridpact.node.engine.identity import stored_engine
 from gridpact.node.engine.local import LiveLedger
+from gridpact.node.storage.errors import store_errors
 from gridpact.node.storage.integrity import check_soundness
 from gridpact.node.storage.store import DATABASE, GENESIS, LedgerStore
-from gridpact.node.storage.tables import store_errors
 
 if TYPE_CHECKING:
     from pathlib import Path

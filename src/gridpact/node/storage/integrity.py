@@ -15,8 +15,8 @@ from gridpact.core.codec import sha256
 from gridpact.core.errors import StoreError
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel.blocks import Receipt, receipts_root, record_hash
+from gridpact.node.storage.rows import StoredTransaction
 from gridpact.node.storage.store import DATABASE, LedgerStore
-from gridpact.node.storage.tables import StoredTransaction
 
 BLOCKS_MOST = 2_000
 """Number of recent blocks whose rows are checked; a peer further behind uses a snapshot."""

@@ -35,8 +35,9 @@ from gridpact.ledger.rules.upgrades import rules_problem
 from gridpact.ledger.succession.types import HANDOVER
 from gridpact.node.storage.archive_table import erase_archived, save_archived
 from gridpact.node.storage.decision_table import first_proof, proof_at, save_proof
+from gridpact.node.storage.errors import store_errors
 from gridpact.node.storage.schema import SCHEMA, STORE_VERSION
-from gridpact.node.storage.tables import TOTALS, LedgerTables, store_errors
+from gridpact.node.storage.tables import TOTALS, LedgerTables
 from gridpact.node.storage.writer_versions import last_writer, note_writer
 
 DATABASE = "ledger.sqlite"

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
-import os
 import sqlite3
 import sys
 from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -14,7 +13,7 @@ from typing import Any, cast
 
 import msgspec
 
-from gridpact.core.codec import CodecError, Wire, decode
+from gridpact.core.codec import CodecError, decode
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import LineKind, Verdict
 from gridpact.ledger.app.transaction_types import LEAVES
@@ -24,6 +23,8 @@ from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.blocks import Receipt, Record, read_record, record_hash
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.storage.archive_table import has_archive
+from gridpact.node.storage.errors import store_errors
+from gridpact.node.storage.rows import Base, EncodedEntry, StoredTransaction
 from gridpact.node.storage.schema import damage_of
 from gridpact.node.storage.writer_versions import Writer, last_writer, writers
 
@@ -56,56 +57,6 @@ _OF_CLOSED = (
 
 A frozen chain has handed all accounts over, so none of its records has a bill any more.
 """
-
-
-class StoredTransaction(msgspec.Struct, frozen=True):
-    """A committed transaction with its payload and receipt."""
-
-    seq: int
-    height: int
-    id: bytes
-    envelope: bytes
-    sealed: bytes | None
-    """The sealed payload, or None if there is none or it was erased."""
-    verdict: int
-    postings_hash: bytes
-
-
-class Base(msgspec.Struct, frozen=True):
-    """The checkpoint from which replay starts when earlier blocks can no longer be executed."""
-
-    height: int
-    """Height of the block whose state is in the base tables."""
-    first: int
-    """Height of the first block whose transactions are stored."""
-    record: bytes
-    """Hash of the record at `height`."""
-    kept: bytes
-    """SHA-256 of the retained data that no root covers: old events, annual totals, the initial
-    state for public checks, and the lines of closed accounts."""
-
-
-class EncodedEntry:
-    """An `Entry` that decodes its value on each use, and so needs a quarter of the memory."""
-
-    __slots__ = ("_ledger", "_wire_type", "encoded", "salt")
-    phase = -1
-    content = Entry.content
-
-    def __init__(self, ledger: Path, wire_type: type[Wire], salt: bytes, encoded: bytes) -> None:
-        self._ledger, self._wire_type, self.salt, self.encoded = ledger, wire_type, salt, encoded
-
-    @property
-    def value(self) -> Wire:
-        """The decoded value; a damaged one raises StoreError."""
-        try:
-            return decode(self._wire_type, self.encoded)
-        except CodecError as error:
-            raise StoreError(f"{self._ledger}: a state row is damaged: {error}") from error
-
-    def __eq__(self, other: object) -> bool:
-        is_entry = isinstance(other, Entry | EncodedEntry)
-        return is_entry and (self.salt, self.encoded) == (other.salt, other.encoded)  # type: ignore[attr-defined]
 
 
 class LedgerTables:
@@ -473,32 +424,3 @@ class LedgerTables:
         finally:
             with contextlib.suppress(sqlite3.Error):
                 self._db.execute("ROLLBACK")
-
-
-def _readable(folder: Path) -> bool:
-    return all(os.access(path, os.R_OK) for path in (folder, *folder.iterdir()))
-
-
-@contextlib.contextmanager
-def store_errors(folder: Path) -> Iterator[None]:
-    """Convert operating system and SQLite errors into a StoreError with a remedy."""
-    try:
-        yield
-    except sqlite3.OperationalError as error:
-        text = str(error)
-        remedy = "the disk failed or is gone; check it, then start again and run `gridpact audit`"
-        if "full" in text:
-            remedy = "free some space and start again"
-        elif "readonly" in text or "read-only" in text:
-            remedy = "make the folder writable; nothing was changed"
-        elif "no such" in text:
-            remedy = "the database is damaged; restore a copy"
-        elif "unable to open" in text and not _readable(folder):
-            remedy = "it belongs to another user: run this as its owner, or give it read permission"
-        elif "locked" in text:
-            remedy = "another program holds the database; close it"
-        raise StoreError(f"{folder}: {text}; {remedy}") from error
-    except sqlite3.DatabaseError as error:
-        raise StoreError(f"{folder}: the database is damaged ({error}); restore a copy") from error
-    except OSError as error:
-        raise StoreError(f"{folder}: {error.strerror or error}; nothing was changed") from error

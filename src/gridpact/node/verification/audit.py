@@ -40,9 +40,9 @@ from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.storage.archive_check import open_archive
 from gridpact.node.storage.base_state import check_base
 from gridpact.node.storage.predecessors import locate_predecessor
+from gridpact.node.storage.rows import Base, StoredTransaction
 from gridpact.node.storage.snapshot import VerifiedSnapshot
 from gridpact.node.storage.store import LedgerStore
-from gridpact.node.storage.tables import Base, StoredTransaction
 from gridpact.node.verification.audit_report import AuditReport as AuditReport  # noqa: PLC0414
 from gridpact.node.verification.audit_report import PredecessorAudit
 from gridpact.node.verification.history import PublicHistory, differences, stored_record

@@ -53,7 +53,8 @@ from gridpact.ledger.rules.voting import FIXED
 from gridpact.ledger.succession.types import ImportState
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.engine.verifier import VerifierProcess
-from gridpact.node.storage.tables import Base, LedgerTables, StoredTransaction
+from gridpact.node.storage.rows import Base, StoredTransaction
+from gridpact.node.storage.tables import LedgerTables
 
 PUBLIC_START = ("party", "metering", "endorsement", "schedule", SEATS)
 """State namespaces that an audit without payloads tracks, besides deferred transactions."""

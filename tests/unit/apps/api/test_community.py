@@ -23,7 +23,7 @@ from gridpact.community.actions.payments import (
 )
 from gridpact.community.actions.reminders import Remind
 from gridpact.community.database.requests import FILE, erase_findings
-from gridpact.community.office import lock_folder
+from gridpact.community.folder_lock import lock_folder
 from gridpact.core.errors import InputError
 
 TODAY = date(2026, 7, 20)

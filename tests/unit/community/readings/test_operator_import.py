@@ -12,7 +12,8 @@ from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN, writ
 from typer.testing import CliRunner, Result
 
 from gridpact.apps.cli import app
-from gridpact.community.office import LEDGER, Office, lock_folder
+from gridpact.community.folder_lock import lock_folder
+from gridpact.community.office import LEDGER, Office
 from gridpact.core.model import Bill
 from gridpact.ledger.days.types import CommunityDay, DayEnergy, day_key, energy_key
 from gridpact.node import audit_ledger
@@ -103,7 +104,7 @@ def test_a_bank_statement_in_the_folder_is_named_and_skipped(folder: Path) -> No
 
 def test_two_commands_do_not_change_a_community_at_once(folder: Path) -> None:
     path = report(folder, 2.0)
-    with lock_folder(folder), patch("gridpact.community.office.LOCK_WAIT_S", 0):
+    with lock_folder(folder), patch("gridpact.community.folder_lock.LOCK_WAIT_S", 0):
         refused = run("import", folder, path)
         assert (refused.exit_code, run("status", folder).exit_code) == (1, 0)
     assert "another command is changing this community" in str(refused.exception)

@@ -44,7 +44,7 @@ def rehearse(
     import asyncio
     import dataclasses
 
-    from gridpact.community.office import require_empty
+    from gridpact.community.creation import require_empty
     from gridpact.lab.faults.rehearsal import run
 
     folder = out or Path(tempfile.mkdtemp(prefix="gridpact-rehearsal-"))

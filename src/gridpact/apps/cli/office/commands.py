@@ -60,7 +60,8 @@ def open_office(
     folder: Path, command: typer.Context | None = None, *, may_lack_members: bool = False
 ) -> Office:
     """Read a community, and lock it until `command` has ended."""
-    from gridpact.community.office import SETTINGS, Office, lock_folder
+    from gridpact.community.folder_lock import lock_folder
+    from gridpact.community.office import SETTINGS, Office
 
     if command is not None and (folder / SETTINGS).is_file():
         waiting = "waiting for another program that is changing this community"

@@ -65,8 +65,9 @@ def init(
     Example: `gridpact community init sonnfeld --name "Energiegemeinschaft Sonnfeld"`
     """
     from gridpact.community.actions.office_key import new_code
+    from gridpact.community.creation import create
     from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
-    from gridpact.community.office import KEY, SETTINGS, command_line, create
+    from gridpact.community.office import KEY, SETTINGS, command_line
     from gridpact.community.settings import CONTRACTS, SHARING, example
     from gridpact.markets.sharing import rules
     from gridpact.node.signer.keyfile import find_passphrase

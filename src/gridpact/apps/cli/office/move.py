@@ -130,7 +130,8 @@ def _continue(
     command: typer.Context, folder: Path, passphrase_file: Path | None, *, dry_run: bool
 ) -> None:
     from gridpact.community.actions.succession.move import read_options, replace_validators
-    from gridpact.community.office import command_line, lock_folder
+    from gridpact.community.folder_lock import lock_folder
+    from gridpact.community.office import command_line
 
     begun, choices = read_options(folder), _list_choices(command)
     if is_replacing := command.params["replace_validators"]:

@@ -10,7 +10,8 @@ from threading import Event, Lock, Thread
 
 from gridpact.community.actions.office_key import check_key
 from gridpact.community.findings import Finding
-from gridpact.community.office import Office, lock_folder
+from gridpact.community.folder_lock import lock_folder
+from gridpact.community.office import Office
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.core.errors import GridpactError, InputError, Problem, Translatable
 from gridpact.core.text.translation import Message

@@ -12,8 +12,8 @@ from gridpact.core.text.translation import Message
 from gridpact.ledger.kernel.blocks import Record, record_hash
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.storage.rows import StoredTransaction
 from gridpact.node.storage.store import LedgerStore
-from gridpact.node.storage.tables import StoredTransaction
 
 CACHED_BLOCKS = 1000
 _CATEGORIES = (

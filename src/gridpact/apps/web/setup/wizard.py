@@ -19,8 +19,9 @@ from gridpact.apps.web.setup.steps import DEFAULTS, FORMS, TRADING, ZONES, build
 from gridpact.community.actions.founding import Founding, create_trading_community, preview_terms
 from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.settings_file import edit_settings, parse_settings
+from gridpact.community.creation import create
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles, read_profile
-from gridpact.community.office import KEY, create
+from gridpact.community.office import KEY
 from gridpact.community.settings import CONTRACTS, PROFILE_FILE, example
 from gridpact.community.views.market import KEYS as TERMS
 from gridpact.core.errors import InputError, Problem

@@ -27,6 +27,7 @@ from gridpact.community.actions.succession.plan import (
     plan_move,
 )
 from gridpact.community.actions.succession.rehearsal import COPY
+from gridpact.community.creation import require_empty
 from gridpact.community.database.consistency import record_ledger_position
 from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.membership.directory import read_people
@@ -39,7 +40,6 @@ from gridpact.community.office import (
     Office,
     command_line,
     is_moving,
-    require_empty,
 )
 from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.updates import plan_reports

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import groupby
 from typing import TYPE_CHECKING, TypeVar
 
-from gridpact.community.office import LIMITS
+from gridpact.community.creation import LIMITS
 from gridpact.core.codec import Wire, encode
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.kernel import owner_of

@@ -5,7 +5,8 @@ from __future__ import annotations
 import shutil
 from typing import TYPE_CHECKING
 
-from gridpact.community.office import LEDGER, require_empty
+from gridpact.community.creation import require_empty
+from gridpact.community.office import LEDGER
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_durably, written_aside
 from gridpact.node.storage.backup import copy_ledger

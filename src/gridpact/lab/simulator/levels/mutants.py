@@ -15,7 +15,7 @@ from gridpact.lab.simulator.trial import LIVENESS
 from gridpact.ledger.anchoring.transactions import anchor_blocks, chain_key
 from gridpact.ledger.anchoring.types import AnchorBlocks, AnchorPayload, SlaveChain
 from gridpact.ledger.rules.interfaces import Call
-from gridpact.node.storage.tables import StoredTransaction
+from gridpact.node.storage.rows import StoredTransaction
 
 
 def _after_any(call: Call, body: AnchorBlocks, payload: AnchorPayload) -> Verdict:

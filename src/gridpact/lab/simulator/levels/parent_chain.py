@@ -42,8 +42,8 @@ from gridpact.ledger.kernel.envelope import (
 )
 from gridpact.ledger.rules.interfaces import Call, Claimed
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.storage.rows import StoredTransaction
 from gridpact.node.storage.store import LedgerStore
-from gridpact.node.storage.tables import StoredTransaction
 from gridpact.node.verification.anchoring import compare_anchors, next_anchors
 
 SLAVES = 8

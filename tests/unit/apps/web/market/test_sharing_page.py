@@ -8,7 +8,8 @@ from tests.support.community_folder import take, with_sender
 
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
-from gridpact.community.office import Office, create
+from gridpact.community.creation import create
+from gridpact.community.office import Office
 from gridpact.community.settings import example
 from gridpact.community.views.energy.day_table import BOUGHT, EXPORT, IMPORT, DayTable
 from gridpact.community.views.energy.public_sums import sum_public_rows

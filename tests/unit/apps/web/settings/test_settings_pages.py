@@ -11,9 +11,11 @@ from tests.support.community_folder import ADA, KEY, TABLE, join, new_office
 from tests.support.web_forms import read_errors, read_form, submit
 from tests.unit.apps.web.office_client import clicking, words_of
 
+from gridpact.community.creation import create
+from gridpact.community.folder_lock import lock_folder
 from gridpact.community.invoicing.tax_profile import get_shipped_profile
 from gridpact.community.ledger_days import settled_day, settled_windows
-from gridpact.community.office import SETTINGS, Office, create, lock_folder
+from gridpact.community.office import SETTINGS, Office
 from gridpact.community.settings import CONTRACTS, Settings, example
 from gridpact.community.trading.terms import KEYS, format_terms
 from gridpact.markets.sharing.rules import SharingKey
@@ -224,7 +226,7 @@ def test_a_text_that_the_records_contradict_is_rejected(own, office):
     ):
         page = save(office, "/file", text=text)
         assert (page.status_code, reason in words_of(page)) == (422, True)
-    with lock_folder(own), patch("gridpact.community.office.LOCK_WAIT_S", 0):
+    with lock_folder(own), patch("gridpact.community.folder_lock.LOCK_WAIT_S", 0):
         assert "another command is changing" in words_of(save(office, "/sender", town="Wels"))
     (own / KEY).unlink()
     new_key(own / KEY, None)

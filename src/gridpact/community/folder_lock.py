@@ -1,0 +1,41 @@
+"""The lock by which one program at a time changes a community."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import LOCK, take_lock
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+LOCK_WAIT_S = 60.0
+
+
+@contextmanager
+def lock_folder(folder: Path, on_wait: Callable[[], None] = lambda: None) -> Iterator[None]:
+    """Lock a community against other programs. The lock ends with the process that holds it.
+
+    Args:
+        on_wait: called once if another program holds the lock.
+    Raises:
+        InputError: that program has not finished within `LOCK_WAIT_S`.
+    """
+    deadline = time.monotonic() + LOCK_WAIT_S
+    with (folder / LOCK).open("ab") as file:
+        if not take_lock(file.fileno()):
+            on_wait()
+            while not take_lock(file.fileno()):
+                if time.monotonic() > deadline:
+                    text = Message(
+                        "another command is changing this community; try again when it has finished"
+                    )
+                    raise InputError([Problem(str(folder), text)])
+                time.sleep(0.1)
+        yield
