@@ -10,7 +10,7 @@ import msgspec
 from gridpact.community.database.journal import Account, post
 from gridpact.community.database.sales import credit_sellers
 from gridpact.community.invoicing.references import parse_serial
-from gridpact.community.invoicing.types import Document
+from gridpact.community.invoicing.types import Document, Line
 from gridpact.core.codec import sha256
 from gridpact.core.model import BillLine
 from gridpact.ledger.days.types import issued_key
@@ -226,19 +226,23 @@ def _post_for_seller(db: Connection, document: Document) -> None:
         post(db, day, Account.MEMBERS, Account.SELLERS, cents, reference=reference, source=number)
 
 
+def find_account(document: Document, line: Line) -> Account:
+    """Return the account to which a line of the community's own document is posted."""
+    # A premium for certificates is part of the price of green energy.
+    if line.type in ("energy", "certificates", "grid-energy"):
+        return Account.ENERGY_SALES if document.kind == "invoice" else Account.ENERGY_PURCHASES
+    return Account.OTHER_INCOME if line.type == "penalty" else Account.FEES
+
+
 def _post_document(db: Connection, document: Document) -> None:
     if document.organiser:
         if not document.is_direct:
             _post_for_seller(db, document)
         return
     is_invoice = document.kind == "invoice"
-    energy = Account.ENERGY_SALES if is_invoice else Account.ENERGY_PURCHASES
     amounts: dict[Account, int] = defaultdict(int)
     for line in document.lines:
-        # A premium for certificates is part of the price of green energy.
-        is_supply = line.type in ("energy", "certificates", "grid-energy")
-        other = Account.OTHER_INCOME if line.type == "penalty" else Account.FEES
-        amounts[energy if is_supply else other] += line.net_cents
+        amounts[find_account(document, line)] += line.net_cents
     vat = Account.OUTPUT_VAT if is_invoice else Account.INPUT_VAT
     amounts[vat] = document.total_cents - document.net_cents
     # An invoice debits the member, a credit note credits it, and a cancellation does the opposite.

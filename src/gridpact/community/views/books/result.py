@@ -157,19 +157,24 @@ _OTHER_ACCOUNTS: tuple[tuple[Side, int, Account, Account], ...] = (
 )
 
 
-def _sum_non_deductible_vat(records: Records, year: int) -> int:
-    """Return the VAT on credit notes of periods in which the community charged none itself."""
+def list_non_deductible(records: Records, year: int) -> list[Document]:
+    """Return the year's credit notes for periods in which the community charged no VAT itself."""
     # The invoices tell the status at the time, which the settings may no longer have.
     charged: dict[str, bool] = {}
     for period, _, document in records.own_documents:
         if document.purpose == "invoice":
             is_taxed = any(line.vat.category == "S" for line in document.lines)
             charged[period] = charged.get(period, False) or is_taxed
-    return sum(
-        sign_of(document) * (document.total_cents - document.net_cents)
+    return [
+        document
         for period, _, document in records.documents_of_year(year)
         if document.kind == "self_billed" and not charged.get(period, charges_vat(records.settings))
-    )
+    ]
+
+
+def _sum_non_deductible_vat(records: Records, year: int) -> int:
+    documents = list_non_deductible(records, year)
+    return sum(sign_of(item) * (item.total_cents - item.net_cents) for item in documents)
 
 
 def _compute_balances(records: Records, year: int) -> list[AccountBalance]:
