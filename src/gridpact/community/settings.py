@@ -12,6 +12,7 @@ from msgspec import Meta
 from gridpact.community import settings_template as template
 from gridpact.community.billing_calendar import BillingCalendar, Length
 from gridpact.community.invoicing.tax_profile import (
+    DEFAULT_STATUS,
     TaxProfile,
     get_shipped_profile,
     load_shipped_profiles,
@@ -194,6 +195,14 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         steps = [(FIRST_DATE, get_price(price, FIRST_DATE)), *steps_of(price)]
         return {day: micro / MICRO_PER_CENT for day, micro in steps if self.has_own_prices(day)}
 
+    def get_vat_permille(self, day: date, buyer: str = DEFAULT_STATUS) -> int:
+        """Return the rate of the VAT that the community charges, by default to a household.
+
+        Raises:
+            InputError: the tax profile has no rate on that day.
+        """
+        return self.general_profile.get_vat(self.vat, buyer, day, self.language).rate_permille
+
     def get_comparison(self, day: date) -> Comparison:
         """Return a day's prices without the community; `retail` and `network_fee` include VAT.
 
@@ -204,7 +213,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         if self.has_own_prices(day):
             return prices
         # A market's terms bound its net prices, so they lack the VAT that the community adds.
-        permille = 1000 + self.general_profile.get_vat(self.vat, day, self.language).rate_permille
+        permille = 1000 + self.get_vat_permille(day)
         return prices._replace(
             retail=floor_divide(prices.retail * permille, 1000),
             network_fee=floor_divide(prices.network_fee * permille, 1000),

@@ -15,6 +15,7 @@ from gridpact.community.contracts.proof import ATTACHMENT, prove_contract
 from gridpact.community.contracts.records import find_holding
 from gridpact.community.invoicing.labels import REHEARSAL, mark_rehearsal
 from gridpact.community.invoicing.pdf import format_address
+from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.periods.documents import community_of
 from gridpact.community.typesetting import typeset
 from gridpact.core.errors import InputError, Problem
@@ -172,10 +173,11 @@ def _summarize(
         for change in contract.price_changes
         if change.first_day <= contract.last_day
     ]
+    seller, buyer = people.get(contract.seller), people.get(contract.buyer)
     for index, (first_day, price) in enumerate(prices):
         day = date.fromisoformat(first_day)
         label = Message("Price from {day}", day=day) if index else Message("Price")
-        yield label, _describe_price(office, people.get(contract.seller), price, day, translator)
+        yield label, _describe_price(office, seller, buyer, price, day, translator)
     yield Message("First day of supply"), date.fromisoformat(contract.first_day)
     last_day: Parameter = date.fromisoformat(contract.last_day)
     if contract.last_day == OPEN_END:
@@ -195,6 +197,7 @@ def _summarize(
 def _describe_price(
     office: Office,
     seller: Person | None,
+    buyer: Person | None,
     price_micro_per_kwh: int,
     day: date,
     translator: Translator,
@@ -204,7 +207,8 @@ def _describe_price(
     net = translator.format_cents_per_kwh(price_micro_per_kwh)
     if seller is None:
         return net
-    vat = office.settings.tax.get_vat(seller.member.vat, day, translator.language)
+    status = buyer.member.vat if buyer else DEFAULT_STATUS
+    vat = office.settings.tax.get_vat(seller.member.vat, status, day, translator.language)
     if vat.category == "AE":  # reverse charge is for resellers, and no invoice will have it
         return net
     if not vat.rate_permille:

@@ -189,7 +189,7 @@ class SellerInvoices:
             if (line.first_day or day) <= day <= (line.last_day or day):
                 return line.vat
         settings = self._office.settings
-        vat = settings.tax.get_vat(seller.member.vat, day, settings.language)
+        vat = settings.tax.get_vat(seller.member.vat, buyer.member.vat, day, settings.language)
         if vat.category == "AE":
             text = Message(
                 "The VAT status {status} is for sales to a reseller, but neighbours consume the "

@@ -27,8 +27,8 @@ Percent = Annotated[float, Meta(ge=0, le=100)]
 PartyField = Literal["street", "post_code", "town", "vat_id", "tax_number", "register_id", "email"]
 
 
-class VatStatus(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
-    """The VAT treatment of one kind of seller."""
+class VatRule(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
+    """The VAT treatment of a sale."""
 
     category: Literal["S", "E", "AE", "O"]
     """EN 16931 category: S (standard), E (exempt), AE (reverse charge) or O (outside VAT)."""
@@ -36,15 +36,22 @@ class VatStatus(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """The rate, or rates by their first day of delivery; for category S only."""
     wording: dict[str, str] = {}
     """The sentence that the law requires on the invoice, by language."""
-    words: list[str] = []
-    """Synonyms for this status that a member table may use."""
-    occasional_only: bool = False
-    """Whether the status is only for occasional sales; a seller with a contract gets a warning."""
 
     @property
     def rates(self) -> dict[date, float]:
         """The rates in percent by their first day; empty if no VAT is charged."""
         return self.percent if isinstance(self.percent, dict) else {date.min: self.percent}
+
+
+class VatStatus(VatRule, forbid_unknown_fields=True, frozen=True):
+    """A kind of seller, with the rule for its sales."""
+
+    buyers: dict[str, VatRule] = {}
+    """Rules that replace this one, by the VAT status of the buyer."""
+    words: list[str] = []
+    """Synonyms for this status that a member table may use."""
+    occasional_only: bool = False
+    """Whether the status is only for occasional sales; a seller with a contract gets a warning."""
 
 
 class RequiredFields(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
@@ -90,18 +97,19 @@ class TaxProfile(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
             raise InputError([Problem("VAT status", message)])
         return self.vat[name]
 
-    def get_vat(self, status: str, day: date, language: str) -> Vat:
-        """Return the VAT on a delivery by a seller of this status on a day.
+    def get_vat(self, seller: str, buyer: str, day: date, language: str) -> Vat:
+        """Return the VAT on a day's delivery, given the VAT statuses of its seller and its buyer.
 
         Raises:
-            InputError: the profile lacks the status, or its first rate begins after the day.
+            InputError: the profile lacks the seller's status, or has no rate on that day.
         """
-        rule = self.get_status(status)
+        status = self.get_status(seller)
+        rule = status.buyers.get(buyer, status)
         starts = [start for start in rule.rates if start <= day]
         if rule.rates and not starts:
             message = Message(
                 "the tax profile has no rate for {status} on {day}; add one under percent",
-                status=status,
+                status=seller,
                 day=day,
             )
             raise InputError([Problem("VAT status", message)])

@@ -32,8 +32,7 @@ class Sharing(Mode):
         # The settings' comparison prices include VAT, and a market's terms do not.
         settings = self.office.settings
         prices = settings.get_comparison(first_day)
-        vat = settings.general_profile.get_vat(settings.vat, first_day, settings.language)
-        gross_permille = PERMILLE + vat.rate_permille
+        gross_permille = PERMILLE + settings.get_vat_permille(first_day)
         return {
             "retail": cents_text(floor_divide(prices.retail * PERMILLE, gross_permille)),
             "feed_in": cents_text(prices.feed_in),

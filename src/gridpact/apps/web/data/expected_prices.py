@@ -30,12 +30,14 @@ def average_contract_prices(snapshot: Snapshot, buyer: str, days: list[date]) ->
 
     The result is empty if a seller's tax rate is unknown.
     """
-    office, prices = snapshot.office, {}
+    office, people, prices = snapshot.office, snapshot.people, {}
     contracts = [contract for contract in list_contracts(office) if contract.buyer == buyer]
     for day in days:
         if current := [contract for contract in contracts if contract.supplies_on(str(day))]:
             try:
-                rates = [get_vat_permille(office, snapshot.people[c.seller], day) for c in current]
+                rates = [
+                    get_vat_permille(office, people[c.seller], people[buyer], day) for c in current
+                ]
             except InputError:
                 return {}
             gross = map(add_vat, (contract.get_price(str(day)) for contract in current), rates)
@@ -65,10 +67,9 @@ class ExpectedPrices:
         settings, day, with_vat = self.settings, time.date(), 1.0
         if settings is not None:
             try:
-                vat = settings.general_profile.get_vat(settings.vat, day, settings.language)
+                with_vat += settings.get_vat_permille(day) / 1000
             except InputError:
                 return None
-            with_vat += vat.rate_permille / 1000
             if settings.has_own_prices(day):
                 comparison = settings.get_comparison(day)  # it includes VAT already
                 local = self._get_agreed_price(settings, time) * with_vat + comparison.network_fee

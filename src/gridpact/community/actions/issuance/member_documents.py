@@ -54,8 +54,8 @@ def documents_of(
     period_days = list(days_between(max(first_day, mode.get_first_day()), last_day))
     documents = []
     for line_kind, kind in KINDS.items():
-        status = settings.vat if kind == "invoice" else member.vat
-        get_vat = cache(partial(profile.get_vat, status, language=settings.language))
+        statuses = (settings.vat, member.vat) if kind == "invoice" else (member.vat, settings.vat)
+        get_vat = cache(partial(profile.get_vat, *statuses, language=settings.language))
         own_lines = [line for line in lines if get_purpose(line) == kind]
         rows = mode.sum_rows(own_lines, kind, period, period_days, translator, get_vat)
         notes = list(settings.notes)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec.structs import replace
 
 from gridpact.community.contracts.records import list_day_deliveries
+from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.terms import point_id
@@ -47,10 +48,15 @@ class Estimate(NamedTuple):
     """The buyer's costs without the offer less those with it, with VAT; negative for a loss."""
 
 
-def get_vat_permille(office: Office, seller: Person, day: date) -> int:
-    """Return the VAT rate on a seller's energy; raise InputError if the profile has none."""
-    settings = office.settings
-    return settings.general_profile.get_vat(seller.member.vat, day, settings.language).rate_permille
+def get_vat_permille(office: Office, seller: Person, buyer: Person | None, day: date) -> int:
+    """Return the VAT rate on a seller's energy. An unknown buyer counts as a household.
+
+    Raises:
+        InputError: the tax profile has no rate.
+    """
+    settings, status = office.settings, buyer.member.vat if buyer else DEFAULT_STATUS
+    vat = settings.general_profile.get_vat(seller.member.vat, status, day, settings.language)
+    return vat.rate_permille
 
 
 def add_vat(net: int, rate_permille: int) -> int:
@@ -97,7 +103,8 @@ def estimate_saving(
     for contract, _, _ in with_offer:
         change_wh = after_wh[contract.id] - before_wh.get(contract.id, 0)
         net_nano = money_nano(contract.get_price(start.isoformat()), abs(change_wh))
-        gross_nano = add_vat(net_nano, get_vat_permille(office, people[contract.seller], start))
+        rate_permille = get_vat_permille(office, people[contract.seller], buyer[0], start)
+        gross_nano = add_vat(net_nano, rate_permille)
         gain_nano = money_nano(comparison, abs(change_wh)) - gross_nano
         saved_nano += gain_nano if change_wh >= 0 else -gain_nano
     return Estimate(

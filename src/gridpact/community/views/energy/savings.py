@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.community.bill_items import classify_line, get_day, get_energy_wh
+from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.supply.bills import parse_contract
 
@@ -38,10 +39,12 @@ def gain_nano(
         day, sold = get_day(line), purpose == "self_billed"
         rate_permille = elsewhere_nano = 0
         if item != "penalty":
-            status = member_vat if sold else settings.vat
-            if not sold and (seller := parse_contract(line).partition(".")[0]):
-                status = (sellers_vat or {})[seller]
-            vat = settings.general_profile.get_vat(status, day, settings.language)
+            other = settings.vat
+            if seller := parse_contract(line).partition(".")[0]:
+                # A seller's line does not name the buyer, who is usually a household.
+                other = DEFAULT_STATUS if sold else (sellers_vat or {})[seller]
+            statuses = (member_vat, other) if sold else (other, member_vat)
+            vat = settings.general_profile.get_vat(*statuses, day, settings.language)
             rate_permille = vat.rate_permille
         if item == "energy":
             price = settings.get_comparison(day).get_price(delivered=sold)

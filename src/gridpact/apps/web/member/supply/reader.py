@@ -125,8 +125,10 @@ class ContractReader:
             is_over = last_day < max(first_day, self.today)
         day = max(first_day, min(self.today, last_day))
         price, gross = contract.get_price(day.isoformat()), None
+        buyer = self.people.get(contract.buyer) if is_seller else self.person
         with suppress(InputError):
-            gross = add_vat(price, get_vat_permille(self.office, self.people[contract.seller], day))
+            rate_permille = get_vat_permille(self.office, self.people[contract.seller], buyer, day)
+            gross = add_vat(price, rate_permille)
         return Row(
             contract,
             is_seller,
