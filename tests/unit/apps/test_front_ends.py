@@ -11,6 +11,7 @@ from unittest.mock import patch
 
 import pytest
 from tests.support import community_folder, seller_invoices, trading_invoices
+from tests.support.accountant_books import REVERSE_CHARGE_KEYS, compare_with_books
 from tests.support.front_ends import open_front_end
 from tests.support.mail_server import MailServer
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN
@@ -32,6 +33,7 @@ from gridpact.community.actions import (
     settings,
     terms,
 )
+from gridpact.community.actions.account_tables import SaveAccountTable
 from gridpact.community.actions.contracts import SignContractStep
 from gridpact.community.actions.settings_file import edit_settings, read_settings_text
 from gridpact.community.actions.types import Action
@@ -120,6 +122,13 @@ def set_up(user, table):
     user.do(
         billing.SaveDesign(Design(mail_text="Thank you.")),
         page=lambda pages: pages.submit(*["/office/closing/design"] * 2, mail_text="Thank you."),
+    )
+    accounts = user.community.read_account_table("bmd").replace("2800", "2810")
+    (file := folder.parent / "accounts.toml").write_text(accounts, "utf-8")
+    user.do(
+        SaveAccountTable("bmd", accounts),
+        ["accountant table", "bmd", "--save", file],
+        lambda pages: pages.submit(*["/office/reports/accountant/bmd"] * 2, text=accounts),
     )
     user.do(
         members.ImportMembers(table),
@@ -419,6 +428,7 @@ def read_state(folder):
         "terms": office.terms,
         "settings": office.settings,
         "design": read_design(folder),
+        "account table": Community(folder).read_account_table("bmd"),
         "files": sorted(path.name for path in folder.glob("[dir]*/**/*.*")),
     }
 
@@ -495,6 +505,8 @@ def test_all_front_ends_give_equal_findings_and_records(mode, tmp_path, monkeypa
         results.append(read_state(folder) | {"history": history, "mails": len(mail_server.taken)})
     for name, expected in results[0].items():
         assert [result[name] for result in results[1:]] == [expected] * 2, name
+    # Every action has run, so a new kind of journal entry that the export lacks is found here.
+    compare_with_books(folder, "ekr", 2026, REVERSE_CHARGE_KEYS)
 
 
 def test_a_check_that_stops_an_action_has_its_code_in_every_front_end(tmp_path):

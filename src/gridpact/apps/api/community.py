@@ -17,6 +17,8 @@ from gridpact.community.actions.types import Action, Plan, Preview, Result, Sess
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.office import KEY, Office
 from gridpact.community.restore import is_restored
+from gridpact.community.views.books.accountant.export import AccountantFile, export_bookings
+from gridpact.community.views.books.accountant.table import read_table_text
 from gridpact.community.views.books.invoice_list import InvoiceRow, list_invoices
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.history import LoggedRequest, list_requests
@@ -125,6 +127,19 @@ class Community:
     def list_history(self, member: str = "") -> list[LoggedRequest]:
         """Return all requests, or those by or about one member, the latest first."""
         return list_requests(Office.open(self.folder, cache=self._cache), member)
+
+    def export_bookings(self, program: str, period: str | int) -> AccountantFile:
+        """Return the file for `datev` or `bmd` with the bookings of a year, or of a month.
+
+        Raises:
+            InputError: the table of accounts is invalid or lacks something that a booking needs.
+        """
+        office = Office.open(self.folder, cache=self._cache)
+        return export_bookings(office, read_records(office), program, str(period))
+
+    def read_account_table(self, program: str) -> str:
+        """Return the table of accounts for `datev` or `bmd`, as `SaveAccountTable` takes it."""
+        return read_table_text(self.folder, program)
 
     def _open(self, action: Action[Preview, Result]) -> Office:
         # The member table is how a restored backup gets its later members back.

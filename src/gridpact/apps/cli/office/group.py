@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 import typer
 
 from gridpact.apps.cli.interpretations import read_with_questions
+from gridpact.apps.cli.office.accountant import accountant
 from gridpact.apps.cli.office.advance import advance
 from gridpact.apps.cli.office.amounts import print_amounts
 from gridpact.apps.cli.office.backup import backup, confirm_restore, rebuild
@@ -71,6 +72,7 @@ community.command()(remind)
 community.command()(account)
 community.command()(sales)
 community.command()(books)
+community.add_typer(accountant)
 community.add_typer(entry)
 community.add_typer(contract)
 community.command()(forget)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.reports import downloads, gains, year
+from gridpact.apps.web.office.reports import accountant, downloads, gains, year
 from gridpact.apps.web.site import Part
 from gridpact.community.modes.lookup import get_mode
 
@@ -17,6 +17,9 @@ def build_part(community: Community) -> Part:
             year.show_invoices,
             year.show_accounts,
             gains.show_gains,
+            accountant.show_export,
+            accountant.download_export,
+            accountant.save_table,
             downloads.download_books,
             downloads.download_account,
             downloads.download_feed_in,

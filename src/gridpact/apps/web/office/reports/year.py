@@ -37,7 +37,7 @@ YEARS = range(1970, 10_000)
 def show_year(request: WebRequest) -> Response[str]:
     """Show the year's money and energy, with the downloads of its books."""
     context, finances = get_context(request), get_finances(request)
-    year, translator, currency = _read_year(request), context.translator, context.site.currency
+    year, translator, currency = read_year(request), context.translator, context.site.currency
     first, last = date(year, 1, 1), date(year, 12, 31)
     result = compute_result(finances.records, year)
     energy = sum_by_month(context.folder.history.sum_days(first, last))
@@ -46,7 +46,7 @@ def show_year(request: WebRequest) -> Response[str]:
     months = list_months(finances, date(year, max(active), 1), max(active) - min(active) + 1)
     energy = {month.first_day: energy.get(month.first_day, Totals()) for month in months}
     total = add_totals(energy.values())
-    return _render(
+    return render_report(
         request,
         "year",
         result=result,
@@ -70,7 +70,7 @@ def show_year(request: WebRequest) -> Response[str]:
 @get("/reports/invoices", sync_to_thread=True)
 def show_invoices(request: WebRequest) -> Response[str]:
     """List the year's documents with their payment state."""
-    year = _read_year(request)
+    year = read_year(request)
     listing = build_listing(
         request,
         [row for row in reversed(get_finances(request).invoices) if row.day.year == year],
@@ -87,13 +87,13 @@ def show_invoices(request: WebRequest) -> Response[str]:
         },
         kept={"year": str(year)},
     )
-    return _render(request, "invoices", listing=listing, labels=labels, name_kind=name_kind)
+    return render_report(request, "invoices", listing=listing, labels=labels, name_kind=name_kind)
 
 
 @get("/reports/accounts", sync_to_thread=True)
 def show_accounts(request: WebRequest) -> Response[str]:
     """List the members' balances, with their statements."""
-    year, records = _read_year(request), get_finances(request).records
+    year, records = read_year(request), get_finances(request).records
     accounts = sorted(list_active_accounts(records, year), key=lambda row: -abs(row.closing_cents))
     producers = {statement.member for statement in compute_producer_statements(records, year)}
     listing = build_listing(
@@ -103,7 +103,7 @@ def show_accounts(request: WebRequest) -> Response[str]:
         {"producers": (Message("Producers"), lambda row: row.member in producers)},
         kept={"year": str(year)},
     )
-    return _render(
+    return render_report(
         request, "accounts", listing=listing, producers=producers, parties=records.parties
     )
 
@@ -111,7 +111,7 @@ def show_accounts(request: WebRequest) -> Response[str]:
 @get("/reports/sales", sync_to_thread=True)
 def show_sellers(request: WebRequest) -> Response[str]:
     """List the sellers' totals of the year or of `?period=2026-11`, with their statements."""
-    year, finances = str(_read_year(request)), get_finances(request)
+    year, finances = str(read_year(request)), get_finances(request)
     period, parties = request.query_params.get("period") or year, finances.records.parties
     months = {item.period for item in issued_documents(finances.office) if item.document.organiser}
     names = [year, *sorted(month for month in months if month.startswith(year))]
@@ -125,12 +125,13 @@ def show_sellers(request: WebRequest) -> Response[str]:
         kept={"year": year, "period": period},
     )
     periods = {name: name_period(name, get_context(request).translator) for name in names}
-    return _render(
+    return render_report(
         request, "sales", listing=listing, parties=parties, period=period, periods=periods
     )
 
 
-def _read_year(request: WebRequest) -> int:
+def read_year(request: WebRequest) -> int:
+    """Return the year of `?year=`, or the current one."""
     text = request.query_params.get("year") or str(get_context(request).today.year)
     if len(text) != 4 or not text.isdecimal() or int(text) not in YEARS:
         raise NotFoundException
@@ -140,7 +141,7 @@ def _read_year(request: WebRequest) -> int:
 def _list_years(request: WebRequest, finances: Finances) -> list[int]:
     span = get_context(request).folder.history.find_span() or ()
     days = [finances.today, *span, *(row.day for row in finances.records.journal)]
-    return sorted({day.year for day in days} | {_read_year(request)})
+    return sorted({day.year for day in days} | {read_year(request)})
 
 
 def _attach_notes(parts: Iterable[Table | Message]) -> list[tuple[Table, list[Message]]]:
@@ -153,7 +154,10 @@ def _attach_notes(parts: Iterable[Table | Message]) -> list[tuple[Table, list[Me
     return tables
 
 
-def _render(request: WebRequest, name: str, **values: object) -> Response[str]:
+def render_report(
+    request: WebRequest, name: str, status: int = 200, **values: object
+) -> Response[str]:
+    """Render a page in the frame of the reports, which links to the other years."""
     years = [str(year) for year in _list_years(request, get_finances(request))]
-    year, template = str(_read_year(request)), f"office/reports/{name}.html"
-    return render(request, template, status=200, year=year, years=years, **values)
+    year, template = str(read_year(request)), f"office/reports/{name}.html"
+    return render(request, template, status=status, year=year, years=years, **values)

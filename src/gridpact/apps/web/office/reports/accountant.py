@@ -1,0 +1,108 @@
+"""The files for DATEV and BMD, and the pages that edit their tables of accounts."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from litestar import Response, get, post
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+
+from gridpact.apps.web.actions import perform
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.reports.year import read_year, render_report
+from gridpact.apps.web.rendering import download, redirect
+from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
+from gridpact.community.actions.account_tables import SaveAccountTable
+from gridpact.community.actions.types import compute_digest
+from gridpact.community.views.books.accountant.export import export_bookings
+from gridpact.community.views.books.accountant.table import CHARTS, read_chart, read_table_text
+from gridpact.community.views.books.sales_letter import name_period
+from gridpact.core.errors import InputError
+
+if TYPE_CHECKING:
+    from gridpact.community.views.books.accountant.export import AccountantFile
+
+TEXT_MAX = 50_000
+
+
+@get("/reports/accountant/{program:str}", sync_to_thread=True)
+def show_export(request: WebRequest, program: FromPath[str]) -> Response[Any]:
+    """Show the download of `?period=`, or of the year, and the table or the included `?chart=`."""
+    chart = request.query_params.get("chart")
+    if program not in CHARTS or chart not in (None, *CHARTS[program]):
+        raise NotFoundException
+    stored = read_table_text(get_context(request).folder.path, program)
+    text = read_chart(program, chart) if chart else stored
+    return _render(request, program, Form({"text": text, "seen": compute_digest(stored)}))
+
+
+@get("/reports/accountant/{program:str}/file", sync_to_thread=True)
+def download_export(request: WebRequest, program: FromPath[str]) -> Response[Any]:
+    """Send the file of `?period=`, or lead to the page that says why there is none."""
+    try:
+        file = _export(request, program)
+    except InputError:
+        path = f"/office/reports/accountant/{program}"
+        return redirect(request, f"{path}?year={read_year(request)}&period={_read_period(request)}")
+    return download(file.content, file.name, "text/csv; charset=windows-1252")
+
+
+@post("/reports/accountant/{program:str}", sync_to_thread=True)
+def save_table(request: WebRequest, program: FromPath[str]) -> Response[Any]:
+    """Replace the table of accounts."""
+    if program not in CHARTS:
+        raise NotFoundException
+    form, path = (
+        get_form(request),
+        f"/office/reports/accountant/{program}?year={read_year(request)}",
+    )
+    form.read_text("text", required=True, max_length=TEXT_MAX, multiline=True)
+    if form.is_valid:
+        action = SaveAccountTable(program, form.values["text"].replace("\r\n", "\n"))
+        try:
+            outcome = perform(request, action, form.values.get("seen", ""))
+        except InputError as error:
+            form.problems += error.problems
+        else:
+            return redirect(request, path, outcome.summary)
+    return _render(request, program, form)
+
+
+def _list_periods(request: WebRequest) -> dict[str, str]:
+    year, translator = read_year(request), get_context(request).translator
+    names = [str(year), *(f"{year}-{month:02}" for month in range(1, 13))]
+    return {name: name_period(name, translator) for name in names}
+
+
+def _read_period(request: WebRequest) -> str:
+    period = request.query_params.get("period") or str(read_year(request))
+    if period not in _list_periods(request):
+        raise NotFoundException
+    return period
+
+
+def _export(request: WebRequest, program: str) -> AccountantFile:
+    if program not in CHARTS:
+        raise NotFoundException
+    finances = get_finances(request)
+    return export_bookings(finances.office, finances.records, program, _read_period(request))
+
+
+def _render(request: WebRequest, program: str, form: Form) -> Response[Any]:
+    try:
+        file, problems = _export(request, program), []
+    except InputError as error:
+        file, problems = None, list(error.problems)
+    return render_report(
+        request,
+        "accountant",
+        status=200 if form.is_valid else 422,
+        program=program,
+        charts=CHARTS[program],
+        form=form,
+        choice=Form({"period": _read_period(request)}),
+        periods=_list_periods(request),
+        file=file,
+        problems=problems,
+    )

@@ -1,0 +1,55 @@
+"""The file of bookings that BMD NTCS imports (BuErf, with named columns). Source: [BMD]."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.journal import Account
+from gridpact.community.views.books.accountant.bookings import REVERSE_CHARGE, compute_vat
+from gridpact.community.views.books.accountant.cells import ENCODING, fit_text, format_cents
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.community.views.books.accountant.numbering import Row
+    from gridpact.community.views.books.accountant.table import BmdTable
+
+_HEADER = (
+    "satzart;konto;gkonto;belegnr;belegdatum;buchdatum;buchsymbol;buchcode;prozent;steuercode;"
+    "betrag;steuer;text;ausz-belegnr"
+)
+_DEBIT, _CREDIT = "1", "2"
+
+
+def write_bmd(rows: Sequence[Row], table: BmdTable) -> bytes:
+    """Return the file."""
+    lines = [_HEADER, *(_format_row(row, table) for row in rows)]
+    return "".join(f"{line}\r\n" for line in lines).encode(ENCODING)
+
+
+def _format_row(row: Row, table: BmdTable) -> str:
+    booking, amount = row.booking, row.booking.amount
+    # The amount is that of the leading account: gross for a person, and net for any other.
+    accounts, cents = (row.account, row.counter), amount.net_cents
+    if booking.counter is Account.MEMBERS:
+        accounts, cents = (row.counter, row.account), -amount.gross_cents
+    rate_permille, vat_cents = amount.rate_permille, amount.vat_cents
+    if amount.tax_case.startswith(REVERSE_CHARGE):
+        rate_permille = 10 * table.reverse_charge_percent
+        owed_cents = compute_vat(abs(amount.net_cents), rate_permille)
+        vat_cents = -owed_cents if amount.net_cents > 0 else owed_cents
+    # Only the sign decides between debit and credit. A cancellation stays on its document's side.
+    sides = {"invoice": _DEBIT, "credit_note": _CREDIT}
+    day = f"{booking.day:%d.%m.%Y}"
+    cells = (
+        *("0", *accounts, booking.voucher, day, day, table.symbols[booking.kind]),
+        sides.get(booking.kind, _DEBIT if cents > 0 else _CREDIT),
+        str(Decimal(rate_permille) / 10).replace(".", ",") if row.key else "",
+        str(row.key or ""),
+        format_cents(cents),
+        format_cents(vat_cents) if row.key else "",
+        fit_text(booking.text, 255),
+        booking.invoice,
+    )
+    return ";".join(cells)
