@@ -61,6 +61,7 @@ class Run:
 
     def __init__(self, office, month, day):
         self.written, problems = prepare(office, datetime(2026, month, day, 9, tzinfo=UTC))
+        self.codes = [problem.code for problem in problems]
         self.problems = "\n".join(map(str, problems)).replace("\xa0", " ")
         self.paths = {path.name.split("-")[4].removesuffix(".xml"): path for path in self.written}
         self.roots = {kind: checked(path.read_bytes()) for kind, path in self.paths.items()}

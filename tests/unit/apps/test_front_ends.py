@@ -30,23 +30,29 @@ from gridpact.community.actions import (
     payments,
     readings,
     reminders,
+    returns,
     settings,
     terms,
 )
 from gridpact.community.actions.account_tables import SaveAccountTable
+from gridpact.community.actions.bookings import book as book_statements
 from gridpact.community.actions.contracts import SignContractStep
 from gridpact.community.actions.settings_file import edit_settings, read_settings_text
 from gridpact.community.actions.types import Action
 from gridpact.community.agents import read_instructions
+from gridpact.community.banking import Batch, BatchItem
+from gridpact.community.database.batches import insert_batch
+from gridpact.community.database.connection import write_database
 from gridpact.community.database.requests import select_requests
 from gridpact.community.membership.applications import list_pending, store_application
 from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.fields import format_member
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import SETTINGS, Office
+from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.payments.balances import account_items, batches_of, entries_of
 from gridpact.community.payments.batches import prepare
+from gridpact.community.payments.debit_history import DebitHistory
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.periods.design import Design, read_design
 from gridpact.community.periods.issue_log import issued_documents
@@ -55,6 +61,7 @@ from gridpact.community.readings.inbox import INBOX, list_held
 from gridpact.community.views.books.entries import Category
 from gridpact.community.views.books.records import read_records
 from gridpact.core.errors import InputError
+from gridpact.node.signer.keyfile import unlock
 
 PERIOD, DAY = "2026-11", date(2026, 12, 1)
 NOON_S = datetime(2026, 12, 3, 11, tzinfo=UTC).timestamp()
@@ -274,6 +281,27 @@ def collect_payments(user):
     )
 
 
+def explain_return(user):
+    """Enter the reason of a direct debit that a statement returns without one."""
+    folder, reference = user.folder, find_invoice(user.folder).reference
+    with write_database(folder) as db:
+        insert_batch(db, Batch("DD-1", DAY, (BatchItem(reference, 27, "M-1"),)))
+    path = folder.parent / "return.csv"
+    path.write_text(
+        f"Buchungsdatum;Text;Betrag\n01.12.2026;{reference};+0,27\n02.12.2026;{reference};-0,27\n"
+    )
+    book_statements(Office.open(folder), [path], unlock(folder / KEY), date(2026, 12, 3))
+    office = Office.open(folder)
+    (label,) = DebitHistory(office, batches_of(office)).unclear
+    page = f"{PAYMENTS}/entries/{label}"
+    user.do(
+        returns.EnterReturnReason(label, "MD06"),
+        ["pay", "--reason", f"{label}=MD06", "--json"],
+        lambda pages: pages.submit(page, f"{page}/reason", reason="MD06"),
+    )
+    assert DebitHistory(office, batches_of(office)).unclear[label].answer == "MD06"
+
+
 def manage_readings(user, correction):
     """Let the inbox import one file and hold another, forget the format, and fill a gap."""
     folder = user.folder
@@ -486,6 +514,7 @@ def test_all_front_ends_give_equal_findings_and_records(mode, tmp_path, monkeypa
             set_up(user, table)
             bill_month(user, correction)
             collect_payments(user)
+            explain_return(user)
             manage_readings(user, correction)
             {"trading": run_market, "contracts": run_contracts}.get(mode, id)(user)
             manage_members(user)

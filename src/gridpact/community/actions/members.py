@@ -21,18 +21,20 @@ from gridpact.community.actions.types import (
     Session,
     compute_digest,
 )
+from gridpact.community.banking.sepa_rules import explain_reused_reference
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_application, set_accepting
 from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.fields import LABELS, Fields, format_member
+from gridpact.community.membership.mandates import read_debited_mandates, reuses_reference
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.erasure import describe_erasures
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
     from datetime import date
     from pathlib import Path
 
@@ -240,6 +242,17 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
         findings.append(Finding("bank_account_changed", Level.WARNING, text))
     return [
         *findings,
+        *list_findings("mandate_reference_reused", Level.WARNING, _check_mandates(office, update)),
         *list_findings("member_remark", Level.WARNING, update.remarks),
         *list_findings("correction", Level.NOTE, (item.describe() for item in update.changes)),
     ]
+
+
+def _check_mandates(office: Office, update: Update) -> Iterator[Problem]:
+    debited = read_debited_mandates(office.folder)
+    remedy = Message("If you leave it empty, the mandate gets one automatically.")
+    for person in update.people:
+        member = person.member
+        if member.mandate and reuses_reference(member, debited.get(person.id, ())):
+            fault = explain_reused_reference(member.mandate)
+            yield Problem(member.name, join_messages(" ", fault, remedy))

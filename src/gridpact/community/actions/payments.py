@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime, time
 from pathlib import Path
@@ -230,7 +230,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         require_matched_entries(office)
         files = files_for_bank(office, datetime.combine(today, time()))
         findings = [
-            *list_findings("payment_left_out", Level.WARNING, files.left_out),
+            *list_left_out(files.left_out),
             *check_unmatched_entries(office),
         ]
         return Plan(files, findings, compute_digest(files.batches), needs_key=False)
@@ -247,8 +247,17 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         return Outcome(
             BankFiles(written, left_out),
             summary if written else Message("Nothing to collect or pay out"),
-            list_findings("payment_left_out", Level.WARNING, others),
+            list_left_out(others),
         )
+
+
+def list_left_out(problems: Iterable[Problem]) -> list[Finding]:
+    """Return a warning for each reason why a payment is in no file."""
+    return [
+        finding
+        for problem in problems
+        for finding in list_findings(problem.code or "payment_left_out", Level.WARNING, [problem])
+    ]
 
 
 def check_unmatched_entries(office: Office) -> list[Finding]:

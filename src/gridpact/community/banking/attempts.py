@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Container, Iterable
     from datetime import date
 
-    from gridpact.community.banking.items import BankRow, Batch, BatchItem, Payment
+    from gridpact.community.banking.items import BankRow, Batch, BatchItem, Creditor, Payment
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,6 +23,8 @@ class Attempt:
     is_booked: bool
     returned: BankRow | None = None
     """The statement row that returned the payment; None if it was not returned."""
+    creditor: Creditor | None = None
+    """The creditor of a direct debit, if it is known."""
 
 
 def trace_attempts(
@@ -67,7 +69,7 @@ def _pair(
         # A return can be read before the statement that has its execution.
         since, others = row.day if row else batch.day, ids - {item.end_to_end_id}
         returned = take(-item.cents, since, needs_reason=row is None, excluded_ids=others)
-        attempts.append(Attempt(item, batch.day, row is not None, returned))
+        attempts.append(Attempt(item, batch.day, row is not None, returned, batch.creditor))
     return attempts
 
 

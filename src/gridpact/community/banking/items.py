@@ -28,7 +28,7 @@ class BankRow:
     bank_id: str = ""
     """The bank's own transaction id, if the file has one."""
     reason: str = ""
-    """ISO 20022 return reason code, such as AM04; empty if the file gives none."""
+    """ISO 20022 return reason code, such as AM04, or else the bank's own code; may be empty."""
     place: str = field(default="", compare=False)
     """File name and line number of the row, for messages."""
     # The following fields are empty where the file does not give them for certain.
@@ -107,6 +107,19 @@ class BatchItem:
 
 
 @dataclass(frozen=True, slots=True)
+class Creditor:
+    """The community as a file of direct debits names it."""
+
+    identifier: str
+    name: str
+
+    @property
+    def identity(self) -> str:
+        """The identifier without its business code, which a creditor can change at will."""
+        return self.identifier[:4] + self.identifier[7:]
+
+
+@dataclass(frozen=True, slots=True)
 class Batch:
     """Collections or payouts that were sent to the bank, which may book them as one row."""
 
@@ -116,6 +129,8 @@ class Batch:
     items: tuple[BatchItem, ...]
     file: str = ""
     """Name of the file that holds it."""
+    creditor: Creditor | None = field(default=None, compare=False, repr=False)
+    """The creditor of direct debits; None for payouts, and in batches of versions before 0.3."""
 
     @property
     def cents(self) -> int:

@@ -31,7 +31,12 @@ from gridpact.community.banking.sepa_rules import (
     make_end_to_end_id,
     schedule,
 )
-from gridpact.community.banking.sepa_xml import PaymentBlock, Transaction, write_message
+from gridpact.community.banking.sepa_xml import (
+    PaymentBlock,
+    Transaction,
+    describe_creditor,
+    write_message,
+)
 from gridpact.community.invoicing.types import Document, Party
 from gridpact.core.errors import Problem
 
@@ -72,9 +77,10 @@ def sepa_files(
     Raises:
         InputError: the community's own data are wrong.
     """
-    items, attempts = open_items(documents, payments), trace_attempts(batches, payments)
+    items = open_items(documents, payments)
+    attempts = trace_attempts(complete_creditors(batches, documents), payments)
     orders = _make_orders(items, attempts)
-    transactions, left_out = schedule(orders, created.date(), _RETRIES)
+    transactions, left_out = schedule(community, orders, created.date(), _RETRIES)
     check_community(community, transactions)
     groups: dict[tuple[date, str], list[Transaction]] = defaultdict(list)
     for transaction in transactions:
@@ -90,12 +96,33 @@ def write_files(
     community: Party, blocks: Sequence[PaymentBlock], created: datetime, left_out: Iterable[Problem]
 ) -> SepaFiles:
     """Write the direct debits and the transfers among `blocks` as one message each."""
+    creditor, batches = describe_creditor(community), (block.batch for block in blocks)
     return SepaFiles(
         write_message(community, [block for block in blocks if block.batch.cents > 0], created),
         write_message(community, [block for block in blocks if block.batch.cents < 0], created),
-        tuple(block.batch for block in blocks),
+        tuple(replace(batch, creditor=creditor) if batch.cents > 0 else batch for batch in batches),
         tuple(left_out),
     )
+
+
+def complete_creditors(batches: Sequence[Batch], documents: Iterable[Document]) -> list[Batch]:
+    """Give direct debits without a stored creditor the one that their invoice announced."""
+    unknown = {
+        batch.items[0].reference for batch in batches if batch.creditor is None and batch.cents > 0
+    }
+    invoices = defaultdict(list)
+    for document in documents:
+        if document.mandate and document.reference in unknown:
+            invoices[document.reference].append(document)
+
+    def complete(batch: Batch) -> Batch:
+        if batch.creditor is None and batch.cents > 0:
+            for invoice in reversed(invoices[batch.items[0].reference]):
+                if invoice.issued <= batch.day:
+                    return replace(batch, creditor=describe_creditor(invoice.community))
+        return batch
+
+    return list(map(complete, batches))
 
 
 def batch_of(created: date, day: date, items: Iterable[BatchItem]) -> Batch:
@@ -119,11 +146,17 @@ def _make_orders(
     for reference, booked in items.items():
         if (item := deduct_underway(booked, attempts.get(reference, ()))) is None:
             continue
-        history = by_account[iban.compact(item.member.iban)]
+        history, is_reused = by_account[iban.compact(item.member.iban)], False
         if item.open_cents > 0 and (mandate := item.mandate):
             history = [
                 attempt
                 for attempt in by_mandate[mandate.reference]
                 if attempt.item.signed in {None, mandate.signed}
             ]
-        yield Order(item=item, history=history, end_to_end_id=make_end_to_end_id(reference))
+            is_reused = bool(by_mandate[mandate.reference]) and not history
+        yield Order(
+            item=item,
+            history=history,
+            end_to_end_id=make_end_to_end_id(reference),
+            reuses_reference=is_reused,
+        )

@@ -1,4 +1,4 @@
-"""Rules of the SEPA schemes: valid accounts and mandates, dates, amendments and returns."""
+"""Rules of the SEPA schemes: valid accounts and mandates, dates and amendments."""
 
 from __future__ import annotations
 
@@ -10,8 +10,18 @@ from stdnum import iban
 from stdnum.eu import at_02
 
 from gridpact.community.banking.attempts import sum_underway
-from gridpact.community.banking.items import BatchItem
-from gridpact.community.banking.sepa_xml import Amendment, Transaction, to_latin
+from gridpact.community.banking.business_days import choose_execution_day
+from gridpact.community.banking.items import BatchItem, Creditor
+from gridpact.community.banking.returns import check_returns
+from gridpact.community.banking.sepa_area import is_outside_eea, is_outside_sepa
+from gridpact.community.banking.sepa_xml import (
+    Amendment,
+    Transaction,
+    describe_creditor,
+    format_bic,
+    has_full_address,
+    to_latin,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -19,27 +29,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from gridpact.community.banking.attempts import Attempt
-    from gridpact.community.banking.items import BankRow, OpenItem
+    from gridpact.community.banking.items import OpenItem
     from gridpact.community.invoicing.types import Mandate, Party
 
-LEAD_TIME = timedelta(days=6)
-"""Minimum time from writing a file to its collection. It spans two business days, even over Easter:
-one that the scheme requires between the banks, and one for the cut-off time of the creditor's bank.
-Banks move a date that is no business day to the next one."""
 MANDATE_LIFETIME = timedelta(days=3 * 365)
 """A mandate expires 36 months after its last use."""
-SEPA_COUNTRIES = frozenset({
-    "AD", "AL", "AT", "BE", "BG", "CH", "CY", "CZ", "DE", "DK", "EE", "ES", "FI", "FR",
-    "GB", "GI", "GR", "HR", "HU", "IE", "IS", "IT", "LI", "LT", "LU", "LV", "MC", "MD",
-    "ME", "MK", "MT", "NL", "NO", "PL", "PT", "RO", "RS", "SE", "SI", "SK", "SM", "VA",
-})  # fmt: skip
-"""IBAN prefixes of the SEPA area. Dependent territories use the prefix of their state."""
-ACCOUNT_GONE = frozenset({"AC01", "AC04"})
-"""Return reasons for an account that does not exist or is closed."""
-MANDATE_ENDED = ACCOUNT_GONE | {"AC06", "AC13", "AG01", "MD01", "MD07", "SL01"}
-"""Return reasons after which every further debit would fail too: the account is gone, blocked, of
-the wrong type or barred for debits, there is no mandate, the debtor has died, or the debtor has
-blocked this creditor."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,6 +47,8 @@ class Order:
     end_to_end_id: str
     account_holder: str = ""
     """Name of the account's holder, if that is not the member."""
+    reuses_reference: bool = False
+    """Whether the mandate is new, but has the reference of an earlier one that was debited."""
 
 
 def deduct_underway(item: OpenItem, attempts: Iterable[Attempt]) -> OpenItem | None:
@@ -76,7 +72,7 @@ def locate(item: OpenItem) -> str:
 
 
 def schedule(
-    orders: Iterable[Order], today: date, retries: Mapping[str, float]
+    community: Party, orders: Iterable[Order], today: date, retries: Mapping[str, float]
 ) -> tuple[list[Transaction], list[Problem]]:
     """Turn open amounts into dated SEPA debits and transfers, and explain each one skipped.
 
@@ -85,24 +81,28 @@ def schedule(
     """
     transactions, problems = [], []
     used: set[Mandate] = set()
+    creditor = describe_creditor(community)
     for order in orders:
         item = order.item
         mandate = item.mandate if item.open_cents > 0 else None
         account = iban.compact(item.member.iban)
         holder = replace(item.member, name=order.account_holder or item.member.name)
-        day = max(item.due, today + LEAD_TIME if mandate else today)
+        day = choose_execution_day(item.due, today, is_debit=mandate is not None)
         route, signed = (mandate.reference, mandate.signed) if mandate else (account, None)
         sent = BatchItem(
             item.reference, item.open_cents, route, account, signed, order.end_to_end_id
         )
-        faults = [*_check_account(holder), *_check_returns(sent, order.history, retries)]
+        faults = [*_check_account(holder), *check_returns(sent, order.history, retries)]
+        faults += _check_outside_eea(community, holder, is_debit=mandate is not None)
         if mandate:
-            faults += _check_mandate(mandate, order.history, day)
+            faults += _check_mandate(mandate, order, day)
         if faults:
             problems += [Problem(locate(item), fault) for fault in faults]
             continue
         sequence: Literal["FRST", "RCUR", ""] = ""
+        amendment = Amendment()
         if mandate:
+            amendment = _find_amendment(sent, creditor, order.history)
             sequence = "RCUR" if order.history or mandate in used else "FRST"
             used.add(mandate)
         transactions.append(
@@ -112,7 +112,7 @@ def schedule(
                 account_holder=holder,
                 day=day,
                 sequence=sequence,
-                amendment=_find_amendment(sent, order.history) if mandate else Amendment(),
+                amendment=amendment,
             )
         )
     return transactions, problems
@@ -134,9 +134,14 @@ def check_community(community: Party, transactions: Sequence[Transaction]) -> No
         raise InputError([Problem(community.name, fault) for fault in faults])
 
 
-def is_outside_sepa(account: str) -> bool:
-    """Tell whether a text is a valid IBAN of a country outside the SEPA area."""
-    return iban.is_valid(account) and iban.compact(account)[:2] not in SEPA_COUNTRIES
+def explain_reused_reference(mandate: Mandate) -> Message:
+    """Return the reason why a new mandate cannot be debited under an earlier one's reference."""
+    return Message(
+        "The mandate of {signed} is not debited, because an earlier mandate was debited under "
+        "its reference {reference}. Enter a new mandate reference.",
+        signed=mandate.signed,
+        reference=mandate.reference,
+    )
 
 
 def _check_account(holder: Party) -> Iterator[Message]:
@@ -156,9 +161,30 @@ def _check_account(holder: Party) -> Iterator[Message]:
         )
 
 
-def _check_mandate(mandate: Mandate, history: Sequence[Attempt], day: date) -> Iterator[Message]:
+def _check_outside_eea(community: Party, holder: Party, *, is_debit: bool) -> Iterator[Message]:
+    """Ask for the payer's address and the foreign bank's BIC if an account is outside the EEA."""
+    if is_outside_eea(holder.iban) and not format_bic(holder):
+        yield Message(
+            "Account {iban} is outside the European Economic Area, so banks need its BIC. Enter "
+            "a BIC of 8 or 11 letters and digits for this member.",
+            iban=holder.iban,
+        )
+    payer = holder if is_debit else community
+    abroad = [party.iban for party in (holder, community) if is_outside_eea(party.iban)]
+    if abroad and not has_full_address(payer):
+        yield Message(
+            "Account {iban} is outside the European Economic Area, so banks need the payer's "
+            "address. Enter the street, town and country of {name}.",
+            iban=abroad[0],
+            name=payer.name,
+        )
+
+
+def _check_mandate(mandate: Mandate, order: Order, day: date) -> Iterator[Message]:
     name = mandate.reference
-    last_used = max((attempt.day for attempt in history), default=mandate.signed)
+    last_used = max((attempt.day for attempt in order.history), default=mandate.signed)
+    if order.reuses_reference:
+        yield explain_reused_reference(mandate)
     if day < mandate.signed:
         yield Message(
             "The mandate of {signed} is not valid on {day} yet. Check its date.",
@@ -180,56 +206,18 @@ def _check_mandate(mandate: Mandate, history: Sequence[Attempt], day: date) -> I
         )
 
 
-def _check_returns(
-    sent: BatchItem, history: Sequence[Attempt], retries: Mapping[str, float]
-) -> Iterator[Message]:
-    """Explain why an earlier return rules out a transaction. A new account starts afresh."""
-    history = [attempt for attempt in history if attempt.item.iban in {"", sent.iban}]
-    if sent.cents > 0:
-        fatal, relevant = MANDATE_ENDED, history
-    else:
-        # A later transaction that succeeded proves that the account exists after all.
-        finished = [attempt for attempt in history if attempt.is_booked or attempt.returned]
-        fatal, relevant = ACCOUNT_GONE, sorted(finished, key=lambda attempt: attempt.day)[-1:]
-    for attempt in relevant:
-        if attempt.returned and attempt.returned.reason in fatal:
-            yield _explain_return(sent, attempt.returned)
-            return
-    outcomes = [
-        attempt.returned
-        for attempt in history
-        if attempt.item.reference == sent.reference and attempt.item.cents * sent.cents > 0
-    ]
-    last = outcomes[-1] if outcomes else None
-    if last and sum(row is not None for row in outcomes) > retries.get(last.reason, 0):
-        yield _explain_return(sent, last)
-
-
-def _explain_return(sent: BatchItem, row: BankRow) -> Message:
-    reason = row.reason or Message("no reason given")
-    if sent.cents < 0:
-        return Message(
-            "A payment with this account was returned on {day} ({reason}). Enter another IBAN, or "
-            "pay the amount by hand.",
-            day=row.day,
-            reason=reason,
-        )
-    return Message(
-        "A direct debit was returned on {day} ({reason}). Ask the member to transfer the amount, "
-        "or enter a new mandate date or another IBAN.",
-        day=row.day,
-        reason=reason,
-    )
-
-
-def _find_amendment(sent: BatchItem, history: Sequence[Attempt]) -> Amendment:
-    """Return the changes of mandate reference and IBAN since the last successful debit."""
+def _find_amendment(sent: BatchItem, creditor: Creditor, history: Sequence[Attempt]) -> Amendment:
+    """Return the changes of reference, creditor and IBAN since the last successful debit."""
     history = sorted(history, key=lambda attempt: attempt.day)
     accepted = (
         i for i, attempt in enumerate(history) if attempt.is_booked and not attempt.returned
     )
-    earlier = [attempt.item for attempt in history[max(accepted, default=0) :]]
+    history = history[max(accepted, default=0) :]
+    items = [attempt.item for attempt in history]
+    creditors = [attempt.creditor for attempt in history if attempt.creditor]
     return Amendment(
-        next((item.route for item in earlier if item.route != sent.route), ""),
-        any(item.iban not in {"", sent.iban} for item in earlier),
+        next((item.route for item in items if item.route != sent.route), ""),
+        next((old.name for old in creditors if old.name != creditor.name), ""),
+        next((old.identifier for old in creditors if old.identity != creditor.identity), ""),
+        any(item.iban not in {"", sent.iban} for item in items),
     )

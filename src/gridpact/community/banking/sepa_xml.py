@@ -8,8 +8,11 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from unicodedata import normalize
 
 from lxml import etree
-from stdnum import iban
+from stdnum import bic, iban
 from stdnum.eu import at_02
+
+from gridpact.community.banking.items import Creditor
+from gridpact.community.banking.sepa_area import is_outside_eea
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -18,11 +21,7 @@ if TYPE_CHECKING:
     from gridpact.community.banking.items import Batch, BatchItem, OpenItem
     from gridpact.community.invoicing.types import Party
 
-_NO_BIC = "FinInstnId/Othr/Id"
-"""XML path of the element that says that no BIC is given; banks route by IBAN.
-
-Transfers omit the creditor's bank altogether, because some banks accept only a BIC there.
-"""
+_CREDITOR = re.compile(r"<Cdtr>\s*<Nm>([^<]+)<.*?<CdtrSchmeId>.*?<Othr>\s*<Id>([^<]+)<", re.DOTALL)
 _LETTERS = str.maketrans(
     {"ä": "ae", "ö": "oe", "ü": "ue", "Ä": "Ae", "Ö": "Oe", "Ü": "Ue", "ß": "ss", "&": "+"}
     | dict(zip("łŁøØđĐ", "lLoOdD", strict=True))
@@ -33,6 +32,8 @@ class Amendment(NamedTuple):
     """The changes to a mandate that the debtor's bank has not accepted yet."""
 
     original_reference: str = ""
+    original_creditor_name: str = ""
+    original_creditor_id: str = ""
     has_new_account: bool = False
 
 
@@ -72,10 +73,7 @@ def write_message(community: Party, blocks: Sequence[PaymentBlock], created: dat
         "GrpHdr/CtrlSum": _format_euros(sum(block.batch.cents for block in blocks)),
         "GrpHdr/InitgPty/Nm": to_latin(community.name),
     })  # fmt: skip
-    scheme = {
-        "CdtrSchmeId/Id/PrvtId/Othr/Id": at_02.compact(community.creditor_id),
-        "CdtrSchmeId/Id/PrvtId/Othr/SchmeNm/Prtry": "SEPA",
-    }
+    scheme = _describe_scheme("CdtrSchmeId", describe_creditor(community).identifier)
     for batch, transactions in blocks:
         element = _add(message, "PmtInf", {
             "PmtInfId": batch.id,
@@ -87,7 +85,7 @@ def write_message(community: Party, blocks: Sequence[PaymentBlock], created: dat
             "PmtTpInf/SeqTp": transactions[0].sequence,
             "ReqdColltnDt" if collects else "ReqdExctnDt/Dt": str(batch.day),
             **_describe_party(role, community),
-            f"{role}Agt/{_NO_BIC}": "NOTPROVIDED",
+            **_describe_bank(role, community, is_required=True),
             "ChrgBr": "SLEV",
             **(scheme if collects else {}),
         })  # fmt: skip
@@ -97,15 +95,38 @@ def write_message(community: Party, blocks: Sequence[PaymentBlock], created: dat
     return xml
 
 
+def describe_creditor(community: Party) -> Creditor:
+    """Return the identifier and the name with which a community's direct debits are written."""
+    return Creditor(at_02.compact(community.creditor_id), to_latin(community.name))
+
+
+def find_creditor(xml: str) -> Creditor | None:
+    """Return the creditor in the beginning of direct debits that `write_message` has written."""
+    match = _CREDITOR.search(xml)
+    return Creditor(match[2], match[1]) if match else None
+
+
+def format_bic(party: Party) -> str:
+    """Return a party's BIC as the schemas accept it; empty if it is missing or invalid."""
+    return str(bic.compact(party.bic)) if bic.is_valid(party.bic) else ""
+
+
+def has_full_address(party: Party) -> bool:
+    """Tell whether the files give a party's street, town and country."""
+    return bool(_describe_address(party).get("StrtNm"))
+
+
 def _add_transaction(block: etree._Element, transaction: Transaction) -> None:
     item, sent = transaction.item, transaction.batch_item
     collects = sent.cents > 0
+    role = "Dbtr" if collects else "Cdtr"
     numbers = " ".join(dict.fromkeys((item.reference, *item.documents)))
     element = _add(block, "DrctDbtTxInf" if collects else "CdtTrfTxInf", {
         "PmtId/EndToEndId": sent.end_to_end_id,
         "InstdAmt" if collects else "Amt/InstdAmt": _format_euros(sent.cents),
         **(_describe_mandate(sent, transaction.amendment) if collects else {}),
-        **_describe_party("Dbtr" if collects else "Cdtr", transaction.account_holder),
+        **_describe_bank(role, transaction.account_holder, is_required=collects),
+        **_describe_party(role, transaction.account_holder),
         "RmtInf/Ustrd": to_latin(numbers, 140),
     })  # fmt: skip
     element.find(".//{*}InstdAmt").set("Ccy", "EUR")
@@ -117,30 +138,46 @@ def _describe_mandate(sent: BatchItem, amendment: Amendment) -> dict[str, str]:
         "DtOfSgntr": str(sent.signed),
         "AmdmntInd": "true" if any(amendment) else "",
         "AmdmntInfDtls/OrgnlMndtId": amendment.original_reference,
+        "AmdmntInfDtls/OrgnlCdtrSchmeId/Nm": amendment.original_creditor_name,
+        **_describe_scheme("AmdmntInfDtls/OrgnlCdtrSchmeId", amendment.original_creditor_id),
         # SMNDA means "same mandate, new debtor account", at the same bank or at another one.
         "AmdmntInfDtls/OrgnlDbtrAcct/Id/Othr/Id": "SMNDA" if amendment.has_new_account else "",
     }
+    return {f"DrctDbtTx/MndtRltdInf/{path}": text for path, text in details.items()}
+
+
+def _describe_scheme(path: str, creditor_id: str) -> dict[str, str]:
     return {
-        **{f"DrctDbtTx/MndtRltdInf/{path}": text for path, text in details.items()},
-        f"DbtrAgt/{_NO_BIC}": "NOTPROVIDED",
+        f"{path}/Id/PrvtId/Othr/Id": creditor_id,
+        f"{path}/Id/PrvtId/Othr/SchmeNm/Prtry": "SEPA" if creditor_id else "",
     }
 
 
+def _describe_bank(role: str, party: Party, *, is_required: bool) -> dict[str, str]:
+    """Return the BIC of a bank outside the EEA. Within it, banks route by IBAN."""
+    if is_outside_eea(party.iban) and (code := format_bic(party)):
+        return {f"{role}Agt/FinInstnId/BICFI": code}
+    # A transfer omits the payee's bank altogether, because some banks accept only a BIC there.
+    return {f"{role}Agt/FinInstnId/Othr/Id": "NOTPROVIDED"} if is_required else {}
+
+
 def _describe_party(role: str, party: Party) -> dict[str, str]:
-    """Return a party's name, account and structured address; banks reject address lines."""
+    return {
+        f"{role}/Nm": to_latin(party.name),
+        **{f"{role}/PstlAdr/{tag}": text for tag, text in _describe_address(party).items()},
+        f"{role}Acct/Id/IBAN": iban.compact(party.iban),
+    }
+
+
+def _describe_address(party: Party) -> dict[str, str]:
+    """Return a structured address, which needs town and country; banks reject address lines."""
     address = {
         "StrtNm": to_latin(party.street),
         "PstCd": to_latin(party.post_code, 16),
         "TwnNm": to_latin(party.town, 35),
         "Ctry": party.country,
     }
-    if not address["TwnNm"] or not re.fullmatch("[A-Z]{2}", party.country):
-        address = {}  # the address is optional, but needs town and country if present
-    return {
-        f"{role}/Nm": to_latin(party.name),
-        **{f"{role}/PstlAdr/{tag}": text for tag, text in address.items()},
-        f"{role}Acct/Id/IBAN": iban.compact(party.iban),
-    }
+    return address if address["TwnNm"] and re.fullmatch("[A-Z]{2}", party.country) else {}
 
 
 def _add(parent: etree._Element, name: str, texts: Mapping[str, str]) -> etree._Element:

@@ -6,8 +6,9 @@ from collections import Counter, defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, Literal
 
-from gridpact.community.banking.items import Batch, BatchItem
+from gridpact.community.banking.items import Batch, BatchItem, Creditor
 from gridpact.community.database.mandates import MandateVersion, ensure_mandate
+from gridpact.community.database.versions import has_table
 from gridpact.community.invoicing.types import Mandate
 
 if TYPE_CHECKING:
@@ -37,6 +38,14 @@ CREATE TABLE sepa_items (
 ) STRICT;
 CREATE INDEX sepa_items_by_mandate ON sepa_items (mandate_id);
 """
+_CREDITORS = """
+CREATE TABLE IF NOT EXISTS sepa_creditors (
+    batch_id TEXT PRIMARY KEY REFERENCES sepa_batches ON DELETE CASCADE,
+    identifier TEXT NOT NULL,
+    name TEXT NOT NULL
+) STRICT
+"""
+"""Schema of the direct debits' creditors. It is created on first use, as version 0.2 lacks it."""
 
 
 def select_batches(db: Connection) -> list[Batch]:
@@ -49,10 +58,12 @@ def select_batches(db: Connection) -> list[Batch]:
         signed = date.fromisoformat(row["signed"]) if row["signed"] else None
         details = row["route"], row["account"], signed, row["end_to_end_id"] or ""
         items[row["batch_id"]].append(BatchItem(row["reference"], row["cents"], *details))
+    rows = db.execute("SELECT * FROM sepa_creditors") if has_table(db, "sepa_creditors") else ()
+    creditors = {key: Creditor(identifier, name) for key, identifier, name in rows}
     return [
-        Batch(row["id"], date.fromisoformat(row["day"]), tuple(items[row["id"]]), row["file"])
-        for row in db.execute(
-            "SELECT * FROM sepa_batches WHERE state != 'withdrawn' ORDER BY rowid"
+        Batch(key, date.fromisoformat(day), tuple(items[key]), file, creditors.get(key))
+        for key, day, file in db.execute(
+            "SELECT id, day, file FROM sepa_batches WHERE state != 'withdrawn' ORDER BY rowid"
         )
     ]
 
@@ -77,6 +88,10 @@ def insert_batch(db: Connection, batch: Batch, state: BatchState = "written") ->
         "INSERT INTO sepa_batches VALUES (?, ?, ?, ?)",
         (batch.id, str(batch.day), batch.file, state),
     )
+    if creditor := batch.creditor:
+        db.execute(_CREDITORS)
+        values = batch.id, creditor.identifier, creditor.name
+        db.execute("INSERT INTO sepa_creditors VALUES (?, ?, ?)", values)
     for item in batch.items:
         mandate_id = None
         query = "SELECT member_id FROM payment_references WHERE reference = ?"

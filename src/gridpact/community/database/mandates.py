@@ -52,6 +52,19 @@ def select_mandate_versions(db: Connection) -> dict[str, list[MandateVersion]]:
     return dict(versions)
 
 
+def select_debited_mandates(db: Connection) -> dict[str, set[Mandate]]:
+    """Return each member's mandates that banks know from a debit, by gridpact or before it."""
+    debited = defaultdict(set)
+    for member_id, reference, signed in db.execute(
+        "SELECT member_id, reference, signed FROM mandates JOIN members ON members.id = member_id"
+        " WHERE signed <= mandate_last_used OR EXISTS ("
+        "  SELECT 1 FROM sepa_items JOIN sepa_batches ON sepa_batches.id = batch_id"
+        "  WHERE mandate_id = mandates.id AND state != 'withdrawn')"
+    ):
+        debited[member_id].add(Mandate(reference, date.fromisoformat(signed)))
+    return dict(debited)
+
+
 def save_mandates(db: Connection, people: Sequence[Person]) -> None:
     """Make the mandates of `people` the current ones, and keep the earlier versions."""
     db.execute("UPDATE mandates SET is_current = 0")

@@ -10,6 +10,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.mandates import save_mandates, select_mandates
+from gridpact.community.database.versions import has_table
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.invoicing.types import Party
 from gridpact.community.member_types import Holding, Member, Person, key_of
@@ -96,7 +97,7 @@ def select_members(db: Connection) -> list[Person]:
     for row in db.execute("SELECT * FROM metering_points ORDER BY rowid"):
         holdings[row["member_id"]].append(_read_holding(row))
     mandates = select_mandates(db)
-    rows = db.execute("SELECT * FROM sellers") if _has_sellers(db) else ()
+    rows = db.execute("SELECT * FROM sellers") if has_table(db, "sellers") else ()
     sellers = {row["member_id"]: (row["plant_w"], bool(row["is_household"])) for row in rows}
     people = []
     for row in db.execute("SELECT * FROM members ORDER BY position"):
@@ -156,17 +157,13 @@ def save_members(db: Connection, people: Sequence[Person], stored: Sequence[Pers
     _save_sellers(db, people)
 
 
-def _has_sellers(db: Connection) -> bool:
-    return db.execute("SELECT 1 FROM sqlite_schema WHERE name = 'sellers'").fetchone() is not None
-
-
 def _save_sellers(db: Connection, people: Sequence[Person]) -> None:
     rows = [
         (person.id, person.member.plant_w, person.member.is_household)
         for person in people
         if person.member.plant_w or not person.member.is_household
     ]
-    if rows or _has_sellers(db):
+    if rows or has_table(db, "sellers"):
         db.execute(_SELLERS)
         db.execute("DELETE FROM sellers")
         db.executemany("INSERT INTO sellers VALUES (?, ?, ?)", rows)
@@ -182,7 +179,7 @@ def erase_member(db: Connection, member_id: str) -> None:
     )
     db.execute("DELETE FROM metering_points WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM mandates WHERE member_id = ?", (member_id,))
-    if _has_sellers(db):
+    if has_table(db, "sellers"):
         db.execute("DELETE FROM sellers WHERE member_id = ?", (member_id,))
     db.execute(
         "UPDATE sepa_items SET route = ''"

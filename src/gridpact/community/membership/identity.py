@@ -21,12 +21,22 @@ from gridpact.community.member_types import (
     normalize_number,
 )
 from gridpact.community.membership.directory import with_new_key
+from gridpact.community.membership.mandates import renew_reference
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import (
+        Callable,
+        Collection,
+        Hashable,
+        Iterable,
+        Iterator,
+        Mapping,
+        Sequence,
+    )
 
+    from gridpact.community.invoicing.types import Mandate
     from gridpact.community.member_types import Holding
     from gridpact.community.membership.table import TableEntry
 
@@ -38,12 +48,14 @@ def identify_members(
     entries: Sequence[TableEntry],
     office_key: bytes,
     is_number_fixed: Callable[[Person], bool],
+    debited: Mapping[str, Collection[Mandate]],
 ) -> list[Person]:
     """Return all members after reading a table: those of the table in its order, then the rest.
 
     Args:
         office_key: the office's public key, for which the keys of new members are sealed.
         is_number_fixed: tells whether a member's number has appeared on one of its invoices.
+        debited: the mandates that banks know, by member id.
     Raises:
         InputError: the table is ambiguous, lacks a member, or changes or reuses a fixed number.
     """
@@ -60,9 +72,8 @@ def identify_members(
     people = []
     for index, (member, *_) in enumerate(entries):
         if person := matches.get(index):
-            people.append(
-                msgspec.structs.replace(person, member=_fill_omitted(person.member, member))
-            )
+            filled = _fill_omitted(person.member, member, debited.get(person.id, ()))
+            people.append(msgspec.structs.replace(person, member=filled))
         else:
             numbered = member.with_number(member.party.id or next(numbers))
             people.append(with_new_key(Person(f"m{next(ids)}", "", "", numbered), office_key))
@@ -72,13 +83,15 @@ def identify_members(
     ]
 
 
-def _fill_omitted(old: Member, new: Member) -> Member:
+def _fill_omitted(old: Member, new: Member, debited: Collection[Mandate]) -> Member:
     """Fill in the member number and mandate reference that the table leaves out."""
     number = old.party.id if _get_number(new) in {"", _get_number(old)} else new.party.id
+    if new.mandate and new.mandate.reference:
+        return new.with_number(number)
     has_own_reference = old.mandate and old.mandate.reference != old.party.id
     if old.mandate and has_own_reference and new.mandate == replace(old.mandate, reference=""):
         new = replace(new, mandate=old.mandate)
-    return new.with_number(number)
+    return renew_reference(new.with_number(number), debited)
 
 
 def _match_entries(known: Sequence[Person], entries: Sequence[TableEntry]) -> dict[int, Person]:

@@ -5,20 +5,20 @@ from __future__ import annotations
 import hashlib
 from collections import Counter, defaultdict
 from dataclasses import replace
-from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from stdnum import iban
 
-from gridpact.community.banking.attempts import Attempt, sum_underway, trace_attempts
+from gridpact.community.banking.attempts import Attempt, sum_underway
+from gridpact.community.banking.business_days import SUBMISSION_WINDOW, is_too_early
 from gridpact.community.banking.items import Batch, BatchItem
+from gridpact.community.banking.returns import ACCOUNT_GONE
 from gridpact.community.banking.sepa import SepaFiles, write_files
+from gridpact.community.banking.sepa_area import is_outside_sepa
 from gridpact.community.banking.sepa_rules import (
-    ACCOUNT_GONE,
     Order,
     check_community,
     deduct_underway,
-    is_outside_sepa,
     locate,
     make_end_to_end_id,
     schedule,
@@ -26,16 +26,17 @@ from gridpact.community.banking.sepa_rules import (
 from gridpact.community.banking.sepa_xml import PaymentBlock
 from gridpact.community.database.batches import count_withdrawn_items
 from gridpact.community.database.connection import read_database
-from gridpact.community.database.mandates import select_mandate_versions
+from gridpact.community.database.mandates import select_debited_mandates, select_mandate_versions
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.mandates import reuses_reference
 from gridpact.community.office import SETTINGS
 from gridpact.community.payments.balances import (
     account_items,
     payable_items,
-    payments_of,
     read_owners,
     to_replace,
 )
+from gridpact.community.payments.debit_history import DebitHistory
 from gridpact.community.periods.documents import community_of
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, Money
@@ -51,8 +52,6 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Member
     from gridpact.community.office import Office
 
-MAX_LEAD_TIME = timedelta(days=14)
-"""Longest time before its collection date at which SEPA allows a direct debit to be submitted."""
 RETRIES = {"AM04": 2, "MS03": 1, "ED05": 1}
 """How often a returned amount is sent again, by reason: insufficient funds; no reason given, which
 is how German and Austrian banks often report insufficient funds; and a failed settlement between
@@ -68,14 +67,15 @@ def plan_files(office: Office, batches: Sequence[Batch], now: datetime) -> SepaF
         InputError: the community's own data are wrong.
     """
     community, items = community_of(office), account_items(office)
-    attempts = trace_attempts(batches, payments_of(office))
-    orders, problems = _make_orders(office, attempts)
+    debits = DebitHistory(office, batches)
+    attempts = debits.attempts
+    orders, problems = _make_orders(office, debits)
     held = to_replace(office)
     problems += _explain_cancelled(items, attempts, held)
     if not office.settings.general_profile.sepa or is_outside_sepa(community.iban):
         manual = _list_manual_payments(orders, office.settings.currency)
         return SepaFiles(b"", b"", (), (*manual, *problems))
-    transactions, rejected = schedule(orders, now.date(), RETRIES)
+    transactions, rejected = schedule(community, orders, now.date(), RETRIES)
     check_community(community, transactions)
     problems = rejected + problems
     if office.settings.payout_after_collection:
@@ -86,12 +86,13 @@ def plan_files(office: Office, batches: Sequence[Batch], now: datetime) -> SepaF
     return write_files(community, blocks, now, problems + early)
 
 
-def _make_orders(office: Office, attempts: Attempts) -> tuple[list[Order], list[Problem]]:
+def _make_orders(office: Office, debits: DebitHistory) -> tuple[list[Order], list[Problem]]:
     """Give each payable item its member's current account, holder, address and mandate."""
     members = {person.id: person.member for person in read_people(office.folder)}
-    owners = read_owners(office)
+    owners, attempts = read_owners(office), debits.attempts
     with read_database(office.folder) as db:
         versions, withdrawn = select_mandate_versions(db), count_withdrawn_items(db)
+        debited = select_debited_mandates(db)
     by_member: Attempts = defaultdict(list)
     first_use: dict[str, tuple[str, str]] = {}
     for reference, earlier in attempts.items():
@@ -126,6 +127,11 @@ def _make_orders(office: Office, attempts: Attempts) -> tuple[list[Order], list[
                 problems.append(Problem(locate(item), text))
                 continue
             history = _list_mandate_uses(member, versions.get(member_id, ()), history)
+            uses = [attempt for attempt in history if attempt.item.iban in {"", account}]
+            if question := debits.ask_for_reason(item, uses):
+                if question not in problems:
+                    problems.append(question)
+                continue
         else:
             history = [
                 attempt
@@ -135,10 +141,14 @@ def _make_orders(office: Office, attempts: Attempts) -> tuple[list[Order], list[
         # Only a deliberate repetition is counted, so only that gets a new id.
         number = len(earlier) + withdrawn[item.reference] + 1
         end_to_end_id = make_end_to_end_id(item.reference, f"-R{number}" if number > 1 else "")
-        holder = member.account_holder
-        orders.append(
-            Order(item=item, history=history, end_to_end_id=end_to_end_id, account_holder=holder)
+        order = Order(
+            item=item,
+            history=history,
+            end_to_end_id=end_to_end_id,
+            account_holder=member.account_holder,
+            reuses_reference=reuses_reference(member, debited.get(member_id, ())),
         )
+        orders.append(order)
     return orders, problems
 
 
@@ -256,7 +266,7 @@ def _hold_early_debits(
     ready = []
     early: Counter[date] = Counter()
     for transaction in transactions:
-        if transaction.sequence and transaction.day > today + MAX_LEAD_TIME:
+        if transaction.sequence and is_too_early(transaction.day, today):
             early[transaction.day] += 1
         else:
             ready.append(transaction)
@@ -268,7 +278,7 @@ def _hold_early_debits(
             "{count} direct debits are held back, as banks accept none more than 14 days ahead. "
             "Write the files again from {day}.",
             count=count,
-            day=day - MAX_LEAD_TIME,
+            day=day - SUBMISSION_WINDOW,
         )
         problems.append(Problem(Message("Due on {day}", day=day), text))
     return ready, problems

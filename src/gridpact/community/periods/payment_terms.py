@@ -1,4 +1,4 @@
-"""The settings that change how a member's documents are paid: netting, and later payouts."""
+"""How and when a member's documents are paid: netting, later payouts and business days."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from gridpact.community.banking.business_days import choose_execution_day
 from gridpact.community.invoicing.types import SetOff
 
 if TYPE_CHECKING:
@@ -32,13 +33,16 @@ def apply_payment_terms(documents: Sequence[Document], settings: Settings) -> li
                 replace(first, set_off=SetOff(second.number, cents)),
                 replace(second, set_off=SetOff(first.number, cents)),
             ]
-    if settings.payout_after_collection:
-        return [
-            replace(document, due=document.due + PAYOUT_DELAY)
-            if document.due_cents
-            and not document.is_direct
-            and (document.kind == "invoice") == (document.due_cents < 0)
-            else document
-            for document in documents
-        ]
-    return documents
+    return [_set_due_date(document, settings) for document in documents]
+
+
+def _set_due_date(document: Document, settings: Settings) -> Document:
+    """Announce a direct debit or a payout for the day that its SEPA file can have."""
+    if document.is_direct or not document.due_cents:
+        return document
+    due, is_payout = document.due, (document.kind == "invoice") == (document.due_cents < 0)
+    if is_payout and settings.payout_after_collection:
+        due += PAYOUT_DELAY
+    if document.uses_sepa and (is_payout or document.mandate):
+        due = choose_execution_day(due, document.issued, is_debit=not is_payout)
+    return replace(document, due=due)

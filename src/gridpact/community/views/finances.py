@@ -15,8 +15,9 @@ from gridpact.community.database.connection import read_database
 from gridpact.community.database.reminders import Reminder, select_reminders
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.database.versions import read_version
-from gridpact.community.payments.balances import booked_until, dues, entries_of
+from gridpact.community.payments.balances import batches_of, booked_until, dues, entries_of
 from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.debit_history import DebitHistory, UnclearReturn
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.cash_flow import Flows, sum_flows
 from gridpact.community.views.books.entries import EntryRow, list_entries
@@ -123,6 +124,11 @@ class Finances:
             return files_for_bank(self.office, datetime.combine(self.today, time()))
         except InputError as error:
             return SepaFiles(b"", b"", (), tuple(error.problems))
+
+    @cached_property
+    def unclear_returns(self) -> dict[str, UnclearReturn]:
+        """The returned direct debits whose statement has no known reason, by entry."""
+        return DebitHistory(self.office, batches_of(self.office)).unclear
 
     @cached_property
     def open_amounts(self) -> list[OpenAmount]:

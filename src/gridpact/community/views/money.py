@@ -16,11 +16,13 @@ from gridpact.community.payments.balances import (
     unconfirmed_refunds,
 )
 from gridpact.community.payments.batches import find_batches
+from gridpact.community.payments.debit_history import UNKNOWN_REASON
 from gridpact.community.payments.direct import DirectItem, read_direct_items
 
 __all__ = [
     "CHOICES",
     "FOLDER",
+    "UNKNOWN_REASON",
     "Account",
     "DirectItem",
     "Due",

@@ -128,7 +128,8 @@ def test_a_return_that_ends_the_mandate_also_stops_later_invoices(reason: str) -
     stopped = collect_july(reason)
     assert not stopped.batches
     assert [reason in problem.message for problem in stopped.left_out] == [True, True]
-    renewed = collect_july(reason, mandate=mandate(1, date(2026, 6, 20)))
+    assert not collect_july(reason, mandate=mandate(1, date(2026, 6, 20))).batches  # old reference
+    renewed = collect_july(reason, mandate=mandate(2, date(2026, 6, 20)))
     assert texts(checked(renewed.collection), "SeqTp") == ["FRST"]
 
 
@@ -142,6 +143,55 @@ def test_a_new_account_under_the_same_mandate_is_an_amendment() -> None:
     assert (texts(root, "SeqTp"), texts(root, "AmdmntInd")) == (["RCUR"], ["true"])
     assert root.findtext(".//{*}OrgnlDbtrAcct/{*}Id/{*}Othr/{*}Id") == "SMNDA"
     assert not texts(checked(collect_july(None).collection), "AmdmntInd")
+
+
+@pytest.mark.parametrize("is_stored", [True, False])
+def test_another_creditor_is_an_amendment_also_after_a_batch_of_version_0_2(
+    is_stored: bool,
+) -> None:
+    june = document("R-1", member(1), 4210, mandate=mandate(1))
+    july = document("R-2", member(1), 800, mandate=mandate(1))
+    (batch,) = files([june]).batches
+    assert batch.creditor
+    batch = batch if is_stored else replace(batch, creditor=None)
+    successor = replace(COMMUNITY, creditor_id="AT88ZZZ00000000001")
+    root = checked(sepa_files(successor, [june, july], [], [batch], CREATED).collection)
+    original = root.findtext(".//{*}OrgnlCdtrSchmeId/{*}Id/{*}PrvtId/{*}Othr/{*}Id")
+    assert original == COMMUNITY.creditor_id
+
+
+SWISS = {"iban": "CH9300762011623852957", "bic": "ubsw chzh 80a"}
+
+
+@pytest.mark.parametrize(
+    ("own", "changes", "is_debited", "is_paid"),
+    [
+        ({}, SWISS, True, True),
+        ({}, SWISS | {"bic": ""}, False, False),
+        ({}, SWISS | {"bic": "UBS"}, False, False),
+        ({}, SWISS | {"street": ""}, False, True),
+        ({"town": ""}, SWISS, True, False),
+        (SWISS, {}, True, True),
+        (SWISS, {"town": ""}, False, True),
+        ({}, {"town": "", "bic": "COBADEFFXXX"}, True, True),
+    ],
+)
+def test_outside_the_eea_a_payment_has_the_bic_and_the_payers_address(
+    own: dict[str, str], changes: dict[str, str], is_debited: bool, is_paid: bool
+) -> None:
+    who = member(1, **changes)
+    documents = [
+        document("R-1", who, 4210, mandate=mandate(1)),
+        document("G-1", who, 500, kind="self_billed"),
+    ]
+    result = sepa_files(replace(COMMUNITY, **own), documents, [], [], CREATED)
+    assert (bool(result.collection), bool(result.payout)) == (is_debited, is_paid)
+    assert len(result.left_out) == 2 - is_debited - is_paid
+    is_abroad = "iban" in own | changes
+    for xml in filter(None, (result.collection, result.payout)):
+        root = checked(xml)
+        assert texts(root, "BICFI") == (["UBSWCHZH80A"] if is_abroad else [])
+        assert bool(root.findtext(".//{*}Dbtr/{*}PstlAdr/{*}StrtNm")) >= is_abroad
 
 
 def test_an_account_outside_the_sepa_area_is_left_out() -> None:

@@ -28,7 +28,7 @@ def read(tmp_path_factory):
     def read_table(known, rows, *, is_invoiced=True):
         path.write_text(HEAD + rows, "utf-8")
         entries = read_members(path).entries
-        return identify_members(known, entries, OFFICE_KEY, lambda _: is_invoiced)
+        return identify_members(known, entries, OFFICE_KEY, lambda _: is_invoiced, {})
 
     return read_table
 

@@ -128,7 +128,7 @@ def test_a_mandate_of_another_program_lives_on_from_its_last_use(june):
 @pytest.mark.parametrize(
     ("reason", "change", "sequences"),
     [
-        ("MD01", ("10.01.2026", "25.07.2026"), ["FRST", "RCUR"]),
+        ("MD01", ("M-1;10.01.2026", "M-2;25.07.2026"), ["FRST", "RCUR"]),
         ("AC04", (ADA_IBAN, NEW_IBAN), ["RCUR", "RCUR"]),
     ],
 )

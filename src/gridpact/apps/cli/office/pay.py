@@ -70,6 +70,14 @@ def pay(
         list[str] | None,
         typer.Option("--write-off", metavar="INVOICE", help="Write off a remainder of up to 1.00."),
     ] = None,
+    reason: Annotated[
+        str | None,
+        typer.Option(
+            "--reason",
+            metavar="ID=CODE",
+            help="Enter the reason of a returned direct debit that has none, such as E17=AM04.",
+        ),
+    ] = None,
     missing: Annotated[
         Path | None,
         typer.Option("--not-at-bank", help="Withdraw a SEPA file that was lost or rejected."),
@@ -107,10 +115,10 @@ def pay(
     from gridpact.community.views.money import unconfirmed_refunds
 
     books = bool(files or meant or ignored or duplicates)
-    if sum(map(bool, (books, undone, refunds, waived, missing, list_open, list_all))) > 1:
+    if sum(map(bool, (books, undone, refunds, waived, reason, missing, list_open, list_all))) > 1:
         text = (
             "Give either a statement or a decision, or one of --undo, --refund, --write-off, "
-            "--not-at-bank, --unmatched and --list."
+            "--reason, --not-at-bank, --unmatched and --list."
         )
         raise InputError([Problem("pay", text)])
     data: dict[str, object]
@@ -144,6 +152,8 @@ def pay(
             items = runner.run(payments.ConfirmRefunds(refunds)).result
             data = {"refunds": [output.encode_item(item) for item in items]}
             lines = [*_make_printer(office).format_confirmations(items)]
+        elif reason:
+            data, lines = _enter_reason(runner, reason)
         elif missing:
             data, lines = _withdraw_file(runner, missing.name)
         else:
@@ -218,6 +228,14 @@ def _create_files(runner: Runner) -> Output:
         "unmatched_count": next(counts, 0),
     }
     return data, lines
+
+
+def _enter_reason(runner: Runner, value: str) -> Output:
+    from gridpact.community.actions.returns import EnterReturnReason
+
+    entry, _, code = value.partition("=")
+    summary = str(runner.run(EnterReturnReason(entry, code)).summary)
+    return {"summary": summary}, [summary]
 
 
 def _withdraw_file(runner: Runner, file: str) -> Output:

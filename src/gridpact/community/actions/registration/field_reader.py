@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import TypeVar
 
-from gridpact.community.banking.sepa_rules import is_outside_sepa
+from gridpact.community.banking.sepa_area import is_outside_sepa
 from gridpact.community.mail_server import address_of
 from gridpact.community.member_types import Holding, Member, key_of
 from gridpact.community.membership.fields import (

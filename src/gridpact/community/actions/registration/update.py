@@ -18,6 +18,7 @@ from gridpact.community.membership.directory import read_people, write_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.membership.identity import identify_members
 from gridpact.community.membership.keys import key_changes
+from gridpact.community.membership.mandates import read_debited_mandates
 from gridpact.community.membership.recovery import recover_members
 from gridpact.community.membership.table import read_members
 from gridpact.community.modes.lookup import get_mode
@@ -199,7 +200,8 @@ def identify_entries(
         return (person.id, person.member.party.id) in list_printed_numbers()
 
     entries = list(map(get_mode(office).complete_entry, entries))
-    people = identify_members(known, entries, office.public_key, is_number_fixed)
+    debited = read_debited_mandates(office.folder)
+    people = identify_members(known, entries, office.public_key, is_number_fixed, debited)
     return recover_members(office, {person.id for person in known}, people)
 
 

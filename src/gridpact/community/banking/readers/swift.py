@@ -19,6 +19,7 @@ from gridpact.community.banking.readers.options import (
     reference_or_empty,
     rejection,
 )
+from gridpact.community.banking.returns import GERMAN_REASONS
 from gridpact.core.errors import InputError, shown
 from gridpact.core.text.translation import Message
 
@@ -28,11 +29,6 @@ _SLASH_CODES = re.compile(
 )
 _GERMAN_RETURNS = {"109", "159"}
 """Transaction codes of a returned direct debit and a returned transfer."""
-_GERMAN_REASONS = {
-    "901": "AC01", "902": "AC04", "903": "AC06", "906": "AM04", "909": "MD01", "912": "MD06",
-    "913": "MD07",
-}  # fmt: skip
-"""ISO 20022 return reasons by the text key extension in subfield 34."""
 
 
 @dataclass(slots=True)
@@ -160,6 +156,7 @@ def _read_entry(field: _Field, details: list[_Field]) -> BankRow:
 def _german_details(data: dict[str, Any], narrative: str) -> dict[str, str]:
     """Extract the values of a field 86 with numbered subfields, such as `166?00...?20...`."""
     is_return = data["transaction_code"] in _GERMAN_RETURNS
+    number = (data.get("return_debit_notes") or "").strip() if is_return else ""
     values = {
         "name": data.get("applicant_name"),
         "iban": data.get("applicant_iban") or data.get("gvc_applicant_iban"),
@@ -167,7 +164,7 @@ def _german_details(data: dict[str, Any], narrative: str) -> dict[str, str]:
         "end_to_end_id": _german_reference(narrative, "EREF"),
         "mandate_id": _german_reference(narrative, "MREF"),
         "batch_id": _german_reference(narrative, "KREF"),
-        "reason": _GERMAN_REASONS.get(data.get("return_debit_notes") or "") if is_return else "",
+        "reason": GERMAN_REASONS.get(number, number),
     }
     return {key: reference_or_empty(value) for key, value in values.items()}
 

@@ -60,6 +60,13 @@ def test_reads_all_statements_of_a_file(tmp_path):
 
 
 @pytest.mark.parametrize(
+    ("subfield", "reason"), [("?34914", "MS03"), ("?34918", "SL01"), ("?34999", "999"), ("", "")]
+)
+def test_a_german_return_reason_is_translated_or_kept(tmp_path, subfield, reason):
+    assert read(tmp_path, STATEMENT.replace("?34906", subfield)).rows[1].reason == reason
+
+
+@pytest.mark.parametrize(
     ("old", "new", "error"),
     [
         ("CR2,30", "CR2,31", ":10: The opening balance"),

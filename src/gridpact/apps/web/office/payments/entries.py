@@ -32,6 +32,7 @@ from gridpact.community.actions.entries import CategorizeEntry, ReverseEntry
 from gridpact.community.actions.payments import (
     UndoBookings,
 )
+from gridpact.community.actions.returns import EnterReturnReason
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -41,6 +42,19 @@ _FILTERS: dict[str, tuple[Message, Callable[[ListedEntry], bool]]] = {
     "other": (Message("Other income and costs"), lambda entry: entry.group == "other"),
     "excluded": (Message("Not in the books"), lambda entry: entry.group == "excluded"),
 }
+_STOPS_DEBITS = Message("No more debits until the member has a new mandate or IBAN.")
+_RETURN_REASONS = (
+    ("AM04", Message("Insufficient funds"), Message("The amount is debited up to twice more.")),
+    ("MS03", Message("The bank gives no reason"), Message("The amount is debited once more.")),
+    (
+        "MD06",
+        Message("The member objected to this debit"),
+        Message("The amount is not debited again, but later invoices are."),
+    ),
+    ("AC04", Message("The account is closed"), _STOPS_DEBITS),
+    ("AC06", Message("The account is blocked for direct debits"), _STOPS_DEBITS),
+    ("MD01", Message("There is no valid mandate"), _STOPS_DEBITS),
+)
 
 
 @get("/payments/entries", sync_to_thread=True)
@@ -96,6 +110,17 @@ def save_category(request: WebRequest, label: FromPath[str]) -> Response[Any]:
     return render_entry(request, label, form)
 
 
+@post("/payments/entries/{label:str}/reason", sync_to_thread=True)
+def save_return_reason(request: WebRequest, label: FromPath[str]) -> Response[Any]:
+    """Enter the reason of a returned direct debit."""
+    form = get_form(request)
+    if reason := form.values.get("reason"):
+        message = perform(request, EnterReturnReason(label, reason)).summary
+        return redirect(request, f"{PATH}/files", message)
+    form.reject("reason", Message("Choose one of the options."))
+    return render_entry(request, label, form)
+
+
 def render_entry(request: WebRequest, label: str, form: Form | None = None) -> Response[str]:
     """Render an entry's page, with a rejected form if there is one."""
     finances = get_finances(request)
@@ -108,6 +133,7 @@ def render_entry(request: WebRequest, label: str, form: Form | None = None) -> R
         raise NotFoundException
     query = (form.values if form else request.query_params).get("q", "").strip()
     suggestions = suggest(finances, [stored]) if stored else []
+    unclear = finances.unclear_returns.get(stored.label) if stored and entry.cents < 0 else None
     return render(
         request,
         "office/payments/entry.html",
@@ -120,6 +146,8 @@ def render_entry(request: WebRequest, label: str, form: Form | None = None) -> R
         items=search_items(finances, entry.cents, query) if suggestions else [],
         takes_category=bool(other and other.state not in {"reversed", "possible_duplicate"}),
         form=form or fill_category(other),
+        reason_form=unclear and (form or Form({"reason": unclear.answer})),
+        reasons=_RETURN_REASONS,
         category_fields=describe_category_fields(finances),
     )
 

@@ -18,10 +18,11 @@ from gridpact.community.actions.payments import (
     CreateBankFiles,
     WithdrawBankFile,
     check_unmatched_entries,
+    list_left_out,
 )
 from gridpact.community.actions.types import compute_digest
 from gridpact.community.views.finances import Finances
-from gridpact.community.views.money import FOLDER, batches_of, find_batches
+from gridpact.community.views.money import FOLDER, UNKNOWN_REASON, batches_of, find_batches
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -77,6 +78,7 @@ def show_files(request: WebRequest) -> Response[str]:
             "payouts": (Message("Payouts"), lambda row: row[3].cents < 0),
         },
     )
+    left_out = finances.next_files.left_out
     return render(
         request,
         "office/payments/files.html",
@@ -86,6 +88,8 @@ def show_files(request: WebRequest) -> Response[str]:
         payouts=[-item.cents for *_, item in payments if item.cents < 0],
         files=_list_files(finances),
         preview=compute_digest(batches),
+        left_out=[problem for problem in left_out if problem.code != UNKNOWN_REASON],
+        questions=list_left_out(problem for problem in left_out if problem.code == UNKNOWN_REASON),
         unmatched=check_unmatched_entries(finances.office),
     )
 

@@ -28,6 +28,7 @@ def build_part(_: Community) -> Part:
             entries.show_entry,
             entries.undo_entry,
             entries.save_category,
+            entries.save_return_reason,
             files.show_files,
             files.create_files,
             files.download_file,

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.views.finances import Finances, read_finances
+from gridpact.community.views.money import UNKNOWN_REASON
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -73,6 +74,18 @@ def _list_bank_tasks(finances: Finances) -> Iterator[Task]:
             ),
             Message("Match payments"),
             f"{PATH}/unmatched",
+            "bank",
+        )
+    if count := sum(problem.code == UNKNOWN_REASON for problem in finances.next_files.left_out):
+        yield Task(
+            Message(
+                "{count} direct debit was returned for an unknown reason",
+                "{count} direct debits were returned for an unknown reason",
+                count=count,
+            ),
+            Message("These members are not debited until you enter the reason."),
+            Message("Enter the reason"),
+            f"{PATH}/files",
             "bank",
         )
     if batches := finances.next_files.batches:
