@@ -40,7 +40,7 @@ def test_a_restored_folder_writes_the_same_ids_on_another_day(june):
     restored = copy_office(june)
     first, again = Run(june, 7, 3), Run(restored, 9, 20)
     assert first.ids == again.ids
-    assert again.texts("ReqdColltnDt") == ["2026-09-26"]
+    assert again.texts("ReqdColltnDt") == ["2026-09-28"]
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,7 @@ def test_a_file_that_a_crash_left_unwritten_has_only_what_is_still_open(june, mo
     crash(monkeypatch, june, "write_atomically")
     book_entries(june, "2026-07-18", entries[:1])  # Ada transfers the amount herself
     run = Run(june, 7, 20)
-    assert (run.entries(), run.texts("ReqdColltnDt")) == (entries[1:], ["2026-07-26"])
+    assert (run.entries(), run.texts("ReqdColltnDt")) == (entries[1:], ["2026-07-27"])
 
 
 def test_a_withdrawn_file_is_written_again_with_new_ids_and_what_is_open(june):

@@ -124,10 +124,10 @@ def test_the_seller_gets_only_what_was_collected(market):
     book_day(market, 17, [(288, reference_of(market, ADA_TO_SOL), "DE89370400440532013000")])
     pay_cash(market, BEN_TO_SOL, 100)
     check_books(market, Ben=92, Sol=-388)
-    run = Run(market, 12, 19)
+    run = Run(market, 12, 18)
     assert run.entries("payout") == [(-388, SOL, SOL_IBAN)]
-    assert not Run(market, 12, 19).written
-    book_day(market, 19, run.entries("payout"))
+    assert not Run(market, 12, 18).written
+    book_day(market, 18, run.entries("payout"))
     pay_cash(market, BEN_TO_SOL, 92, day=20)
     assert figures(market, "m5") == (
         {ADA_TO_SOL: (288, 288, 288, 0), BEN_TO_SOL: (192, 192, 100, 0)},
@@ -166,7 +166,7 @@ def test_a_sellers_repayment_does_not_stop_later_payouts(market):
 
 def test_a_returned_payout_is_owed_again_and_not_repeated(market):
     pay_cash(market, BEN_TO_SOL, 96, day=4)
-    assert pay_out(market, 5) == [96]
+    assert pay_out(market, 4) == [96]
     pay_cash(market, BEN_TO_SOL, 96)
     payout = Run(market, 12, 18).entries("payout")  # Only its id differs from the first one.
     book_day(market, 18, payout)

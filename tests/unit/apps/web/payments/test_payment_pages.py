@@ -11,7 +11,7 @@ import pytest
 from pypdf import PdfReader
 from tests.support.community_folder import set_email
 from tests.support.mail_server import MailServer
-from tests.support.sepa_office import BEN_IBAN, close_month, configure
+from tests.support.sepa_office import BEN_IBAN, Run, book_entries, close_month, configure
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 from tests.unit.apps.web.payments.conftest import TODAY, read_journal, sum_account, write_statement
 from tests.unit.community.banking.test_sepa import checked
@@ -213,6 +213,20 @@ def test_sepa_files_are_created_once_and_can_be_withdrawn(office, june):
     assert "To collect €0.96" in withdrawn
     for path in (f"{file}/lost", f"{PATH}/files/office.sqlite", f"{PATH}/entries/E9"):
         assert office.get(path).status_code == 404
+
+
+def test_a_return_without_a_reason_is_a_question_until_it_is_answered(june, tmp_path):
+    book_entries(Office.open(june), "2026-07-17", Run(Office.open(june), 7, 3).entries())
+    question = 'data-finding="return_reason_unknown"'
+    with clicking(june, today=TODAY) as office:
+        import_rows(office, tmp_path, ("2026-0001", "-0,96"))
+        files = office.get(f"{PATH}/files").text
+        assert question in files
+        entry = office.get(re.search(r'href="([^"]+)#reason"', files)[1])
+        assert press(office, entry, "Save the reason").status_code == 422
+        answered = press(office, entry, "Save the reason", reason="AM04")
+        assert question not in answered.text
+        assert "To collect €0.96" in words_of(answered)
 
 
 def test_reminders_are_previewed_printed_and_sent_once_but_not_in_the_demo(june):
