@@ -294,9 +294,18 @@ class MarketSequence(Sequence):
     def sum_open(self, is_counted):
         """Add what the organiser owes each seller: the paid part of its invoices."""
         amounts = super().sum_open(is_counted)
-        for (seller, reference), cents in self.sum_invoiced(self.list_booked()).items():
-            amounts[self.sales_references[seller]] -= cents - max(amounts[reference], 0)
+        for seller, cents in self.sum_collected(amounts).items():
+            amounts[self.sales_references[seller]] -= cents
         return amounts
+
+    def sum_collected(self, amounts):
+        """Return by seller what was invoiced, less each buyer's debt and what was written off."""
+        invoiced, collected = self.sum_invoiced(self.list_booked()), Counter()
+        for references in self.group_by_account().values():
+            if keys := [key for key in invoiced if key[1] in references]:
+                cents = sum(invoiced[key] - self.written_off[key[1]] for key in keys)
+                collected[keys[0][0]] += cents - max(0, sum(amounts[name] for name in references))
+        return collected
 
     def check_energy(self, last_day):
         """Every Wh is billed once, by its seller and at the price of its day. Fees are apart."""
@@ -361,24 +370,29 @@ class MarketSequence(Sequence):
         balance = sum(entry.cents for entry in self.entries if entry.day <= self.read_until)
         assert (accounts.pop("bank", 0), accounts.pop("cash", 0)) == (balance, self.cash.total())
         assert accounts.pop("members", 0) == amounts.total(), "members' balances differ"
-        uncollected = [max(amounts[ref], 0) for _, ref in self.sum_invoiced(self.list_booked())]
-        assert accounts.pop("sellers", 0) == -sum(uncollected), "sellers' claims differ"
+        claims, received = self.sum_invoiced(self.list_booked()), self.sum_collected(amounts)
+        lost_cents = sum(self.written_off[reference] for _, reference in claims)
+        uncollected_cents = claims.total() - lost_cents - received.total()
+        assert accounts.pop("sellers", 0) == -uncollected_cents, "sellers' claims differ"
         fees = [self.sum_owed(doc) for doc in self.documents.values() if not self.find_seller(doc)]
-        assert accounts.total() == -sum(fees), "revenue other than fees"
+        lost_fees_cents = self.written_off.total() - lost_cents
+        assert accounts.total() == lost_fees_cents - sum(fees), "revenue other than fees"
         assert not accounts["energy_sales"], "revenue other than fees"
 
-        invoiced, received = Counter(), Counter()
+        self.check_accounts()
+        invoiced = Counter()
         for (seller, reference), cents in self.sum_invoiced(self.documents.values()).items():
             invoiced[seller] += cents
-            if reference in amounts:
-                received[seller] += cents - max(amounts[reference], 0)
             received[seller] += self.paid_directly[reference]
         paid_out = super().sum_open(lambda entry: entry.day <= self.read_until)
         statements = {item.seller: item for item in compute_sales_statements(office, "2026")}
         for seller, cents in invoiced.items():
             statement = statements[self.people[seller].id]
-            shown = statement.total("total_cents"), statement.total("received_cents")
-            assert shown == (cents, received[seller]), "statement differs"
+            assert statement.total("total_cents") == cents, "statement differs"
+            # A credit that cannot be set off yet counts as going back to its buyer.
+            missing_cents = received[seller] - statement.total("received_cents")
+            is_at_rest = self.is_at_rest({name for number, name in claims if number == seller})
+            assert missing_cents == 0 if is_at_rest else missing_cents >= 0, "statement differs"
             assert statement.held_cents == -amounts[self.sales_references[seller]]
             assert statement.total("paid_out_cents") == paid_out[self.sales_references[seller]]
 
@@ -424,7 +438,7 @@ class MarketSequence(Sequence):
         events += [self.write_sepa_files, self.read_statement, self.pay_directly] * 3
         events += [self.transfer, self.return_debit, self.cancel_document, self.pay_cash] * 2
         closing = [self.close_next_month] if self.closed_months < 3 else []
-        return [*events, *closing, self.correct_readings]
+        return [*events, *closing, self.correct_readings, self.write_off]
 
 
 if __name__ == "__main__":

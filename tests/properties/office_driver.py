@@ -11,7 +11,7 @@ import shutil
 import sys
 import tempfile
 import traceback
-from collections import Counter
+from collections import Counter, defaultdict
 from contextlib import ExitStack
 from dataclasses import replace
 from datetime import UTC, date, datetime, time, timedelta
@@ -30,7 +30,7 @@ from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.payments import BookPayments, RecordCashPayment
+from gridpact.community.actions.payments import BookPayments, RecordCashPayment, WriteOff
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.registration.editing import plan_edit
 from gridpact.community.actions.registration.update import apply_update, update_of
@@ -41,7 +41,12 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.fields import format_member
 from gridpact.community.membership.sites import Site
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.payments.balances import dues, entries_of, unconfirmed_refunds
+from gridpact.community.payments.balances import (
+    account_items,
+    dues,
+    entries_of,
+    unconfirmed_refunds,
+)
 from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.imports import undo_import
@@ -92,6 +97,10 @@ class Sequence:
         self.read_until = date.min
         self.cash = Counter()
         """Cents that members paid in cash, by reference."""
+        self.written_off = Counter()
+        """Cents that were written off, by reference."""
+        self.released = set()
+        """The references whose payout the treasurer has confirmed at some time."""
         self.uploaded_files, self.mandates, self.returned = set(), {}, []
         self.seed = seed
         self.set_up()
@@ -310,8 +319,13 @@ class Sequence:
     def write_sepa_files(self):
         if self.rng.random() < 0.5:
             refunds = list(unconfirmed_refunds(Office.open(self.folder)))
+            if self.rng.random() < 0.3:
+                amounts = account_items(Office.open(self.folder))
+                refunds = [item.reference for item in amounts if item.open_cents < 0]
             self.run(lambda office: bookings.confirm_refunds(office, refunds))
+            self.released.update(refunds)
         self.run(lambda office: prepare(office, datetime.combine(self.today, time(9), UTC)))
+        known = len(self.entries)
         for path in sorted(set(self.folder.glob("payments/*.xml")) - self.uploaded_files):
             self.uploaded_files.add(path)
             for batch in model.read_sepa_file(path.read_bytes()):
@@ -320,13 +334,22 @@ class Sequence:
                     self.check_order(transaction)
                 # The bank executes nothing in the past, which a statement may have covered.
                 self.entries.append(replace(batch, day=max(batch.day, self.today + timedelta(1))))
+        for entry in self.entries[known:]:
+            for transaction in entry.transactions:
+                if transaction.cents < 0 and self.released.isdisjoint(transaction.parts):
+                    self.check_no_arrears(transaction.iban)
         self.today += timedelta(days=self.rng.choice([1, 16]))
 
     def transfer(self):
-        """Let a member pay an invoice: exactly, in part, too much, or a second time."""
+        """Let a member pay an invoice: exactly, in part, too much, twice or by a wrong name."""
         if invoices := [doc for doc in self.list_booked() if self.sum_owed(doc) > 0]:
             invoice = self.rng.choice(invoices)
             cents = max(1, self.sum_owed(invoice) + self.rng.choice([0, 0, -50, 70]))
+            if self.rng.random() < 0.4:
+                member = self.find_member(invoice)
+                named = self.rng.choice([d for d in invoices if self.find_member(d) == member])
+                self.counts["wrong references"] += named["reference"] != invoice["reference"]
+                invoice = named
             reference, iban = invoice["reference"], self.find_member(invoice).iban
             text = self.rng.choice([reference, f"Rechnung {invoice['number']}"])
             payment = Transaction(cents, iban, text, parts={reference: cents})
@@ -352,6 +375,26 @@ class Sequence:
             else:
                 self.cash[reference] += cents if due.cents > 0 else -cents
             self.counts["cash payments"] += 1
+
+    def write_off(self):
+        """Give up what is open on a document, and sometimes undo that."""
+        amounts = list(dues(Office.open(self.folder)))
+        held = {due.item.reference for due in amounts if due.sent or due.waits_for}
+        free = [due for due in amounts if due.item.reference not in held]
+        if free := [due for due in free if not due.item.is_sales_account]:
+            due = self.rng.choice(free)
+            reference = due.item.reference
+            [entry] = self.request(
+                lambda office: bookings.write_off(office, [reference], self.key, self.today),
+                WriteOff([reference]),
+            )
+            open_cents = self.sum_open(lambda entry: entry.day <= self.read_until)[reference]
+            assert 0 < entry.row.cents / open_cents <= 1, "more was written off than is open"
+            if self.rng.random() < 0.3:
+                self.run(lambda office: bookings.undo(office, [entry.label], self.key))
+            else:
+                self.written_off[reference] += entry.row.cents
+            self.counts["write-offs"] += 1
 
     def return_debit(self):
         executed = [entry for entry in self.entries if entry.batch and entry.day < self.today]
@@ -452,6 +495,7 @@ class Sequence:
             for transaction in entry.transactions:
                 amounts.subtract(transaction.parts)
         amounts.subtract(self.cash)
+        amounts.subtract(self.written_off)
         return amounts
 
     def read_documents(self):
@@ -507,6 +551,55 @@ class Sequence:
         transaction.parts = parts if len(parts) > 1 else dict.fromkeys(parts, transaction.cents)
         self.counts["debits" if transaction.cents > 0 else "payouts"] += 1
 
+    def check_no_arrears(self, iban):
+        """A member who is paid keeps enough credit to cover all that is overdue or returned."""
+        booked = self.sum_open(lambda entry: entry.day <= self.read_until)
+        sent = self.sum_open(lambda entry: entry.batch or entry.day <= self.read_until)
+        read = (entry for entry in self.entries if entry.day <= self.read_until)
+        returned = {name for e in read for t in e.transactions if t.reason for name in t.parts}
+        cancelled = {document["reference"] for document in self.find_unreplaced()}
+        due_days = {
+            document["reference"]: date.fromisoformat(document["due"])
+            for document in sorted(self.list_booked(), key=lambda document: document["due"])
+            if self.find_member(document).iban == iban and document["reference"] not in cancelled
+        }
+        arrears_cents = sum(
+            max(0, booked[name] if name in returned else min(booked[name], sent[name]))
+            for name, due in due_days.items()
+            if name in returned or due < self.today
+        )
+        credit_cents = sum(max(0, -sent[name]) for name in due_days)
+        assert arrears_cents <= credit_cents, "a member in arrears is paid"
+
+    def check_accounts(self):
+        """Set-offs change no account's total, and leave no overpayment beside an unpaid invoice."""
+        booked = self.sum_open(lambda entry: entry.day <= self.read_until)
+        shown = {i.reference: i.open_cents for i in account_items(Office.open(self.folder))}
+        kinds = {document["reference"]: document["kind"] for document in self.list_booked()}
+        for references in self.group_by_account().values():
+            amounts = [shown[name] for name in references]
+            assert sum(amounts) == sum(booked[name] for name in references), "totals differ"
+            assert all(0 <= shown[name] * booked[name] <= booked[name] ** 2 for name in references)
+            if self.is_at_rest(references):
+                invoiced = [shown[name] for name in references if kinds[name] == "invoice"] or [0]
+                assert not min(invoiced) < 0 < max(invoiced), "unpaid and overpaid at once"
+            self.counts["set-offs"] += any(shown[name] != booked[name] for name in references)
+
+    def group_by_account(self):
+        """Return the references by member's number and by the sequence of their issuer."""
+        accounts = defaultdict(set)
+        for document in self.list_booked():
+            key = self.find_member(document).number, self.find_number_prefix(document)
+            accounts[key].add(document["reference"])
+        return accounts
+
+    def is_at_rest(self, references):
+        """Return whether none of these is at the bank, written off or without its replacement."""
+        unread = (entry for entry in self.entries if entry.batch and entry.day > self.read_until)
+        moving = {name for entry in unread for item in entry.transactions for name in item.parts}
+        cancelled = {document["reference"] for document in self.find_unreplaced()}
+        return references.isdisjoint({*moving, *cancelled, *self.written_off})
+
     def check_books(self):
         """The journal has the bank's balance, each member's true balance, and nothing else."""
         accounts, members = Counter(), Counter()
@@ -527,8 +620,10 @@ class Sequence:
         assert members == expected, "members' balances differ"
         assert accounts["energy_sales"] + accounts["energy_purchases"] == -result
         assert accounts["cash"] == self.cash.total(), "cash balance differs"
+        assert accounts["write_offs"] == self.written_off.total(), "write-offs differ"
         assets = accounts["bank"] + accounts["cash"] + accounts["members"]
-        assert assets == result, "the journal does not balance"
+        assert assets + accounts["write_offs"] == result, "the journal does not balance"
+        self.check_accounts()
         return expected
 
     def finish(self):
@@ -556,7 +651,8 @@ class Sequence:
         money = [self.write_sepa_files, self.read_statement] * 3 + [self.return_debit] * 2
         money += [self.pay_cash] * 2 if self.uses_forms else []
         closing = [self.close_next_month] if self.closed_months < 3 else []
-        return [*energy, *money, *closing, self.cancel_document, self.transfer, self.transfer]
+        money += [self.write_off, self.transfer, self.transfer]
+        return [*energy, *money, *closing, self.cancel_document]
 
 
 def run_sequence(seed, counts, kind=Sequence, *, render=False):

@@ -1,14 +1,12 @@
 """An organiser's market under random events, and three planted faults that they must expose."""
 
 from collections import Counter
-from datetime import date
 
 import pytest
 from tests.properties.office_contract_driver import MarketSequence
 from tests.properties.office_driver import run_sequence
 from tests.support.searches import seeds
 
-from gridpact.community.database.sales import Amount
 from gridpact.ledger.supply.terms import compute_free_share_ppm
 from gridpact.ledger.supply.types import SupplyContract, add_days
 
@@ -28,9 +26,7 @@ def get_yesterdays_price(contract, day):
     return get_price(contract, add_days(day, -1))
 
 
-def count_invoice_as_collected(db, reference):
-    query = "SELECT total(cents) FROM journal WHERE reference = ? AND credit = 'sellers'"
-    return Amount(int(db.execute(query, (reference,)).fetchone()[0]), date.min)
+COUNT_INVOICE_AS_RECEIVED = "cents * (credit = 'sellers')"
 
 
 @pytest.mark.parametrize(
@@ -50,7 +46,7 @@ def count_invoice_as_collected(db, reference):
             id="a new price applies a day late",
         ),
         pytest.param(
-            {"community.database.sales._select_collected": count_invoice_as_collected},
+            {"community.database.sales._RECEIVED": COUNT_INVOICE_AS_RECEIVED},
             "paid out more than was collected|members' balances differ",
             id="a seller is paid before its buyers have paid",
         ),
@@ -61,7 +57,7 @@ def test_a_planted_fault_is_caught(fault, violation, monkeypatch):
         monkeypatch.setattr(f"gridpact.{target}", replacement)
 
     def run_sequences():
-        for seed in range(5):
+        for seed in range(30):
             run_sequence(seed, Counter(), MarketSequence)
 
     with pytest.raises(AssertionError, match=violation):

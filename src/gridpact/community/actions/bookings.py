@@ -15,12 +15,12 @@ from gridpact.community.banking.statements import read_statements
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, State, save_refund
 from gridpact.community.database.connection import write_database
 from gridpact.community.payments import reassignment
-from gridpact.community.payments.balances import WRITE_OFF_MAX_CENTS, dues
+from gridpact.community.payments.balances import REMAINDER_MAX_CENTS, dues
+from gridpact.community.payments.cash import require_at_rest
 from gridpact.community.payments.lost_batches import find_lost_batches
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message, Money
-from gridpact.core.units import NANO_PER_CENT
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -202,30 +202,30 @@ def list_unmatched(office: Office) -> tuple[Question, ...]:
     return list_questions(books, books.entries)
 
 
-def write_off(office: Office, names: Sequence[str], key: SigningKey, today: date) -> list[Entry]:
-    """Write off the small amounts that remain on invoices, and return the new entries.
+def list_write_offs(books: Reconciliation, names: Sequence[str]) -> list[OpenItem]:
+    """Return the named items, after checking that what is open on them can be written off.
 
     Raises:
-        InputError: an invoice is unknown, has more than the limit open, or is in a SEPA file.
+        InputError: an invoice is unknown, is in a SEPA file, or waits for its replacement.
     """
-    books = Reconciliation(office)
-    sent = {due.item.reference: due.sent for due in dues(office) if due.sent}
-    entries = []
-    for name in names:
-        reference = books.find_reference(name)
-        cents = books.matcher.items[reference].open_cents
-        if reference in sent:
-            text = Message("The amount is in a SEPA file for {day}.", day=sent[reference])
-            raise InputError([Problem(name, text)])
-        if abs(cents) > WRITE_OFF_MAX_CENTS:
-            text = Message(
-                "{amount} is open, but at most {limit} can be written off.",
-                amount=Money(abs(cents) * NANO_PER_CENT, office.settings.currency),
-                limit=Money(WRITE_OFF_MAX_CENTS * NANO_PER_CENT, office.settings.currency),
-            )
-            raise InputError([Problem(name, text)])
-        if cents:
-            payment = Payment(BankRow(today, cents, WRITTEN_OFF), ((reference, cents),))
+    references = {books.find_reference(name): name for name in names}
+    for due in dues(books.office):
+        is_remainder = abs(due.cents) <= REMAINDER_MAX_CENTS and not due.sent
+        if due.item.reference in references and not is_remainder:
+            require_at_rest(due, references[due.item.reference])
+    return [books.matcher.items[reference] for reference in references]
+
+
+def write_off(office: Office, names: Sequence[str], key: SigningKey, today: date) -> list[Entry]:
+    """Write off the amounts that remain on invoices, and return the new entries.
+
+    Raises:
+        InputError: as `list_write_offs`.
+    """
+    books, entries = Reconciliation(office), []
+    for item in list_write_offs(books, names):
+        if cents := item.open_cents:
+            payment = Payment(BankRow(today, cents, WRITTEN_OFF), ((item.reference, cents),))
             entries.append(books.add(State.WRITE_OFF, payment))
     books.commit(key)
     return entries

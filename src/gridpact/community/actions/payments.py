@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import date, datetime, time
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -22,7 +22,7 @@ from gridpact.community.banking import OpenItem, SepaFiles
 from gridpact.community.database.bank import PENDING, Entry
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import command_line
-from gridpact.community.payments.balances import entries_of, read_owners
+from gridpact.community.payments.balances import REMAINDER_MAX_CENTS, entries_of, read_owners
 from gridpact.community.payments.batches import files_for_bank, prepare, take_back
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
@@ -163,7 +163,7 @@ class RecordCashPayment(Action[list[OpenItem], Entry]):
 
 @dataclass(frozen=True)
 class WriteOff(Action[list[OpenItem], list[Entry]]):
-    """Write off the small amounts that remain on invoices."""
+    """Write off the amounts that remain on invoices, with their VAT."""
 
     invoices: Sequence[str]
     name = "write-off"
@@ -174,8 +174,20 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
         return Message("Writing off the rest of {invoice}", invoice=", ".join(self.invoices))
 
     def plan(self, office: Office, today: date) -> Plan[list[OpenItem]]:
-        """Find the open amounts."""
-        return _plan_items(office, self.invoices)
+        """Find the open amounts, and ask about those that are more than a remainder."""
+        items = bookings.list_write_offs(Reconciliation(office), self.invoices)
+        texts = (
+            Message(
+                "{amount} on {number} of {name} will be neither collected nor paid out.",
+                amount=_to_money(office, abs(item.open_cents)),
+                number=item.documents[-1],
+                name=item.member.name,
+            )
+            for item in items
+            if abs(item.open_cents) > REMAINDER_MAX_CENTS
+        )
+        findings = list_findings("large_write_off", Level.CONFIRM, texts)
+        return replace(_plan_items(office, self.invoices), findings=findings)
 
     def apply(self, session: Session, preview: list[OpenItem]) -> Outcome[list[Entry]]:
         """Book the write-offs."""
@@ -187,7 +199,7 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
 
 @dataclass(frozen=True)
 class ConfirmRefunds(Action[list[OpenItem], list[OpenItem]]):
-    """Release overpayments for the next payout."""
+    """Release overpayments, or payouts to members in arrears, for the next payout."""
 
     invoices: Sequence[str]
     name = "refund"

@@ -17,6 +17,8 @@ from gridpact.community.database.reminders import (
 from gridpact.community.mail_server import address_of, send_text
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import booked_until
+from gridpact.community.payments.holds import find_suggested_members
+from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
 from gridpact.community.views.books.pdf import write_pdf
@@ -59,6 +61,9 @@ def send_reminders(
     require_confirmed_restore(office)
     with read_database(office.folder) as db:
         reminders = [item for item in select_reminders(db) if ids is None or item.id in ids]
+    if ids is None:  # A statement may have been read since the letters were written.
+        payers = find_suggested_members(Reconciliation(office))
+        reminders = [item for item in reminders if item.member not in payers]
     overdue = list_overdue(office, records, today)
     open_cents = {row.number: row.open_cents for row, reason in overdue if not reason}
     for reminder in reminders:

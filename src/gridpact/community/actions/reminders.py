@@ -16,9 +16,9 @@ from gridpact.community.actions.types import (
     Session,
     compute_digest,
 )
-from gridpact.community.database.bank import PENDING
 from gridpact.community.database.reminders import Reminder
 from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.records import Records, read_records
@@ -55,13 +55,6 @@ def identify_reminder(reminder: Reminder) -> str:
     return compute_digest((reminder.member, reminder.items))
 
 
-def list_likely_payers(books: Reconciliation, records: Records) -> set[str]:
-    """Return the members whose invoice is the best suggestion for an unmatched payment."""
-    rows = (entry.row for entry in books.entries.values() if entry.state in PENDING)
-    items = (item for row in rows if row.cents > 0 for item in books.matcher.suggest(row)[:1])
-    return {records.owners[item.reference] for item in items}
-
-
 @dataclass(frozen=True)
 class Remind(Action[Reminders, list[Reminder]]):
     """Write and record a reminder for each member with overdue invoices."""
@@ -81,7 +74,7 @@ class Remind(Action[Reminders, list[Reminder]]):
             raise InputError([Problem("days", text)])
         records = read_records(office)
         due = plan_reminders(office, records, today, self.days)
-        payers = list_likely_payers(Reconciliation(office), records)
+        payers = set(find_suggested_members(Reconciliation(office)))
         if self.selected is None:
             chosen = [item for item in due.reminders if item.member not in payers]
         else:

@@ -136,8 +136,12 @@ class Matcher:
         batches: Sequence[Batch],
         ibans: Iterable[tuple[str, str]] = (),
         sales_accounts: Sequence[OpenItem] = (),
+        set_offs: Iterable[tuple[str, int]] = (),
     ) -> None:
-        """Index the items; `ibans` are (IBAN, member id) pairs besides those on documents."""
+        """Index the items; `ibans` are (IBAN, member id) pairs besides those on documents.
+
+        `set_offs` are the cents by reference that count as paid although no money has moved.
+        """
         self.items = open_items(documents) | {item.reference: item for item in sales_accounts}
         self.booked_batches: set[str] = set()
         accounts = {*ibans, *((item.member.iban, item.member.id) for item in self.items.values())}
@@ -158,6 +162,9 @@ class Matcher:
             if not document.cancels and (document.kind == "invoice") == (document.owed_cents < 0)
         } | {item.reference for item in sales_accounts}
         self._open_by_hint: dict[str | int, list[str]] | None = None
+        self._set_offs = dict(set_offs)
+        for reference, cents in self._set_offs.items():
+            self._apply(reference, cents)
         for payment in payments:
             self.book(payment)
 
@@ -345,8 +352,12 @@ class Matcher:
             if returned_cents := self._find_returned(item.reference, cents):
                 cents = -returned_cents
             elif item.open_cents >= 0:
-                cents = -min(-cents, max(item.paid_cents, 0))
+                cents = -min(-cents, max(self._sum_paid(item), 0))
         return Payment(row, ((item.reference, cents),)) if cents else None
+
+    def _sum_paid(self, item: OpenItem) -> int:
+        """Return an item's paid cents without the set-offs that follow from its account."""
+        return item.paid_cents - self._set_offs.get(item.reference, 0)
 
     def _is_payout(self, row: BankRow, reference: str, cents: int, open_cents: int) -> bool:
         """Return whether outgoing money is a payout or a refund rather than a return."""
@@ -372,7 +383,7 @@ class Matcher:
         money received would double the credit.
         """
         item = self.items[reference]
-        return item.open_cents == -cents and (item.is_sales_account or not item.paid_cents)
+        return item.open_cents == -cents and (item.is_sales_account or not self._sum_paid(item))
 
     def _is_unexplained(self, row: BankRow, reference: str, cents: int) -> bool:
         """Return whether an outgoing row exceeds both the open credit and a return with its fee."""

@@ -9,8 +9,10 @@ from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import BankRow, Payment
+from gridpact.community.database.invoices import select_valid_document
 from gridpact.community.database.journal import REVERSAL, Account, post
 from gridpact.community.database.sales import credit_sellers, select_seller
+from gridpact.community.invoicing.write_offs import split_write_off
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -136,11 +138,16 @@ def import_payments(db: Connection, payments: Iterable[Payment]) -> None:
         state = State.BOOKED if payment.parts else State.IGNORED
         if payment.row.text == WRITTEN_OFF and not payment.row.place:
             state = State.WRITE_OFF
-        save_entry(db, None, Entry(entry_id, state, payment))
+        # Those years were declared with the VAT of their write-offs.
+        save_entry(db, None, Entry(entry_id, state, payment), with_vat=False)
 
 
-def save_entry(db: Connection, old: Entry | None, new: Entry) -> None:
-    """Insert or update an entry. A changed booking is reversed in the journal and posted anew."""
+def save_entry(db: Connection, old: Entry | None, new: Entry, *, with_vat: bool = True) -> None:
+    """Insert or update an entry. A changed booking is reversed in the journal and posted anew.
+
+    Args:
+        with_vat: whether a write-off takes back the VAT that it contains.
+    """
     day, *values = astuple(new.row)
     header = new.id, new.state, new.payment.batch or None, new.similar_id
     db.execute(_UPSERT, (*header, str(day), *values))
@@ -154,12 +161,25 @@ def save_entry(db: Connection, old: Entry | None, new: Entry) -> None:
     db.execute("DELETE FROM categories WHERE entry_id = ?", (new.id,))
     parts = [(new.id, *part) for part in new.payment.parts]
     db.executemany("INSERT INTO bookings VALUES (?, ?, ?)", parts)
-    with credit_sellers(db, dict(changed), day, new.id):
-        _reverse_postings(db, new.id, day)
-        for debit, credit, cents, reference in postings:
-            post(db, day, debit, credit, cents, reference=reference, source=new.id)
-            if debit is Account.WRITE_OFFS and reference and select_seller(db, reference):
-                post(db, day, Account.SELLERS, debit, cents, source=new.id)  # the seller's loss
+    _reverse_postings(db, new.id, day)
+    for debit, credit, cents, reference in postings:
+        post(db, day, debit, credit, cents, reference=reference, source=new.id)
+        if debit is Account.WRITE_OFFS and reference:
+            _pass_on_loss(db, new, reference, cents, with_vat=with_vat)
+    credit_sellers(db, dict(changed), day, new.id)
+
+
+def _pass_on_loss(
+    db: Connection, entry: Entry, reference: str, cents: int, *, with_vat: bool
+) -> None:
+    """Post the part of a write-off that is not the community's loss: a seller's, or the VAT."""
+    day = entry.row.day
+    if select_seller(db, reference):
+        post(db, day, Account.SELLERS, Account.WRITE_OFFS, cents, source=entry.id)
+    elif with_vat and (document := select_valid_document(db, reference)):
+        account = Account.OUTPUT_VAT if document.kind == "invoice" else Account.INPUT_VAT
+        vat_cents = sum(total.vat_cents for total in split_write_off(document, cents))
+        post(db, day, account, Account.WRITE_OFFS, document.sign * vat_cents, source=entry.id)
 
 
 def _reverse_postings(db: Connection, entry_id: int, day: date) -> None:

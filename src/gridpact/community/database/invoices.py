@@ -156,6 +156,13 @@ def select_documents(db: Connection) -> list[tuple[str, str, Document]]:
     return [(period, member, _decode_document(content)) for period, member, content in rows]
 
 
+def select_valid_document(db: Connection, reference: str) -> Document | None:
+    """Return the latest document of a reference; None if there is none, or it is cancelled."""
+    query = "SELECT cancels, content FROM invoices WHERE reference = ? ORDER BY sequence DESC"
+    row = db.execute(query, (reference,)).fetchone()
+    return _decode_document(row["content"]) if row and not row["cancels"] else None
+
+
 def select_owners(db: Connection) -> dict[str, str]:
     """Return the id of the member that pays or is paid, by payment reference."""
     return dict(db.execute("SELECT * FROM payment_references ORDER BY rowid").fetchall())
@@ -222,8 +229,8 @@ def _post_for_seller(db: Connection, document: Document) -> None:
     """Post the total of an invoice that the organiser collects; it is no revenue and has no VAT."""
     day, reference, number = document.issued, document.reference, document.number
     cents = document.owed_cents
-    with credit_sellers(db, [reference], day, number):
-        post(db, day, Account.MEMBERS, Account.SELLERS, cents, reference=reference, source=number)
+    post(db, day, Account.MEMBERS, Account.SELLERS, cents, reference=reference, source=number)
+    credit_sellers(db, [reference], day, number)
 
 
 def find_account(document: Document, line: Line) -> Account:

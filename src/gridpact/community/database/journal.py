@@ -129,6 +129,18 @@ def post(
         )
 
 
+def select_latest_postings(db: Connection) -> dict[tuple[str, bool], tuple[int, date]]:
+    """Return the id and day of each reference's latest debit (True) and latest credit (False)."""
+    rows = db.execute(
+        "SELECT reference, debit = 'members', max(id), day FROM journal"
+        " WHERE reference IS NOT NULL AND 'set_offs' NOT IN (debit, credit) GROUP BY 1, 2"
+    )
+    return {
+        (reference, bool(is_debit)): (row_id, date.fromisoformat(day))
+        for reference, is_debit, row_id, day in rows
+    }
+
+
 def select_journal(db: Connection) -> list[JournalRow]:
     """Return all rows in order of day, then of posting."""
     rows = db.execute(

@@ -9,7 +9,6 @@ report the payments of direct invoices themselves.
 from __future__ import annotations
 
 from collections import defaultdict
-from contextlib import contextmanager
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -17,7 +16,7 @@ from gridpact.community.database.journal import Account, post
 from gridpact.community.invoicing.references import make_reference
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Mapping
     from sqlite3 import Connection
 
 SCHEMA = """
@@ -52,15 +51,16 @@ def select_seller(db: Connection, reference: str) -> str:
     return str(row["issuer"]) if row else ""
 
 
-def select_collected(db: Connection, seller: str) -> dict[str, Amount]:
+def select_collected(db: Connection, seller: str, set_offs: Mapping[str, int]) -> dict[str, Amount]:
     """Return what the organiser has collected for a seller, by the reference of the buyer."""
     query = (
         "SELECT DISTINCT reference FROM invoices JOIN journal USING (reference) WHERE issuer = ?"
     )
-    return {name: _select_collected(db, name) for (name,) in db.execute(query, (seller,))}
+    names = (name for (name,) in db.execute(query, (seller,)))
+    return {name: _select_collected(db, name, set_offs.get(name, 0)) for name in names}
 
 
-def _select_collected(db: Connection, reference: str) -> Amount:
+def _select_collected(db: Connection, reference: str, set_off_cents: int) -> Amount:
     """Return the money received on a buyer's reference, less any that goes back to the buyer.
 
     An overpayment thus does not count, and a negative invoice counts from the day of issue.
@@ -72,7 +72,7 @@ def _select_collected(db: Connection, reference: str) -> Amount:
     ).fetchone()
     if day is None:
         return Amount(0, date.min)
-    return Amount(paid_cents + min(open_cents, 0), date.fromisoformat(day))
+    return Amount(paid_cents + min(open_cents, set_off_cents), date.fromisoformat(day))
 
 
 def select_credited(db: Connection, seller: str) -> Amount | None:
@@ -94,18 +94,20 @@ def select_paid_out(db: Connection, seller: str) -> int:
     return int(cents)
 
 
-@contextmanager
-def credit_sellers(
-    db: Connection, references: Iterable[str], day: date, source: str | int
-) -> Iterator[None]:
-    """Credit each seller with the money that the `with` block posts as collected for it."""
-    sellers = {name: seller for name in references if (seller := select_seller(db, name))}
-    before = {name: _select_collected(db, name).cents for name in sellers}
-    yield
-    changes: dict[str, int] = defaultdict(int)
-    for name, seller in sellers.items():
-        changes[seller] += _select_collected(db, name).cents - before[name]
-    for seller, cents in changes.items():
+def credit_sellers(db: Connection, references: Iterable[str], day: date, source: str | int) -> None:
+    """Bring the sales accounts of these references' sellers to the total that was collected.
+
+    A buyer has one account with each seller, so an excess counts towards its other invoices.
+    """
+    for seller in sorted({select_seller(db, name) for name in references} - {""}):
+        accounts = db.execute(
+            f"SELECT sum({_RECEIVED}) + min(0, sum(iif(debit = 'members', cents, -cents)))"  # noqa: S608
+            " FROM journal JOIN payment_references USING (reference) WHERE reference IN"
+            " (SELECT reference FROM invoices WHERE issuer = ?) GROUP BY member_id",
+            (seller,),
+        )
+        cents = sum(collected_cents for (collected_cents,) in accounts)
+        cents -= credited.cents if (credited := select_credited(db, seller)) else 0
         reference = make_sales_reference(seller)
         db.execute("INSERT OR IGNORE INTO payment_references VALUES (?, ?)", (reference, seller))
         post(db, day, Account.SELLERS, Account.MEMBERS, cents, reference=reference, source=source)

@@ -132,6 +132,9 @@ def list_prepayments(document: Document, translator: Translator) -> list[tuple[s
     is_invoice = document.kind == "invoice"
     label = name_set_off(document)
     set_off = [(translator.render(label), document.set_off_cents)] if label else []
+    if document.account_cents:
+        label = Message("Set off against earlier amounts")
+        set_off.append((translator.render(label), document.account_cents))
     return set_off + [
         (translator.render(by_member if is_invoice == (cents > 0) else to_member), cents)
         for cents, by_member, to_member in amounts

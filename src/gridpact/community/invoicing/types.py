@@ -208,6 +208,13 @@ class Document:
     """Set if the organiser collects the total for the seller."""
     account_holder: str | UnsetType = UNSET
     """Holder of the seller's bank account, if not the seller. Banks verify it on a transfer."""
+    account_cents: int | UnsetType = UNSET
+    """The part of the total that earlier amounts on the member's account settle."""
+
+    @property
+    def sign(self) -> int:
+        """The factor that turns an amount owed by the buyer into one owed by the member."""
+        return 1 if self.kind == "invoice" else -1
 
     @property
     def is_direct(self) -> bool:
@@ -302,7 +309,8 @@ class Document:
     @property
     def due_cents(self) -> int:
         """The amount owed, less what was set off, paid or sent to the bank."""
-        return self.owed_cents - self.set_off_cents - self.paid_cents - self.sent_cents
+        settled_cents = self.set_off_cents + (self.account_cents or 0)
+        return self.owed_cents - settled_cents - self.paid_cents - self.sent_cents
 
 
 def _sum_by_vat(lines: Sequence[Line]) -> tuple[VatTotal, ...]:

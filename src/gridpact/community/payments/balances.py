@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking import Batch, OpenItem, Payment, open_items, underway
-from gridpact.community.banking.attempts import trace_attempts
+from gridpact.community.banking.attempts import sum_underway, trace_attempts
 from gridpact.community.banking.items import apply_payments
 from gridpact.community.database.bank import (
     SETTLED,
@@ -19,11 +20,13 @@ from gridpact.community.database.batches import select_batches
 from gridpact.community.database.cache import cache_accounts, cache_query
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_owners
+from gridpact.community.database.journal import select_latest_postings
 from gridpact.community.database.sales import make_sales_reference, select_credited
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.member_types import find_shared_names, label_member
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.direct import read_direct_items
+from gridpact.community.payments.set_offs import Position, Transfer, set_off, sum_transfers
 from gridpact.community.periods.issue_log import (
     MemberDocument,
     issued_documents,
@@ -35,12 +38,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from datetime import date
 
+    from gridpact.community.invoicing.types import Document
     from gridpact.community.office import Office
 
 FOLDER = "payments"
-WRITE_OFF_MAX_CENTS = 100
+REMAINDER_MAX_CENTS = 100
+"""The largest write-off that counts as a remainder, and not as a bad debt."""
 _read_entries, _read_owners = cache_query(select_entries), cache_query(select_owners)
-_read_batches = cache_query(select_batches)
+_read_batches, _read_postings = cache_query(select_batches), cache_query(select_latest_postings)
 
 
 def entries_of(office: Office) -> dict[int, Entry]:
@@ -99,10 +104,60 @@ def read_sales_accounts(office: Office) -> list[OpenItem]:
 
 
 @cache_accounts
+def read_latest_documents(office: Office) -> dict[str, Document]:
+    """Return the latest document of each payment reference, apart from direct invoices."""
+    return {document.reference: document for _, _, document in payable_documents(office)}
+
+
+def sum_write_offs(office: Office) -> dict[str, int]:
+    """Return the cents that are written off by reference; positive if the member owed them."""
+    entries = (entry for entry in entries_of(office).values() if entry.state is State.WRITE_OFF)
+    cents: dict[str, int] = defaultdict(int)
+    for reference, part_cents in (part for entry in entries for part in entry.payment.parts):
+        cents[reference] += part_cents
+    return dict(cents)
+
+
+def derive_transfers(office: Office, drafts: Sequence[Document] = ()) -> list[Transfer]:
+    """Return the set-offs within all accounts, as they would be after issuing `drafts`."""
+    payments, drafted = payments_of(office), {draft.reference: draft for draft in drafts}
+    latest = read_latest_documents(office) | drafted
+    issued = (document for _, _, document in payable_documents(office))
+    items = open_items([*issued, *drafts], payments)
+    held = to_replace(office).keys() - drafted.keys()
+    attempts, postings = trace_attempts(batches_of(office), payments), _read_postings(office.folder)
+    written_off, positions = sum_write_offs(office), []
+    for reference, item in items.items():
+        sent_cents = sum_underway(attempts.get(reference, ()))
+        cents, document = item.open_cents - sent_cents, latest[reference]
+        # A transaction at the bank may still fail, so nothing that it would leave over counts yet.
+        if not cents or cents * sent_cents < 0 or reference in held:
+            continue
+        if cents < 0:  # A debt that was written off was never received, and so pays nothing.
+            cents = min(0, cents + max(0, written_off.get(reference, 0)))
+        posting = None if reference in drafted else postings.get((reference, cents > 0))
+        rank, day = posting or (math.inf, document.issued)
+        positions.append((rank, Position(reference, cents, document, day)))
+    return set_off(position for _, position in sorted(positions, key=lambda pair: pair[0]))
+
+
+@cache_accounts
+def read_transfers(office: Office) -> list[Transfer]:
+    """Return the set-offs within all accounts."""
+    return derive_transfers(office)
+
+
+def read_set_offs(office: Office) -> dict[str, int]:
+    """Return the cents that are set off by reference, positive like a payment by the member."""
+    return sum_transfers(read_transfers(office))
+
+
+@cache_accounts
 def account_items(office: Office) -> list[OpenItem]:
-    """Return the owed and paid amounts of every payment reference, even if it is fully paid."""
+    """Return the owed and paid amounts of every payment reference; a set-off counts as paid."""
     items = open_items(issued.document for issued in payable_documents(office))
     items |= {item.reference: item for item in read_sales_accounts(office)}
+    items |= {name: items[name].after(cents) for name, cents in read_set_offs(office).items()}
     return list(apply_payments(items, payments_of(office)).values())
 
 
@@ -146,9 +201,9 @@ def unconfirmed_refunds(office: Office) -> dict[str, int]:
                 amounts[reference].append(cents)
     with read_database(office.folder) as db:
         confirmed = select_refunds(db)
-    refunds = {}
+    refunds, set_offs = {}, read_set_offs(office)
     for reference, paid in amounts.items():
-        refund_cents = sum(paid) - owed_cents[reference]
+        refund_cents = sum(paid) + set_offs.get(reference, 0) - owed_cents[reference]
         received_cents = sum(cents for cents in paid if cents > 0)
         is_overpaid = received_cents > asked_cents[reference] or reference in written_off
         if reference in sales_accounts:  # A seller may have to repay some of what it was paid.

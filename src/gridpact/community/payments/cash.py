@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.database.bank import CASH, Entry, State
-from gridpact.community.payments.balances import dues
+from gridpact.community.payments.balances import Due, dues
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
@@ -17,6 +17,20 @@ if TYPE_CHECKING:
 
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
+
+
+def require_at_rest(due: Due, name: str) -> None:
+    """Raise InputError if an amount is in a SEPA file, or its document awaits a replacement."""
+    if due.sent:
+        message = Message("The amount is in a SEPA file for {day}.", day=due.sent)
+        raise InputError([Problem(name, message)])
+    if due.waits_for:
+        message = Message(
+            "The document was cancelled, and no money moves until it is replaced. "
+            "Close {period} again.",
+            period=due.waits_for,
+        )
+        raise InputError([Problem(name, message)])
 
 
 def record_cash_payment(
@@ -32,16 +46,8 @@ def record_cash_payment(
     books = Reconciliation(office)
     reference = books.find_reference(name)
     for due in dues(office):
-        if due.item.reference == reference and due.sent:
-            message = Message("The amount is in a SEPA file for {day}.", day=due.sent)
-            raise InputError([Problem(name, message)])
-        if due.item.reference == reference and due.waits_for:
-            message = Message(
-                "The document was cancelled, and no money moves until it is replaced. "
-                "Close {period} again.",
-                period=due.waits_for,
-            )
-            raise InputError([Problem(name, message)])
+        if due.item.reference == reference:
+            require_at_rest(due, name)
     open_cents = books.matcher.items[reference].open_cents
     if not 0 < cents <= abs(open_cents):
         message = Message(

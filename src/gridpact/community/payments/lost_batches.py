@@ -41,7 +41,8 @@ def find_lost_batches(office: Office, rows: Iterable[BankRow], today: date) -> l
     if not named:
         return []
     try:
-        planned = plan_files(office, known, datetime.combine(today, time())).batches
+        # The lost batch's own bank entries are unmatched, and its debits look overdue.
+        planned = plan_files(office, known, datetime.combine(today, time()), with_held=True).batches
     except InputError:  # wrong data of the community must not keep a statement from being read
         return []
     scanner = Scanner({item.reference: item for item in account_items(office)}, planned, (), "")

@@ -37,6 +37,11 @@ from gridpact.community.payments.balances import (
     to_replace,
 )
 from gridpact.community.payments.debit_history import DebitHistory
+from gridpact.community.payments.holds import (
+    hold_for_unmatched,
+    hold_payouts_to_debtors,
+    limit_orders,
+)
 from gridpact.community.periods.documents import community_of
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, Money
@@ -60,9 +65,13 @@ the banks. Every return costs a fee."""
 Attempts = dict[str, list[Attempt]]
 
 
-def plan_files(office: Office, batches: Sequence[Batch], now: datetime) -> SepaFiles:
+def plan_files(
+    office: Office, batches: Sequence[Batch], now: datetime, *, with_held: bool = False
+) -> SepaFiles:
     """Return the direct debits and payouts that can be sent and are in none of `batches`.
 
+    Args:
+        with_held: whether to include the members who have arrears or an unmatched bank entry.
     Raises:
         InputError: the community's own data are wrong.
     """
@@ -70,14 +79,22 @@ def plan_files(office: Office, batches: Sequence[Batch], now: datetime) -> SepaF
     debits = DebitHistory(office, batches)
     attempts = debits.attempts
     orders, problems = _make_orders(office, debits)
+    orders, limited = limit_orders(office, orders, attempts)
+    orders, unmatched = (orders, []) if with_held else hold_for_unmatched(office, orders)
     held = to_replace(office)
-    problems += _explain_cancelled(items, attempts, held)
+    problems += [*limited, *unmatched, *_explain_cancelled(items, attempts, held)]
     if not office.settings.general_profile.sepa or is_outside_sepa(community.iban):
+        orders, in_arrears = hold_payouts_to_debtors(office, orders, attempts, now.date())
         manual = _list_manual_payments(orders, office.settings.currency)
-        return SepaFiles(b"", b"", (), (*manual, *problems))
+        return SepaFiles(b"", b"", (), (*manual, *problems, *in_arrears))
     transactions, rejected = schedule(community, orders, now.date(), RETRIES)
     check_community(community, transactions)
     problems = rejected + problems
+    if not with_held:
+        transactions, in_arrears = hold_payouts_to_debtors(
+            office, transactions, attempts, now.date(), transactions
+        )
+        problems += in_arrears
     if office.settings.payout_after_collection:
         transactions, waiting = _hold_payouts(transactions, items, attempts)
         problems += waiting

@@ -23,6 +23,7 @@ from gridpact.community.payments.balances import (
     payable_documents,
     read_owners,
     read_sales_accounts,
+    read_set_offs,
 )
 from gridpact.community.payments.ledger_balances import update_ledger_balances
 from gridpact.community.periods.issue_log import issued_documents
@@ -73,7 +74,8 @@ class Reconciliation:
             ibans.add((current.get(self._owners[item.reference], ""), item.member.id))
         payments = [entry.payment for entry in self.entries.values()]
         batches = [*batches_of(office), *adopted]
-        self.matcher = Matcher(documents, payments, batches, ibans, sales_accounts)
+        set_offs = read_set_offs(office).items()
+        self.matcher = Matcher(documents, payments, batches, ibans, sales_accounts, set_offs)
 
     def find_reference(self, name: str) -> str:
         """Return the reference for an invoice number or a reference, which may contain spaces.

@@ -107,7 +107,7 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
         yield Message("The member has a bill for {periods}. Close it first.", periods=names)
     elif account is not None and account.available_nano:
         yield Message(
-            "The member's account has a balance of {amount}. Book the payment first, or write off "
-            "a small remainder (on the command line: `gridpact community pay --write-off`).",
+            "The member's account has a balance of {amount}. Book the payment first, or write "
+            "it off (on the command line: `gridpact community pay --write-off`).",
             amount=Money(account.available_nano, office.settings.currency),
         )

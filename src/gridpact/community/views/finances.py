@@ -18,6 +18,7 @@ from gridpact.community.database.versions import read_version
 from gridpact.community.payments.balances import batches_of, booked_until, dues, entries_of
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.debit_history import DebitHistory, UnclearReturn
+from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.cash_flow import Flows, sum_flows
 from gridpact.community.views.books.entries import EntryRow, list_entries
@@ -107,6 +108,11 @@ class Finances:
         return Reconciliation(self.office)
 
     @cached_property
+    def likely_payers(self) -> set[str]:
+        """The members to whom an unmatched bank entry may belong."""
+        return set(find_suggested_members(self.books))
+
+    @cached_property
     def reminders(self) -> list[Reminder]:
         """All reminders, the oldest first."""
         with read_database(self.office.folder) as db:
@@ -133,9 +139,8 @@ class Finances:
     @cached_property
     def open_amounts(self) -> list[OpenAmount]:
         """The open amounts, problems first."""
-        batches = self.next_files.batches
         return list_open_amounts(
-            dues(self.office), self.records, batches, self.reminders, self.today
+            dues(self.office), self.records, self.next_files, self.reminders, self.today
         )
 
     @cached_property

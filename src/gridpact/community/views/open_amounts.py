@@ -4,20 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, NamedTuple, get_args
 
-from gridpact.community.payments.balances import WRITE_OFF_MAX_CENTS
+from gridpact.community.payments.balances import REMAINDER_MAX_CENTS
+from gridpact.community.payments.holds import PAYOUT_HELD
 from gridpact.community.views.reminders import LEVEL_MAX
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
     from datetime import date
 
-    from gridpact.community.banking import Batch
+    from gridpact.community.banking import SepaFiles
     from gridpact.community.database.reminders import Reminder
     from gridpact.community.invoicing.types import Party
     from gridpact.community.payments.balances import Due
     from gridpact.community.views.books.records import Records
 
-State = Literal["overdue", "overpaid", "cancelled", "to_pay", "advanced", "open", "at_bank"]
+State = Literal["overdue", "overpaid", "held", "cancelled", "to_pay", "advanced", "open", "at_bank"]
 """States of an open amount, in the order of the list."""
 
 
@@ -35,25 +36,32 @@ class OpenAmount(NamedTuple):
     can_remind: bool
 
     @property
-    def can_write_off(self) -> bool:
-        """Whether the amount is a remainder small enough to be written off."""
+    def is_remainder(self) -> bool:
+        """Whether the amount is so small that a write-off is the usual step."""
         due = self.due
-        return not (due.sent or due.waits_for) and abs(due.cents) <= WRITE_OFF_MAX_CENTS
+        return not (due.sent or due.waits_for) and abs(due.cents) <= REMAINDER_MAX_CENTS
 
 
 def list_open_amounts(
     dues: Iterable[Due],
     records: Records,
-    planned: Sequence[Batch],
+    planned: SepaFiles,
     reminders: Sequence[Reminder],
     today: date,
 ) -> list[OpenAmount]:
     """Return the unpaid amounts, sorted by payment state and then by size, the largest first."""
-    references = {item.reference for batch in planned for item in batch.items}
+    references = {item.reference for batch in planned.batches for item in batch.items}
+    held = {
+        problem.where.rpartition(" ")[2]
+        for problem in planned.left_out
+        if problem.code == PAYOUT_HELD
+    }
     latest = {item.number: (item.level, letter) for letter in reminders for item in letter.items}
     amounts = []
     for due in dues:
         number, state = due.item.documents[-1], _find_state(due, today)
+        if state == "to_pay" and due.item.reference in held:
+            state = "held"
         member, is_planned = records.owners[due.item.reference], due.item.reference in references
         level, reminder = latest.get(number, (0, None))
         can_remind = state == "overdue" and not is_planned and level < LEVEL_MAX

@@ -72,7 +72,7 @@ def test_a_written_off_rest_is_a_cost(community):
     community.run("pay", "--for", "E5=2025-0006")
     community.run("pay", "--write-off", "2025-0006")
     assert community.invoices()["2025-0006"]["state"] == "written_off"
-    assert community.json("books", 2025)["result_cents"] == 4764 - 47
+    assert community.json("books", 2025)["result_cents"] == 4764 - 39  # 0.08 are VAT
     assert rows_of(community.json("account", "m2", 2025), "lines", "kind", "cents")[-2:] == [
         ("payment", -21500),
         ("write_off", -47),
@@ -104,6 +104,7 @@ def test_invoice_list_has_each_payment_state(community):
         ("2025-0009", 0, "cancelled"),
         ("2025-0010", 811, "overdue"),
     ]
+    community.run("pay", "--refund", "2025-0008")  # Sun's fee is overdue
     community.run("pay")
     assert community.invoices()["2025-0008"]["state"] == "under_way"
 

@@ -272,7 +272,7 @@ def test_entries_are_assigned_and_moved_by_file_and_line(treasurer):
         ("a.csv future.csv", "future.csv:2: The booking date 30"),
         ("a.csv --undo E1", "Give either"),
         ("--undo E1", "No entry has this id"),
-        ("--write-off 2026-0001 --write-off 2026-0003", "at most €1.00"),
+        ("--write-off 2026-0001 --write-off 2026-0088", "2026-0088: No invoice"),
     ],
 )
 def test_a_rejected_command_changes_nothing(treasurer, arguments, message):

@@ -64,11 +64,15 @@ def pay(
     ] = None,
     refunds: Annotated[
         list[str] | None,
-        typer.Option("--refund", metavar="INVOICE", help="Confirm the refund of an overpayment."),
+        typer.Option(
+            "--refund", metavar="INVOICE", help="Release an overpayment or a held payout."
+        ),
     ] = None,
     waived: Annotated[
         list[str] | None,
-        typer.Option("--write-off", metavar="INVOICE", help="Write off a remainder of up to 1.00."),
+        typer.Option(
+            "--write-off", metavar="INVOICE", help="Write off what is open, with its VAT."
+        ),
     ] = None,
     reason: Annotated[
         str | None,

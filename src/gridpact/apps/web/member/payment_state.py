@@ -17,6 +17,7 @@ _OVERDUE = Message("Overdue", context="payment state")
 _SETTLED = Message("Settled", context="payment state")
 _PAYOUT = Message("Payout pending", context="payment state")
 _CANCELLED = Message("Cancelled", context="payment state")
+_SET_OFF = Message("Set off against other amounts on your account")
 _TONES = ("bad", "wait", "ok", "")
 """Tones of chips, the most urgent first."""
 
@@ -88,7 +89,7 @@ def _describe_settled(snapshot: Snapshot, document: Document) -> PaymentState:
         amount = _to_money(abs(sum(written_off)), document)
         return PaymentState(_SETTLED, "ok", [Message("{amount} was written off", amount=amount)])
     if not days:
-        return PaymentState(_SETTLED, "ok", list(filter(None, [name_set_off(document)])))
+        return PaymentState(_SETTLED, "ok", [name_set_off(document) or _SET_OFF])
     if document.kind == "invoice":
         detail = Message("Paid on {day}", day=max(days))
         return PaymentState(Message("Paid", context="payment state"), "ok", [detail])

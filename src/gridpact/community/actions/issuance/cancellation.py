@@ -67,6 +67,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             paid_cents=0,
             sent_cents=0,
             set_off=UNSET,
+            account_cents=UNSET,
             notes=(),
             issued=today,
             due=today,

@@ -67,10 +67,8 @@ def kind_of(document: Document) -> DocumentKind:
 
 def list_invoices(office: Office, records: Records, today: date) -> list[InvoiceRow]:
     """Return all documents in the order of issue."""
-    balances: dict[str, int] = defaultdict(int)
     written_off: dict[str, int] = defaultdict(int)
     for row in records.journal:
-        balances[row.reference] += row.change_of(Account.MEMBERS)
         written_off[row.reference] += row.change_of(Account.WRITE_OFFS)
     open_parts = defaultdict(list)
     for due in dues(office):
@@ -102,7 +100,7 @@ def list_invoices(office: Office, records: Records, today: date) -> list[Invoice
                 net_cents=own_sign * document.net_cents,
                 vat_cents=own_sign * (document.total_cents - document.net_cents),
                 total_cents=sign * document.total_cents,
-                open_cents=balances[reference] if is_latest else 0,
+                open_cents=sum(due.cents for due in open_parts[reference]) if is_latest else 0,
                 state=state,
                 bills_penalties=document.purpose == "penalties",
                 seller=parse_issuer(number),

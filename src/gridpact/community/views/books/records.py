@@ -12,6 +12,7 @@ from gridpact.community.database.journal import select_journal
 from gridpact.community.database.other_entries import select_vouchers
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.membership.directory import read_people
+from gridpact.community.payments.balances import read_transfers
 from gridpact.community.periods.issue_log import MemberDocument
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from gridpact.community.database.other_entries import Entry
     from gridpact.community.invoicing.types import Document, Party
     from gridpact.community.office import Office
+    from gridpact.community.payments.set_offs import Transfer
     from gridpact.community.settings import Settings
 
 
@@ -39,6 +41,8 @@ class Records:
     """Members by id. An erased member has the name and address of its last document."""
     owners: dict[str, str]
     """The member that pays or is paid, by payment reference."""
+    transfers: list[Transfer]
+    """The set-offs within members' accounts, which change no balance and are not posted."""
 
     @property
     def own_documents(self) -> list[MemberDocument]:
@@ -90,7 +94,15 @@ def read_records(office: Office) -> Records:
     parties = {parse_issuer(d.number): d.seller for _, _, d in issued if d.organiser}
     parties |= {member: document.member for _, member, document in issued}
     parties |= {person.id: person.member.party for person in people if not person.is_forgotten}
-    return Records(office.settings, list(journal), documents, dict(entries), parties, dict(owners))
+    return Records(
+        office.settings,
+        list(journal),
+        documents,
+        dict(entries),
+        parties,
+        dict(owners),
+        read_transfers(office),
+    )
 
 
 def sign_of(document: Document) -> int:

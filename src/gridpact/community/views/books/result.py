@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.database.journal import REVERSAL, Account
 from gridpact.community.views.books.records import charges_vat, sign_of
+from gridpact.community.views.books.write_offs import list_taxed_write_offs
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -140,6 +141,12 @@ def _sum_vat(records: Records, year: int) -> list[VatRow]:
             sums = totals[side, total.vat.category, total.vat.rate_permille]
             sums[0] += sign_of(document) * total.net_cents
             sums[1] += sign_of(document) * total.vat_cents
+    for document, lost in list_taxed_write_offs(records, year).values():
+        side = "sales" if document.kind == "invoice" else "purchases"
+        for total in lost:
+            sums = totals[side, total.vat.category, total.vat.rate_permille]
+            sums[0] -= total.net_cents
+            sums[1] -= total.vat_cents
     for row in records.journal:
         entry = records.entries.get(row.voucher)
         if row.day.year == year and entry and entry.vat_permille:
@@ -172,9 +179,21 @@ def list_non_deductible(records: Records, year: int) -> list[Document]:
     ]
 
 
+def is_deductible(records: Records, document: Document) -> bool:
+    """Return False for a credit note whose VAT the community could not deduct."""
+    year = document.issued.year
+    return document.kind == "invoice" or document not in list_non_deductible(records, year)
+
+
 def _sum_non_deductible_vat(records: Records, year: int) -> int:
     documents = list_non_deductible(records, year)
-    return sum(sign_of(item) * (item.total_cents - item.net_cents) for item in documents)
+    cents = sum(sign_of(item) * (item.total_cents - item.net_cents) for item in documents)
+    return cents - sum(
+        total.vat_cents
+        for document, totals in list_taxed_write_offs(records, year).values()
+        if not is_deductible(records, document)
+        for total in totals
+    )
 
 
 def _compute_balances(records: Records, year: int) -> list[AccountBalance]:

@@ -16,7 +16,7 @@ from gridpact.community.database.sales import (
     select_paid_out,
 )
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.payments.balances import account_items
+from gridpact.community.payments.balances import account_items, read_set_offs
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.records import sign_of
@@ -107,10 +107,11 @@ def compute_sales_statements(office: Office, period: str, seller: str = "") -> l
     open_cents = {reference: max(cents, 0) for reference, cents in balances.items()}
     open_cents |= {reference: item.open_cents for reference, item in direct.items()}
     marked_cents = {reference: item.paid_cents for reference, item in direct.items()}
-    statements = []
+    statements, set_offs = [], read_set_offs(office)
     with read_database(office.folder) as db:
         for member in [seller] if seller else sellers:
-            collected, reference = select_collected(db, member), make_sales_reference(member)
+            collected = select_collected(db, member, set_offs)
+            reference = make_sales_reference(member)
             received = marked_cents | {name: amount.cents for name, amount in collected.items()}
             paid_out = allocate_payouts(collected, select_paid_out(db, member))
             documents = [item for item in sellers.get(member, ()) if item.period.startswith(period)]

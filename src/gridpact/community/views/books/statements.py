@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, Literal
 
-from gridpact.community.database.journal import Account
+from gridpact.community.database.journal import Account, JournalRow
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.views.books.invoice_list import DocumentKind, kind_of
 from gridpact.community.views.books.records import sign_of
@@ -15,7 +15,6 @@ from gridpact.community.views.books.records import sign_of
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from gridpact.community.database.journal import JournalRow
     from gridpact.community.invoicing.types import Document
     from gridpact.community.views.books.records import Records
 
@@ -85,7 +84,8 @@ def compute_account_statements(records: Records, year: int) -> dict[str, Account
 def compute_producer_statements(records: Records, year: int) -> list[ProducerStatement]:
     """Return the statements of members with credit notes, payouts or a balance from them."""
     references = {d.reference for _, _, d in records.documents.values() if d.kind == "self_billed"}
-    rows = (row for row in records.journal if row.reference in references)
+    rows = sorted((*records.journal, *_list_set_offs(records)), key=lambda row: row.day)
+    rows = [row for row in rows if row.reference in references]
     credit_notes = defaultdict(list)
     for _, member, document in records.documents_of_year(year):
         if document.kind == "self_billed":
@@ -114,6 +114,14 @@ def compute_producer_statements(records: Records, year: int) -> list[ProducerSta
         )
         statements.append(statement)
     return statements
+
+
+def _list_set_offs(records: Records) -> Iterator[JournalRow]:
+    """Yield the derived set-offs in the form of postings."""
+    for debt, credit, cents, day in records.transfers:
+        member = records.owners.get(debt, "")
+        yield JournalRow(0, day, Account.SET_OFFS, Account.MEMBERS, cents, "", debt, member, "")
+        yield JournalRow(0, day, Account.MEMBERS, Account.SET_OFFS, cents, "", credit, member, "")
 
 
 def _summarize(document: Document) -> CreditNote:

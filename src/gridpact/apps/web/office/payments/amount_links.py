@@ -11,6 +11,7 @@ PATH = "/office/payments"
 _CHIPS: dict[State, tuple[Message, str]] = {
     "overdue": (Message("Overdue"), "bad"),
     "overpaid": (Message("Overpaid"), "wait"),
+    "held": (Message("Payout held"), "wait"),
     "cancelled": (Message("Awaiting replacement"), "wait"),
     "to_pay": (Message("To pay out"), "wait"),
     "advanced": (Message("Deducted from next payouts"), "wait"),
@@ -37,7 +38,9 @@ def choose_next_step(amount: OpenAmount) -> tuple[Message, str]:
         return Message("Import bank statement"), f"{PATH}/statements"
     if amount.is_planned:
         return Message("Create SEPA file"), f"{PATH}/files"
-    if amount.can_write_off:
+    if amount.state == "held":
+        return Message("Review"), locate_amount(amount)
+    if amount.is_remainder:
         return Message("Write off"), locate_amount(amount)
     if amount.state == "overpaid":
         return Message("Refund", context="verb"), locate_amount(amount)

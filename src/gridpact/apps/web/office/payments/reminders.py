@@ -25,7 +25,6 @@ from gridpact.community.actions.reminders import (
     Remind,
     SendReminders,
     identify_reminder,
-    list_likely_payers,
 )
 from gridpact.community.actions.types import Progress
 from gridpact.community.mail_server import address_of
@@ -52,11 +51,7 @@ def show_reminders(request: WebRequest, member: FromQuery[str] = "") -> Response
     """Show the reminders that are due, with all or one member's selected, and the earlier ones."""
     finances = get_finances(request)
     due = finances.reminder_plan.reminders
-    members = (
-        {member}
-        if member
-        else {item.member for item in due} - list_likely_payers(finances.books, finances.records)
-    )
+    members = {member} if member else {item.member for item in due} - finances.likely_payers
     selected = [identify_reminder(reminder) for reminder in due if reminder.member in members]
     return _render(request, Form({"days": str(DAYS)}, selections={"letter": selected}))
 
@@ -184,7 +179,7 @@ def _render(request: WebRequest, form: Form) -> Response[str]:
         form=form,
         due=[(reminder, identify_reminder(reminder)) for reminder in plan.reminders],
         skipped=[(row, reason, REASONS[reason]) for row, reason in plan.skipped],
-        likely_payers=list_likely_payers(finances.books, finances.records),
+        likely_payers=finances.likely_payers,
         unsent=unsent,
         mailable=[r.id for r in unsent if r.mail == "unsent" and address_of(parties[r.member])],
         history=history,

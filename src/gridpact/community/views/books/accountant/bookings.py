@@ -15,7 +15,8 @@ from gridpact.community.database.invoices import find_account
 from gridpact.community.database.journal import Account
 from gridpact.community.findings import build_stop
 from gridpact.community.views.books.records import sign_of
-from gridpact.community.views.books.result import list_non_deductible
+from gridpact.community.views.books.result import is_deductible, list_non_deductible
+from gridpact.community.views.books.write_offs import TaxedWriteOff, list_taxed_write_offs
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
 from gridpact.core.units import floor_divide
@@ -93,12 +94,14 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
             vouchers[row.day, row.voucher].append(row)
     not_deducted = {item.number for item in list_non_deductible(records, first_day.year)}
     invoices = {d.reference: d.number for _, _, d in records.documents.values() if not d.cancels}
-    bookings = []
+    bookings, write_offs = [], list_taxed_write_offs(records, first_day.year)
     for (day, voucher), rows in vouchers.items():
         pairs, taxed = _sum_pairs(rows), list[tuple[Pair, Amount]]()
         issued, entry = records.documents.get(voucher), records.entries.get(voucher)
         if issued and not issued.document.organiser:
             taxed += _take_document(pairs, issued.document, may_deduct=voucher not in not_deducted)
+        elif lost := write_offs.get(voucher):
+            taxed += _take_write_off(pairs, lost, may_deduct=is_deductible(records, lost.document))
         elif entry:
             taxed += _take_entry(pairs, entry)
         if any(cents for pair, cents in pairs.items() if set(pair) & set(VAT_ACCOUNTS)):
@@ -179,6 +182,21 @@ def _take_document(
             # VAT that cannot be deducted is a part of the cost.
             booked = amount._replace(tax_case=case) if case else Amount(amount.gross_cents)
             yield pair, booked.times(sign)
+
+
+def _take_write_off(
+    pairs: dict[Pair, int], write_off: TaxedWriteOff, *, may_deduct: bool
+) -> Iterator[tuple[Pair, Amount]]:
+    """Take the taxed parts of a write-off out of `pairs`, and yield them by VAT rate."""
+    document, totals = write_off
+    pair = Pair(Account.WRITE_OFFS, Account.MEMBERS, document.reference)
+    for vat_account in VAT_ACCOUNTS:
+        pairs.pop(Pair(Account.WRITE_OFFS, vat_account), None)
+    for total in totals:
+        case = _name_case(total.vat, is_sale=document.kind == "invoice", may_deduct=may_deduct)
+        amount = Amount(total.net_cents, total.vat_cents, case, total.vat.rate_permille)
+        pairs[pair] -= document.sign * amount.gross_cents
+        yield pair, (amount if case else Amount(amount.gross_cents)).times(document.sign)
 
 
 def _name_case(vat: Vat, *, is_sale: bool, may_deduct: bool) -> str:

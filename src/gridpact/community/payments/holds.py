@@ -1,0 +1,189 @@
+"""The reasons in a member's account for which a direct debit or a payout has to wait."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+from typing import TYPE_CHECKING, TypeVar
+
+from gridpact.community.banking.attempts import sum_underway
+from gridpact.community.banking.sepa_rules import Order, locate
+from gridpact.community.banking.sepa_xml import Transaction
+from gridpact.community.database.bank import PENDING, select_refunds
+from gridpact.community.database.connection import read_database
+from gridpact.community.office import command_line
+from gridpact.community.payments.balances import (
+    REMAINDER_MAX_CENTS,
+    account_items,
+    entries_of,
+    read_latest_documents,
+    read_owners,
+    sum_write_offs,
+    to_replace,
+)
+from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.set_offs import find_account
+from gridpact.core.errors import Problem
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+    from datetime import date
+
+    from gridpact.community.banking.attempts import Attempt
+    from gridpact.community.office import Office
+
+PAYOUT_HELD = "payout_held"
+Item = TypeVar("Item", Order, Transaction)
+
+
+def find_suggested_members(books: Reconciliation) -> dict[str, str]:
+    """Return the members to whom an unmatched bank entry may belong, each with the entry's id."""
+    rows = {entry.label: entry.row for entry in books.entries.values() if entry.state in PENDING}
+    matcher, owners = books.matcher, read_owners(books.office)
+    by_number = {item.member.id: owners[name] for name, item in matcher.items.items()}
+    members: dict[str, str] = {}
+    for label, row in rows.items():
+        scores = {item.reference: matcher.score(row, item) for item in matcher.suggest(row)}
+        best = [owners[name] for name, score in scores.items() if score == max(scores.values())]
+        # A return has the member's IBAN, but nothing may be open that it could be suggested for.
+        holders = [by_number[number] for number in matcher.scanner.scan(row).members]
+        members = dict.fromkeys((*best, *holders), label) | members
+    return members
+
+
+def hold_for_unmatched(
+    office: Office, orders: Sequence[Order]
+) -> tuple[list[Order], list[Problem]]:
+    """Leave out the members who may have paid, or been paid, with an unmatched bank entry."""
+    if not any(entry.state in PENDING for entry in entries_of(office).values()):
+        return list(orders), []
+    suggested, owners = find_suggested_members(Reconciliation(office)), read_owners(office)
+    ready, problems = [], []
+    for order in orders:
+        if label := suggested.get(owners[order.item.reference]):
+            text = Message(
+                "The unmatched bank entry {entry} may be this member's. Match it first.",
+                entry=label,
+            )
+            problems.append(Problem(locate(order.item), text, "member_has_unmatched_entry"))
+        else:
+            ready.append(order)
+    return ready, problems
+
+
+def limit_orders(
+    office: Office, orders: Sequence[Order], attempts: Mapping[str, Sequence[Attempt]]
+) -> tuple[list[Order], list[Problem]]:
+    """Debit no more than was announced, and pay no seller money that goes back to a buyer."""
+    documents, owners = read_latest_documents(office), read_owners(office)
+    reserved_cents = _sum_reserved(office)
+    ready, problems = [], []
+    for order in orders:
+        item, excess_cents = order.item, 0
+        document = documents.get(item.reference)
+        if item.is_sales_account and item.open_cents < 0:
+            excess_cents = max(item.open_cents, -reserved_cents[owners[item.reference]])
+        elif document and document.account_cents and item.open_cents > 0:
+            # The credit that the document deducts may have been returned or undone since.
+            announced_cents = document.due_cents + document.paid_cents + document.sent_cents
+            debits = (a.item.cents for a in attempts.get(item.reference, ()) if not a.returned)
+            allowed_cents = max(0, document.sign * announced_cents - sum(debits))
+            if excess_cents := max(0, item.open_cents - allowed_cents):
+                text = Message(
+                    "{amount} more is open than the invoice announces, and is not debited. "
+                    "Ask the member to transfer it.",
+                    amount=Money(excess_cents * NANO_PER_CENT, document.currency),
+                )
+                problems.append(Problem(locate(item), text, "debit_not_announced"))
+        if excess_cents != item.open_cents:
+            ready.append(replace(order, item=item.after(excess_cents)))
+    return ready, problems
+
+
+def _sum_reserved(office: Office) -> dict[str, int]:
+    """Return by seller the refunds that its sales account does not show yet.
+
+    The journal counts a buyer's credit towards its other invoices from the same seller. That is
+    premature if the credit is on its way back, or waits for a replacement.
+    """
+    documents = read_latest_documents(office)
+    debts: dict[tuple[str, str], int] = defaultdict(int)
+    refunds: dict[tuple[str, str], int] = defaultdict(int)
+    for item in account_items(office):
+        if item.open_cents and (document := documents.get(item.reference)):
+            side = debts if item.open_cents > 0 else refunds
+            side[find_account(document)] += abs(item.open_cents)
+    reserved_cents: dict[str, int] = defaultdict(int)
+    for (buyer, seller), cents in refunds.items():
+        reserved_cents[seller] += min(cents, debts[buyer, seller])
+    return reserved_cents
+
+
+def hold_payouts_to_debtors(
+    office: Office,
+    planned: Sequence[Item],
+    attempts: Mapping[str, Sequence[Attempt]],
+    today: date,
+    debits: Sequence[Transaction] = (),
+) -> tuple[list[Item], list[Problem]]:
+    """Leave out the payouts to members who are in arrears, unless a person has released them.
+
+    Args:
+        debits: the transactions that go to the bank now or soon.
+    """
+    debited = {entry.item.reference: entry.item.open_cents for entry in debits}
+    arrears, owners = dict(_list_arrears(office, attempts, debited, today)), read_owners(office)
+    with read_database(office.folder) as db:
+        released = select_refunds(db)
+    ready, problems = [], []
+    for entry in planned:
+        item, reason = entry.item, arrears.get(owners[entry.item.reference])
+        whole_cents = -item.open_cents - sum_underway(attempts.get(item.reference, ()))
+        if item.open_cents > 0 or not reason or released.get(item.reference, 0) >= whole_cents:
+            ready.append(entry)
+            continue
+        command = command_line("pay", office.folder, "--refund", item.documents[-1])
+        text = Message(
+            "The payout of {amount} waits. {reason} {remedy}",
+            amount=Money(-item.open_cents * NANO_PER_CENT, office.settings.currency),
+            reason=reason,
+            remedy=Message("To pay it anyway, run `{command}`.", command=command).in_browser(
+                Message("To pay it anyway, release it under Open amounts.")
+            ),
+        )
+        problems.append(Problem(locate(item), text, PAYOUT_HELD))
+    return ready, problems
+
+
+def _list_arrears(
+    office: Office,
+    attempts: Mapping[str, Sequence[Attempt]],
+    debited: Mapping[str, int],
+    today: date,
+) -> Iterator[tuple[str, Message]]:
+    """Yield each member that has not paid something, with a sentence that says what."""
+    owners, documents = read_owners(office), read_latest_documents(office)
+    cancelled, written_off = to_replace(office), sum_write_offs(office)
+    for item in account_items(office):
+        reference, number = item.reference, item.documents[-1]
+        sent = attempts.get(reference, ())
+        # If the first debit is still to come, the delay is not the member's.
+        coming_cents = max(0, sum_underway(sent)) + max(0, debited.get(reference, 0))
+        if item.is_sales_account:
+            continue
+        if written_off.get(reference, 0) > REMAINDER_MAX_CENTS:
+            text = Message("The member's debt on {number} was written off.", number=number)
+        elif reference in cancelled:
+            document = documents[reference]
+            if document.sign * document.total_cents + item.open_cents <= sum_underway(sent):
+                continue
+            text = Message("The unpaid {number} waits for a replacement.", number=document.cancels)
+        elif item.open_cents > 0 and any(a.returned and a.item.cents > 0 for a in sent):
+            text = Message("The direct debit for {number} was returned.", number=number)
+        elif item.open_cents > coming_cents and item.due < today:
+            text = Message("{number} is overdue.", number=number)
+        else:
+            continue
+        yield owners[reference], text

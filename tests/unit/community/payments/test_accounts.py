@@ -1,0 +1,204 @@
+"""A member's account: set-offs, payouts that wait, and write-offs."""
+
+import shutil
+from datetime import date, datetime, time
+
+import pytest
+from tests.support.community_folder import day_file, take
+from tests.support.document_rules import broken_rules
+from tests.support.sepa_office import (
+    ADA_IBAN,
+    SUN_IBAN,
+    TABLE,
+    Run,
+    book_entries,
+    build_office,
+    close_month,
+    configure,
+)
+
+from gridpact.community.actions import bookings
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.payments import CreateBankFiles, WriteOff
+from gridpact.community.actions.reminders import Remind
+from gridpact.community.invoicing.factur_x import write_xml
+from gridpact.community.invoicing.pdf import page_of
+from gridpact.community.office import KEY, Office
+from gridpact.community.payments.balances import account_items, unconfirmed_refunds
+from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.books.accountant.bookings import list_bookings
+from gridpact.community.views.books.records import read_records
+from gridpact.community.views.books.result import compute_result
+from gridpact.community.views.books.statements import compute_producer_statements
+from gridpact.node.signer.keyfile import unlock
+
+ADA, SUN, BEN = "m1", "m2", "m3"
+LATE = date(2026, 9, 1)
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    """Ada pays by direct debit, and Ben and Sun by transfer."""
+    table = TABLE.replace("M-3;11.01.2026", ";")
+    return build_office(tmp_path_factory.mktemp("accounts"), table).folder
+
+
+@pytest.fixture
+def close_june(folder, tmp_path, monkeypatch):
+    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+
+    def close(**settings):
+        office = Office.open(shutil.copytree(folder, tmp_path / "c"))
+        close_month(office := configure(office, language='"en"', **settings), 6)
+        return office
+
+    return close
+
+
+def list_documents(office, member):
+    return [issued.document for issued in issued_documents(office) if issued.member == member]
+
+
+def list_open(office, member):
+    references = {document.reference for document in list_documents(office, member)}
+    return [item.open_cents for item in account_items(office) if item.reference in references]
+
+
+def plan(office, member, today):
+    """Return a member's cents in the next SEPA files, and the codes of all that is left out."""
+    references = {document.reference for document in list_documents(office, member)}
+    files = files_for_bank(office, datetime.combine(today, time()))
+    items = (item for batch in files.batches for item in batch.items)
+    cents = [item.cents for item in items if item.reference in references]
+    return cents, [problem.code for problem in files.left_out if problem.code]
+
+
+def pay(office, member, cents, day="2026-07-10"):
+    """Book a transfer that names the member's first invoice."""
+    document = list_documents(office, member)[0]
+    book_entries(office, day, [(cents, document.reference, document.member.iban)])
+
+
+def take_back_june(office):
+    """Correct the consumption to nothing, so that July's invoices refund 0.96 each."""
+    for day in (date(2026, 6, 30), date(2026, 7, 1)):
+        take(office, day_file(office.folder.parent, day, ben=True, sun=0))
+    close_month(office, 7)
+
+
+def write_off(office, document):
+    return bookings.write_off(office, [document.number], unlock(office.folder / KEY), LATE)
+
+
+def test_a_payment_with_an_old_reference_pays_the_next_invoice(close_june):
+    close_month(office := close_june(), 7)
+    pay(office, BEN, 96)
+    pay(office, BEN, 96, "2026-08-10")
+    assert (list_open(office, BEN), unconfirmed_refunds(office)) == ([0, 0], {})
+    assert Remind().plan(office, LATE).preview.letters == []
+    bookings.undo(office, ["E2"], unlock(office.folder / KEY))
+    assert list_open(office, BEN) == [0, 96]
+
+
+def test_only_the_excess_over_all_invoices_waits_for_a_refund(close_june):
+    close_month(office := close_june(), 7)
+    pay(office, BEN, 200)
+    assert list(unconfirmed_refunds(office).values()) == [8]
+    bookings.confirm_refunds(office, list(unconfirmed_refunds(office)))
+    assert plan(office, BEN, LATE)[0] == [-8]
+
+
+def test_the_next_invoice_announces_the_set_off_and_no_more_is_ever_debited(close_june):
+    pay(office := close_june(), ADA, 126)
+    close_month(office, 7)
+    july = list_documents(office, ADA)[1]
+    assert (july.total_cents, page_of(july)["sum"]) == (96, "€0.66")
+    assert broken_rules(write_xml(july)) == []
+    assert plan(office, ADA, date(2026, 8, 5)) == ([66], [])
+    book_entries(
+        office, "2026-08-04", [(126, list_documents(office, ADA)[0].reference, ADA_IBAN)], "AM04"
+    )
+    assert plan(office, ADA, date(2026, 8, 5)) == ([96, 66], ["debit_not_announced"])
+
+
+def test_a_correction_lowers_an_unpaid_invoice_instead_of_being_paid_out(close_june):
+    pay(office := close_june(), BEN, 30)
+    take_back_june(office)
+    assert [list_open(office, member) for member in (ADA, BEN)] == [[0, 0], [0, -30]]
+    assert [document.due_cents for document in list_documents(office, BEN)] == [96, -30]
+    assert [plan(office, member, LATE)[0] for member in (ADA, BEN)] == [[], [-30]]
+
+
+def test_cancelling_the_unpaid_invoice_does_not_release_the_correction(close_june):
+    take_back_june(office := close_june())
+    cancel(office, list_documents(office, BEN)[0].number, unlock(office.folder / KEY), LATE)
+    assert plan(office, BEN, LATE) == ([], ["payout_held"])
+
+
+def test_a_payout_waits_for_an_overdue_invoice_until_a_person_releases_it(close_june):
+    office = close_june(fee_per_month=0.6)
+    assert plan(office, SUN, date(2026, 7, 17)) == ([-160], [])
+    assert plan(office, SUN, date(2026, 7, 18)) == ([], ["payout_held"])
+    assert "payout_held" in {item.code for item in CreateBankFiles().plan(office, LATE).findings}
+    bookings.confirm_refunds(office, [list_documents(office, SUN)[1].number])
+    assert plan(office, SUN, LATE) == ([-160], [])
+
+
+def test_the_next_credit_note_is_set_off_against_an_overdue_invoice(close_june):
+    office = close_june(fee_per_month=0.6)
+    book_entries(office, "2026-07-17", Run(office, 7, 3).entries("payout"))
+    close_month(office, 7)
+    assert list_open(office, SUN) == [0, 0, 60, -100]
+    assert list_documents(office, SUN)[-1].due_cents == 100
+    (statement,) = compute_producer_statements(read_records(office), 2026)
+    assert (statement.set_off_cents, statement.closing_cents) == (60, 100)
+
+
+@pytest.mark.parametrize(
+    ("member", "row"),
+    [
+        (SUN, ";Sun GmbH Strom Juni;-1,60"),
+        (SUN, f"{SUN_IBAN};Strom;5,00"),
+        (ADA, ";Ada Moser;0,90"),
+    ],
+)
+def test_no_money_moves_for_a_member_whom_an_unmatched_entry_suggests(close_june, member, row):
+    office, today = close_june(), date(2026, 7, 10)
+    path, key = office.folder.parent / "bank.csv", unlock(office.folder / KEY)
+    path.write_text(f"Buchungstag;IBAN;Verwendungszweck;Betrag\n05.07.2026;{row}\n")
+    bookings.book(office, [path], key, today)
+    assert plan(office, member, today) == ([], ["member_has_unmatched_entry"])
+    assert plan(office, ADA if member == SUN else SUN, today)[0]
+    bookings.book(office, [], key, today, ignored=["E1"])
+    assert plan(office, member, today)[0]
+
+
+def test_a_write_off_takes_back_its_vat_until_it_is_undone(close_june):
+    office = close_june(vat='"standard"', fee_per_month=9.04)
+    invoice, before = list_documents(office, BEN)[0], compute_result(read_records(office), 2026)
+    pay(office, BEN, 300)
+    assert [f.code for f in WriteOff([invoice.number]).plan(office, LATE).findings] == [
+        "large_write_off"
+    ]
+    (entry,) = write_off(office, invoice)
+    assert (invoice.total_cents, entry.row.cents, list_open(office, BEN)) == (1200, 900, [0])
+    after = compute_result(records := read_records(office), 2026)
+    assert before.vat[0].net_cents - after.vat[0].net_cents == 750
+    assert before.vat_payable_cents - after.vat_payable_cents == 150
+    assert before.result_cents - after.result_cents == 750
+    assert [item.amount for item in list_bookings(records, LATE, LATE)] == [
+        (750, 150, "sales_20", 200)
+    ]
+    bookings.undo(office, [entry.label], unlock(office.folder / KEY))
+    undone = compute_result(records := read_records(office), 2026)
+    assert (undone.vat, undone.result_cents) == (before.vat, before.result_cents)
+    assert list_bookings(records, LATE, LATE) == []
+
+
+def test_a_member_whose_debt_was_written_off_gets_no_refund_for_it(close_june):
+    office = close_june(fee_per_month=0.1)
+    write_off(office, list_documents(office, BEN)[0])
+    take_back_june(office)
+    assert list_open(office, BEN) == [0, -86]
+    assert plan(office, BEN, LATE) == ([], ["payout_held"])
