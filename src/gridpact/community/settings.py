@@ -51,6 +51,7 @@ SHARING = "sharing"
 """The default market, in which members do not trade."""
 CONTRACTS = "contracts"
 """An organiser's market, in which members sell to each other by contract."""
+MINIMUM_AMOUNT_MAX = 100
 CO2_MAX = 2000
 """Grams per kWh, more than any power station causes."""
 
@@ -132,6 +133,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Whether a member's invoice and credit note of a period are set off against each other."""
     payout_after_collection: bool = False
     """Whether payouts wait until the direct debits that are due no later have been booked."""
+    minimum_amount: Annotated[float, Meta(ge=0, le=MINIMUM_AMOUNT_MAX)] = 0
+    """The smallest amount that is collected or paid out. A smaller one is carried forward."""
     correction_days: Annotated[int, Meta(ge=1, le=1100)] = 90
     """Days for which a day's readings can still be corrected."""
     wait_for_final_values: bool = False
@@ -156,6 +159,11 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     def has_contracts(self) -> bool:
         """Whether members sell to each other by contract, with the office as their organiser."""
         return self.market == CONTRACTS
+
+    @property
+    def minimum_cents(self) -> int:
+        """The smallest amount that is collected or paid out."""
+        return round(self.minimum_amount * 100)
 
     @property
     def has_fees(self) -> bool:

@@ -8,6 +8,7 @@ time_zone = {time_zone}
 language = {language}          # of invoices: "de", "en" or one that you translate
 {billing}
 payout_after_collection = false  # true: pay out only once the direct debits are booked
+minimum_amount = 0       # a smaller amount due is carried forward to the next document
 {market}
 wait_for_final_values = true  # false: also bill the grid operator's provisional values (L3)
 {vat}

@@ -27,6 +27,7 @@ from gridpact.community.actions import (
     entries,
     member_devices,
     members,
+    opening_balances,
     payments,
     readings,
     reminders,
@@ -266,6 +267,15 @@ def collect_payments(user):
         payments.WithdrawBankFile(name),
         ["pay", "--not-at-bank", name],
         lambda pages: pages.post(f"{files}/{name}/lost"),
+    )
+    text, opening = f"{find_ada(folder).id};3.50", f"{PAYMENTS}/opening"
+    (balances := folder.parent / "balances.csv").write_text(text)
+    action = opening_balances.SetOpeningBalances(text, DAY)
+    digest = action.plan(Office.open(folder), DAY).digest
+    user.do(
+        action,
+        ["opening", balances, "--date", DAY, "--json"],
+        lambda pages: pages.post(opening, text=text, day=str(DAY), preview=digest),
     )
     cash = f"{PAYMENTS}/cash"
     user.do(

@@ -72,7 +72,7 @@ def write_xml(document: Document) -> bytes:
     payee = document.payee if document.organiser else document.seller
     if document.through_organiser:
         parts["BG-10"] = {"name": payee.name, "legal_identifier": payee.register_id}
-    is_payable = document.due_cents > 0 and not document.rehearsal
+    is_payable = document.due_cents > 0 and not (document.rehearsal or document.carried_forward)
     if is_payable and document.mandate:
         parts |= {"BT-81": DIRECT_DEBIT, "BT-89": document.mandate.reference}
         parts |= {"BT-90": payee.creditor_id, "BT-91": document.buyer.iban}

@@ -15,7 +15,9 @@ if TYPE_CHECKING:
 
     from gridpact.community.invoicing.types import Document, Party
 
-Payment = Literal["pay", "collect", "receive", "expect_pay", "expect_receive", "cancel", "nothing"]
+Payment = Literal[
+    "pay", "collect", "receive", "expect_pay", "expect_receive", "cancel", "nothing", "carry"
+]
 
 COLUMNS = (Message("Description"), Message("Quantity"), Message("Price"), Message("Amount"))
 REHEARSAL = Message("This is a rehearsal. Nothing is owed: do not pay or book any amount.")
@@ -64,6 +66,7 @@ def name_amount_due(document: Document, payment: Payment) -> Message:
         "expect_receive": Message("Expected amount that you receive"),
         "cancel": Message("Amount cancelled"),
         "nothing": Message("Nothing to pay"),
+        "carry": Message("Carried forward to your next document"),
     }[payment]
 
 
@@ -134,6 +137,8 @@ def list_prepayments(document: Document, translator: Translator) -> list[tuple[s
     set_off = [(translator.render(label), document.set_off_cents)] if label else []
     if document.account_cents:
         label = Message("Set off against earlier amounts")
+        if document.account_cents * document.total_cents < 0:
+            label = Message("Brought forward")
         set_off.append((translator.render(label), document.account_cents))
     return set_off + [
         (translator.render(by_member if is_invoice == (cents > 0) else to_member), cents)

@@ -157,6 +157,8 @@ def _payment_of(document: Document) -> labels.Payment:
     """Classify the payment from the member's point of view."""
     if document.cancels or not document.due_cents:
         return "cancel" if document.cancels else "nothing"
+    if document.carried_forward:
+        return "carry"
     receives = (document.kind == "invoice") == (document.due_cents < 0)
     if not document.number:
         return "expect_receive" if receives else "expect_pay"

@@ -151,6 +151,16 @@ class SetOff:
     cents: int
 
 
+@dataclass(frozen=True, slots=True)
+class CarriedAmount:
+    """An earlier open amount that is paid together with a later document."""
+
+    reference: str
+    """The payment reference on which it was open."""
+    cents: int
+    """Positive if the member owes it."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Document:
     """An invoice, a self-billed credit note, or the cancellation of either."""
@@ -209,7 +219,14 @@ class Document:
     account_holder: str | UnsetType = UNSET
     """Holder of the seller's bank account, if not the seller. Banks verify it on a transfer."""
     account_cents: int | UnsetType = UNSET
-    """The part of the total that earlier amounts on the member's account settle."""
+    """The part of the total that earlier amounts on the member's account settle.
+
+    It has the opposite sign if they add to the total.
+    """
+    brought_forward: tuple[CarriedAmount, ...] | UnsetType = UNSET
+    """The amounts within `account_cents` that this document's reference has taken over."""
+    carried_forward: bool | UnsetType = UNSET
+    """Set if the amount due is not paid on its own, but added to the member's next document."""
 
     @property
     def sign(self) -> int:

@@ -1,29 +1,72 @@
-"""The set-offs that new documents state, so that each announces the amount that will be paid."""
+"""The part that members' accounts have in new documents, so that each announces its payment."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from msgspec import UNSET
 
-from gridpact.community.payments.balances import derive_transfers
-from gridpact.community.payments.set_offs import sum_transfers
+from gridpact.community.invoicing.types import CarriedAmount
+from gridpact.community.membership.directory import read_people
+from gridpact.community.payments.balances import derive_transfers, dues, read_set_offs
+from gridpact.community.payments.set_offs import find_account, sum_transfers
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.invoicing.types import Document
     from gridpact.community.office import Office
 
+Carried = dict[tuple[str, str], list[CarriedAmount]]
+"""The amounts that wait for a document, by account."""
 
-def announce_set_offs(office: Office, bills: Sequence[ClosedBill]) -> None:
-    """State on each drafted document the part of it that its member's account settles."""
+
+def announce_accounts(office: Office, bills: Sequence[ClosedBill]) -> None:
+    """State on each draft what is set off and brought forward, and whether it is carried on."""
     drafts = [document for bill in bills for document in bill.documents if not document.is_direct]
     settled = sum_transfers(derive_transfers(office, drafts))
+    carried = _list_carried(office, settled, {draft.reference for draft in drafts})
+    last_days = {
+        person.id: max(holding.last_day for holding in person.member.points)
+        for person in read_people(office.folder)
+        if person.member.points
+    }
     for bill in bills:
-        bill.documents[:] = [
-            replace(document, account_cents=document.sign * cents or UNSET)
-            for document in bill.documents
-            for cents in (settled.get(document.reference, 0),)
-        ]
+        for index, draft in enumerate(bill.documents):
+            if draft.is_direct:
+                continue
+            cents = draft.sign * settled.get(draft.reference, 0)
+            document = _bring_forward(replace(draft, account_cents=cents or UNSET), carried)
+            # A member who has left gets no further document to which the amount could be added.
+            stays = last_days.get(bill.member, draft.last_day) > draft.last_day
+            if stays and 0 < abs(document.due_cents) < office.settings.minimum_cents:
+                document = replace(document, carried_forward=True)
+            bill.documents[index] = document
+
+
+def _list_carried(office: Office, settled: Mapping[str, int], drafted: set[str]) -> Carried:
+    """Return what is left of the amounts that were carried forward, after the new set-offs."""
+    before, carried = read_set_offs(office), defaultdict(list)
+    for due in dues(office):
+        reference = due.item.reference
+        cents = due.cents + before.get(reference, 0) - settled.get(reference, 0)
+        if due.carried_from and cents and reference not in drafted:
+            carried[find_account(due.carried_from)].append(CarriedAmount(reference, cents))
+    return carried
+
+
+def _bring_forward(document: Document, carried: Carried) -> Document:
+    """Move the account's carried amounts that have the document's direction onto it."""
+    waiting, cents = carried[find_account(document)], document.sign * document.due_cents
+    # Only an invoice can announce a direct debit.
+    if document.replaces or (cents > 0 and document.kind != "invoice"):
+        return document
+    if not (amounts := tuple(amount for amount in waiting if amount.cents * cents > 0)):
+        return document
+    waiting[:] = [amount for amount in waiting if amount not in amounts]
+    added_cents = document.sign * sum(amount.cents for amount in amounts)
+    account_cents = (document.account_cents or 0) - added_cents
+    return replace(document, account_cents=account_cents or UNSET, brought_forward=amounts)

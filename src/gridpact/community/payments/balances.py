@@ -26,6 +26,7 @@ from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.member_types import find_shared_names, label_member
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.direct import read_direct_items
+from gridpact.community.payments.opening_balances import list_opening_documents
 from gridpact.community.payments.set_offs import Position, Transfer, set_off, sum_transfers
 from gridpact.community.periods.issue_log import (
     MemberDocument,
@@ -71,8 +72,12 @@ def batches_of(office: Office) -> list[Batch]:
 
 
 def payable_documents(office: Office) -> list[MemberDocument]:
-    """Return the documents whose money passes through the community: all but direct invoices."""
-    return [issued for issued in issued_documents(office) if not issued.document.is_direct]
+    """Return the documents whose money passes through the community: all but direct invoices.
+
+    They begin with the stand-ins for opening balances.
+    """
+    issued = (issued for issued in issued_documents(office) if not issued.document.is_direct)
+    return [*list_opening_documents(office), *issued]
 
 
 def read_owners(office: Office) -> dict[str, str]:
@@ -122,8 +127,14 @@ def derive_transfers(office: Office, drafts: Sequence[Document] = ()) -> list[Tr
     """Return the set-offs within all accounts, as they would be after issuing `drafts`."""
     payments, drafted = payments_of(office), {draft.reference: draft for draft in drafts}
     latest = read_latest_documents(office) | drafted
-    issued = (document for _, _, document in payable_documents(office))
+    issued = [document for _, _, document in payable_documents(office)]
     items = open_items([*issued, *drafts], payments)
+    moves = [
+        Transfer(amount.reference, document.reference, amount.cents, document.issued)
+        for document in issued
+        for amount in document.brought_forward or ()
+    ]
+    items |= {name: items[name].after(cents) for name, cents in sum_transfers(moves).items()}
     held = to_replace(office).keys() - drafted.keys()
     attempts, postings = trace_attempts(batches_of(office), payments), _read_postings(office.folder)
     written_off, positions = sum_write_offs(office), []
@@ -138,7 +149,8 @@ def derive_transfers(office: Office, drafts: Sequence[Document] = ()) -> list[Tr
         posting = None if reference in drafted else postings.get((reference, cents > 0))
         rank, day = posting or (math.inf, document.issued)
         positions.append((rank, Position(reference, cents, document, day)))
-    return set_off(position for _, position in sorted(positions, key=lambda pair: pair[0]))
+    positions.sort(key=lambda pair: pair[0])
+    return [*moves, *set_off(position for _, position in positions)]
 
 
 @cache_accounts
@@ -252,6 +264,8 @@ class Due(NamedTuple):
     """Period that must be closed again before money moves, because the document was cancelled."""
     needs_confirmation: bool = False
     """Whether the amount is an overpayment whose refund nobody has confirmed."""
+    carried_from: Document | None = None
+    """The document that has carried the amount forward to the member's next one, if any."""
 
 
 @cache_accounts
@@ -265,6 +279,7 @@ def _list_dues(office: Office) -> Iterator[Due]:
     attempts = trace_attempts(batches, payments_of(office))
     files = {(part, batch.day): batch.file for batch in batches for part in batch.items}
     held, unconfirmed = to_replace(office), unconfirmed_refunds(office)
+    documents = read_latest_documents(office)
     for item in account_items(office):
         reference, rest_cents = item.reference, item.open_cents
         for attempt in attempts.get(reference, ()):
@@ -273,7 +288,13 @@ def _list_dues(office: Office) -> Iterator[Due]:
                 yield Due(item, attempt.item.cents, attempt.day, files[attempt.item, attempt.day])
         if rest_cents:
             needs_confirmation = rest_cents < 0 and reference in unconfirmed
-            yield Due(item, rest_cents, None, "", held.get(reference, ""), needs_confirmation)
+            due = Due(item, rest_cents, None, "", held.get(reference, ""), needs_confirmation)
+            document = documents.get(reference)
+            # An overpayment waits for its confirmation instead.
+            is_untouched = rest_cents == item.open_cents and not needs_confirmation
+            if document and document.carried_forward and is_untouched:
+                due = due._replace(carried_from=document)
+            yield due
 
 
 def open_lines(office: Office, today: date) -> Iterator[str]:
@@ -297,7 +318,7 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
         name = label_member(parties[number].name, number, shared_names)
         if len(own) > 1:
             yield f"{name} {describe(sum(due.cents for due in own))} together:"
-        for item, cents, sent, _, period, needs_confirmation in own:
+        for item, cents, sent, _, period, needs_confirmation, carried_from in own:
             when = f"due {'since' if item.due < today else 'on'} {item.due}"
             if item.is_sales_account and cents > 0:
                 when = "deducted from the next payouts"
@@ -305,6 +326,8 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
                 when = f"waits for a new document: close {period} again"
             elif needs_confirmation:
                 when = "overpaid: confirm the refund with `community pay --refund`"
+            elif carried_from:
+                when = "carried forward to the next document"
             elif sent:
                 when = f"{'direct debit' if cents > 0 else 'payout'} on {sent}"
                 if sent < today:

@@ -11,10 +11,12 @@ from gridpact.community.banking.sepa_rules import Order, locate
 from gridpact.community.banking.sepa_xml import Transaction
 from gridpact.community.database.bank import PENDING, select_refunds
 from gridpact.community.database.connection import read_database
+from gridpact.community.database.opening_balances import make_opening_reference
 from gridpact.community.office import command_line
 from gridpact.community.payments.balances import (
     REMAINDER_MAX_CENTS,
     account_items,
+    dues,
     entries_of,
     read_latest_documents,
     read_owners,
@@ -71,6 +73,18 @@ def hold_for_unmatched(
         else:
             ready.append(order)
     return ready, problems
+
+
+def skip_carried(office: Office, orders: Sequence[Order]) -> list[Order]:
+    """Leave out what is carried forward, unless a person has released it for a payout."""
+    carried = {due.item.reference for due in dues(office) if due.carried_from}
+    with read_database(office.folder) as db:
+        released = select_refunds(db)
+    for item in (order.item for order in orders):
+        if item.is_sales_account and abs(item.open_cents) < office.settings.minimum_cents:
+            carried.add(item.reference)
+    carried -= released.keys()
+    return [order for order in orders if order.item.reference not in carried]
 
 
 def limit_orders(
@@ -183,6 +197,11 @@ def _list_arrears(
         elif item.open_cents > 0 and any(a.returned and a.item.cents > 0 for a in sent):
             text = Message("The direct debit for {number} was returned.", number=number)
         elif item.open_cents > coming_cents and item.due < today:
+            # A member was not asked to pay a small amount yet, unlike an opening balance.
+            if documents[reference].carried_forward and reference != make_opening_reference(
+                owners[reference]
+            ):
+                continue
             text = Message("{number} is overdue.", number=number)
         else:
             continue

@@ -6,9 +6,11 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.bank import WRITTEN_OFF, State
+from gridpact.community.database.opening_balances import OPENING_BALANCE
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.office import MARKET, Task
 from gridpact.community.payments.balances import entries_of, read_owners
+from gridpact.community.payments.opening_balances import read_opening_balances
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.model import Clock
 from gridpact.core.units import NANO_PER_CENT
@@ -59,6 +61,8 @@ def _list_tasks(office: Office) -> Iterator[Task]:
 def _list_payments(office: Office) -> Iterator[tuple[str, int, str]]:
     """Yield each member, the cents that it has paid, and the note for them."""
     owners, sellers = read_owners(office), {}
+    for member, balance in read_opening_balances(office.folder).items():
+        yield member, -balance.cents, OPENING_BALANCE
     for _, buyer, document in issued_documents(office):
         if document.organiser:
             seller = sellers[document.reference] = parse_issuer(document.number)

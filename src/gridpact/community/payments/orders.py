@@ -34,6 +34,7 @@ from gridpact.community.payments.balances import (
     account_items,
     payable_items,
     read_owners,
+    read_set_offs,
     to_replace,
 )
 from gridpact.community.payments.debit_history import DebitHistory
@@ -41,6 +42,7 @@ from gridpact.community.payments.holds import (
     hold_for_unmatched,
     hold_payouts_to_debtors,
     limit_orders,
+    skip_carried,
 )
 from gridpact.community.periods.documents import community_of
 from gridpact.core.errors import Problem
@@ -79,7 +81,7 @@ def plan_files(
     debits = DebitHistory(office, batches)
     attempts = debits.attempts
     orders, problems = _make_orders(office, debits)
-    orders, limited = limit_orders(office, orders, attempts)
+    orders, limited = limit_orders(office, skip_carried(office, orders), attempts)
     orders, unmatched = (orders, []) if with_held else hold_for_unmatched(office, orders)
     held = to_replace(office)
     problems += [*limited, *unmatched, *_explain_cancelled(items, attempts, held)]
@@ -116,7 +118,7 @@ def _make_orders(office: Office, debits: DebitHistory) -> tuple[list[Order], lis
         by_member[owners[reference]] += earlier
         for attempt in earlier:
             first_use.setdefault(attempt.item.route, (owners[reference], attempt.item.iban))
-    orders, problems = [], []
+    orders, problems, set_offs = [], [], read_set_offs(office)
     for booked in sorted(payable_items(office), key=lambda item: item.due):
         member_id, earlier = owners[booked.reference], attempts.get(booked.reference, [])
         member = members[member_id]
@@ -126,7 +128,8 @@ def _make_orders(office: Office, debits: DebitHistory) -> tuple[list[Order], lis
             continue
         account, history = iban.compact(member.party.iban), by_member[member_id]
         if item.open_cents > 0 and item.mandate:
-            if 0 < item.owed_cents < item.open_cents:
+            brought_cents = max(0, -set_offs.get(item.reference, 0))
+            if 0 < item.owed_cents < item.open_cents - brought_cents:
                 text = Message(
                     "More is open than was invoiced, so nothing is debited. Check the bookings, "
                     "or ask the member to transfer the amount."

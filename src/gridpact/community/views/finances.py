@@ -19,11 +19,12 @@ from gridpact.community.payments.balances import batches_of, booked_until, dues,
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.debit_history import DebitHistory, UnclearReturn
 from gridpact.community.payments.holds import find_suggested_members
+from gridpact.community.payments.opening_balances import list_opening_documents
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.cash_flow import Flows, sum_flows
 from gridpact.community.views.books.entries import EntryRow, list_entries
 from gridpact.community.views.books.invoice_list import InvoiceRow, label_namesakes, list_invoices
-from gridpact.community.views.books.labels import SALES
+from gridpact.community.views.books.labels import OPENING, SALES
 from gridpact.community.views.books.records import Records, read_records
 from gridpact.community.views.open_amounts import OpenAmount, list_open_amounts
 from gridpact.community.views.reminders import DAYS, ReminderPlan, plan_reminders
@@ -72,10 +73,20 @@ class Finances:
             for reference, member in records.owners.items()
             if reference == make_sales_reference(member)
         }
-        return sales_accounts | {
-            document.reference: Subject(member, document.member.name, document.reference, number)
-            for number, (_, member, document) in records.documents.items()
+        openings = {
+            document.reference: Subject(member, document.member.name, document.reference, OPENING)
+            for _, member, document in list_opening_documents(self.office)
         }
+        return (
+            sales_accounts
+            | openings
+            | {
+                document.reference: Subject(
+                    member, document.member.name, document.reference, number
+                )
+                for number, (_, member, document) in records.documents.items()
+            }
+        )
 
     @cached_property
     def invoices(self) -> list[InvoiceRow]:

@@ -3,6 +3,7 @@
 from gridpact.community.banking.readers.amounts import cents_of
 from gridpact.community.banking.readers.options import CHOICES
 from gridpact.community.database.journal import Account
+from gridpact.community.database.opening_balances import make_opening_reference
 from gridpact.community.database.reminders import Reminder
 from gridpact.community.payments.balances import (
     FOLDER,
@@ -34,6 +35,7 @@ __all__ = [
     "dues",
     "entries_of",
     "find_batches",
+    "make_opening_reference",
     "open_lines",
     "read_direct_items",
     "unconfirmed_refunds",

@@ -18,7 +18,9 @@ if TYPE_CHECKING:
     from gridpact.community.payments.balances import Due
     from gridpact.community.views.books.records import Records
 
-State = Literal["overdue", "overpaid", "held", "cancelled", "to_pay", "advanced", "open", "at_bank"]
+State = Literal[
+    "overdue", "overpaid", "held", "cancelled", "to_pay", "advanced", "open", "carried", "at_bank"
+]
 """States of an open amount, in the order of the list."""
 
 
@@ -60,6 +62,8 @@ def list_open_amounts(
     amounts = []
     for due in dues:
         number, state = due.item.documents[-1], _find_state(due, today)
+        if state == "carried" and due.item.reference in references:  # It was released.
+            state = "to_pay"
         if state == "to_pay" and due.item.reference in held:
             state = "held"
         member, is_planned = records.owners[due.item.reference], due.item.reference in references
@@ -79,6 +83,8 @@ def _find_state(due: Due, today: date) -> State:
         return "at_bank"
     if due.needs_confirmation:
         return "overpaid"
+    if due.carried_from:
+        return "carried"
     if due.cents < 0:
         return "to_pay"
     if due.item.is_sales_account:

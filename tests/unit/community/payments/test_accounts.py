@@ -1,4 +1,4 @@
-"""A member's account: set-offs, payouts that wait, and write-offs."""
+"""A member's account: set-offs, payouts that wait, write-offs and amounts carried forward."""
 
 import shutil
 from datetime import date, datetime, time
@@ -17,8 +17,10 @@ from tests.support.sepa_office import (
     configure,
 )
 
+from gridpact import Community
 from gridpact.community.actions import bookings
 from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.opening_balances import SetOpeningBalances
 from gridpact.community.actions.payments import CreateBankFiles, WriteOff
 from gridpact.community.actions.reminders import Remind
 from gridpact.community.invoicing.factur_x import write_xml
@@ -30,7 +32,11 @@ from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.accountant.bookings import list_bookings
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
-from gridpact.community.views.books.statements import compute_producer_statements
+from gridpact.community.views.books.statements import (
+    compute_account_statements,
+    compute_producer_statements,
+)
+from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 
 ADA, SUN, BEN = "m1", "m2", "m3"
@@ -202,3 +208,51 @@ def test_a_member_whose_debt_was_written_off_gets_no_refund_for_it(close_june):
     take_back_june(office)
     assert list_open(office, BEN) == [0, -86]
     assert plan(office, BEN, LATE) == ([], ["payout_held"])
+
+
+def set_opening(office, text):
+    Community(office.folder).apply(SetOpeningBalances(text, date(2026, 5, 31)))
+    return Office.open(office.folder)
+
+
+def test_opening_balances_are_collected_with_an_invoice_or_set_off(close_june):
+    office = set_opening(close_june(), "Name;Saldo\nAda Moser;7\n3\t-0,50\n")
+    assert (plan(office, ADA, date(2026, 7, 5))[0], list_open(office, BEN)) == ([96], [46])
+    book_entries(office, "2026-07-17", Run(office, 7, 3).entries())
+    close_month(office := set_opening(office, "Ada Moser;5.00"), 7)
+    july = list_documents(office, ADA)[1]
+    assert (page_of(july)["sum"], broken_rules(write_xml(july))) == ("€5.96", [])
+    run = Run(office, 8, 5)
+    assert [cents for cents, _, _ in run.entries()] == [596]
+    book_entries(office, "2026-08-17", run.entries())
+    assert not any(item.open_cents for item in account_items(office) if item.member.id == "1")
+    assert office.entries[f"account/{ADA}"].value.available_nano == 0
+    records = read_records(office)
+    first = compute_account_statements(records, 2026)[ADA].lines[0]
+    assert (first.kind, first.cents) == ("opening_balance", 500)
+    assert compute_result(records, 2026).result_cents == 4 * 96 - 2 * 160
+    assert len(list_bookings(records, date(2026, 5, 1), date(2026, 5, 31))) == 2
+
+
+@pytest.mark.parametrize(
+    "text", ["", "Ada Moser;1.250", "Ada Moser,1,25", "Ada Moser;1\nNobody;2", "Ada Moser;1\nm1;2"]
+)
+def test_a_doubtful_list_of_opening_balances_is_rejected(folder, text):
+    with pytest.raises(InputError):
+        SetOpeningBalances(text, LATE).plan(Office.open(folder), LATE)
+
+
+def test_a_small_amount_is_paid_with_the_next_document_even_if_that_is_replaced(close_june):
+    office = close_june(minimum_amount=5)
+    assert [page_of(list_documents(office, m)[0])["payment"] for m in (ADA, BEN)] == [None, None]
+    assert broken_rules(write_xml(list_documents(office, ADA)[0])) == []
+    assert files_for_bank(office, datetime.combine(LATE, time())).batches == ()
+    assert Remind().plan(office, LATE).preview.letters == []
+    close_month(office, 7)  # All members leave in July, so nothing is carried further.
+    assert [list_documents(office, m)[1].due_cents for m in (ADA, SUN, BEN)] == [192, 320, 192]
+    cancel(
+        office, list_documents(office, ADA)[1].number, unlock(office.folder / KEY), date(2026, 8, 3)
+    )
+    close_month(office, 7)
+    assert list_documents(office, ADA)[-1].due_cents == 192
+    assert [plan(office, m, date(2026, 8, 5)) for m in (ADA, SUN)] == [([192], []), ([-320], [])]

@@ -28,6 +28,7 @@ from gridpact.apps.cli.office.keys import approve, key
 from gridpact.apps.cli.office.members import forget, members
 from gridpact.apps.cli.office.meters import meter
 from gridpact.apps.cli.office.move import move
+from gridpact.apps.cli.office.opening import opening
 from gridpact.apps.cli.office.pay import pay
 from gridpact.apps.cli.office.readings import import_
 from gridpact.apps.cli.office.remind import remind
@@ -65,6 +66,7 @@ community.command()(close)
 community.command()(cancel)
 community.command()(send)
 community.command()(pay)
+community.command()(opening)
 community.command()(status)
 community.command()(history)
 community.command()(invoices)

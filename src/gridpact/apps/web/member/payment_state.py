@@ -7,7 +7,7 @@ from typing import NamedTuple
 from gridpact.community.database.bank import State
 from gridpact.community.invoicing import Document
 from gridpact.community.views.documents import name_set_off
-from gridpact.community.views.money import DirectItem, Due
+from gridpact.community.views.money import DirectItem, Due, make_opening_reference
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -52,6 +52,7 @@ def describe_payment(snapshot: Snapshot, member: str, document: Document) -> Pay
 def sum_open(snapshot: Snapshot, member: str) -> tuple[int, int]:
     """Return the open cents that a member owes and is owed, including invoices paid to sellers."""
     own = {doc.reference for _, bill in snapshot.list_bills(member) for doc in bill.documents}
+    own.add(make_opening_reference(member))
     amounts = [due.cents for due in snapshot.dues if due.item.reference in own]
     amounts += [item.open_cents for name, item in snapshot.direct_items.items() if name in own]
     return sum(max(cents, 0) for cents in amounts), sum(max(-cents, 0) for cents in amounts)
@@ -102,6 +103,9 @@ def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due)
     if due.waits_for:
         detail = Message("{amount} will be set off against the new document", amount=amount)
         return PaymentState(_OPEN, "wait", [detail])
+    if due.carried_from:
+        detail = Message("{amount} is added to your next document", amount=amount)
+        return PaymentState(Message("Carried forward"), "", [detail])
     # A payment may have come since the bank's last statement, so the calendar does not decide.
     is_late = snapshot.booked_until is not None and due.item.due < snapshot.booked_until
     if due.cents > 0:

@@ -68,6 +68,8 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             sent_cents=0,
             set_off=UNSET,
             account_cents=UNSET,
+            brought_forward=UNSET,
+            carried_forward=UNSET,
             notes=(),
             issued=today,
             due=today,

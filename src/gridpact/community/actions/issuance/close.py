@@ -20,7 +20,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task
-from gridpact.community.payments.announcements import announce_set_offs
+from gridpact.community.payments.announcements import announce_accounts
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.documents import list_billed_fees
@@ -152,7 +152,7 @@ def drafts(
         require_current(office, period)
     if any(bill.documents for bill in bills):
         _require_chronological(office, issue_date, today)
-        announce_set_offs(office, bills)
+        announce_accounts(office, bills)
         design = read_design(office.folder)
         for bill in bills:
             bill.documents[:] = [apply_design(document, design) for document in bill.documents]

@@ -125,6 +125,8 @@ def _find_open_state(document: Document, parts: Sequence[Due], today: date) -> S
         return "awaiting_replacement"
     if any(part.sent for part in parts):
         return "under_way"
+    if parts[0].carried_from:
+        return "open"
     item = parts[0].item
     if item.open_cents * item.owed_cents <= 0:
         return "overpaid"

@@ -34,6 +34,7 @@ KINDS = {
     "set_off": Message("Set-off"),
     "write_off": Message("Write-off"),
     "sales": Message("Collected for your sales"),
+    "opening_balance": Message("Balance from the previous program"),
 }
 STATES = {
     "paid": Message("paid"),

@@ -13,6 +13,7 @@ from gridpact.community.database.other_entries import select_vouchers
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import read_transfers
+from gridpact.community.payments.opening_balances import list_opening_documents
 from gridpact.community.periods.issue_log import MemberDocument
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -91,7 +92,8 @@ def read_records(office: Office) -> Records:
     issued, journal, entries, owners = _read_vouchers(office.folder)
     people = read_people(office.folder)
     documents = {item.document.number: item for item in issued if not item.document.is_direct}
-    parties = {parse_issuer(d.number): d.seller for _, _, d in issued if d.organiser}
+    parties = {member: document.member for _, member, document in list_opening_documents(office)}
+    parties |= {parse_issuer(d.number): d.seller for _, _, d in issued if d.organiser}
     parties |= {member: document.member for _, member, document in issued}
     parties |= {person.id: person.member.party for person in people if not person.is_forgotten}
     return Records(

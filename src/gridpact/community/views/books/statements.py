@@ -8,6 +8,7 @@ from datetime import date
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.database.journal import Account, JournalRow
+from gridpact.community.database.opening_balances import OPENING_BALANCE
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.views.books.invoice_list import DocumentKind, kind_of
 from gridpact.community.views.books.records import sign_of
@@ -18,7 +19,10 @@ if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Document
     from gridpact.community.views.books.records import Records
 
-LineKind = DocumentKind | Literal["payment", "payout", "return", "set_off", "write_off", "sales"]
+LineKind = (
+    DocumentKind
+    | Literal["payment", "payout", "return", "set_off", "write_off", "sales", "opening_balance"]
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,9 +165,11 @@ def _compute_statements(
 
 
 def _classify_transfer(row: JournalRow) -> LineKind | None:
-    """Return the kind of a row that moves money between the accounts of members, if it is one."""
+    """Return the kind of a row that is neither a document nor a payment, if it is one."""
     if row.change_of(Account.SET_OFFS):
         return "set_off"
+    if row.text == OPENING_BALANCE:
+        return "opening_balance"
     is_sale = row.change_of(Account.SELLERS) and row.reference == make_sales_reference(row.member)
     return "sales" if is_sale else None
 

@@ -16,6 +16,7 @@ _CHIPS: dict[State, tuple[Message, str]] = {
     "to_pay": (Message("To pay out"), "wait"),
     "advanced": (Message("Deducted from next payouts"), "wait"),
     "open": (Message("Not due yet"), ""),
+    "carried": (Message("Carried forward"), ""),
     "at_bank": (Message("With the bank"), "ok"),
 }
 
@@ -38,7 +39,7 @@ def choose_next_step(amount: OpenAmount) -> tuple[Message, str]:
         return Message("Import bank statement"), f"{PATH}/statements"
     if amount.is_planned:
         return Message("Create SEPA file"), f"{PATH}/files"
-    if amount.state == "held":
+    if amount.state in ("held", "carried"):
         return Message("Review"), locate_amount(amount)
     if amount.is_remainder:
         return Message("Write off"), locate_amount(amount)

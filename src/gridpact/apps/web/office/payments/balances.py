@@ -130,6 +130,7 @@ def _render_item(request: WebRequest, reference: str, form: Form | None = None) 
         status=422 if form else 200,
         item=item,
         member=finances.subjects[reference].member,
+        issued=finances.records.documents,
         amounts=amounts,
         payable=amounts[0] if is_free else None,
         payments=payments,

@@ -17,7 +17,7 @@ from gridpact.apps.web.office.settings.fields import Dating, Field
 from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
 from gridpact.community.mail_server import address_of
-from gridpact.community.settings import CO2_MAX
+from gridpact.community.settings import CO2_MAX, MINIMUM_AMOUNT_MAX
 from gridpact.core.text.translation import Message, Translator, list_languages
 
 DAYS = Message("days", context="unit")
@@ -121,6 +121,12 @@ CONTRACT_PAYOUTS = Field(
     Message("Pay sellers after the direct debits have arrived"),
     Flag(),
     Message("Applies only to contracts whose payments go through the organiser."),
+)
+MINIMUM_AMOUNT = Field(
+    "minimum_amount",
+    Message("Minimum amount"),
+    Number(0, MINIMUM_AMOUNT_MAX, digits=2),
+    Message("A smaller amount is added to the next document, which saves bank fees."),
 )
 BILLING = Field(
     "billing",

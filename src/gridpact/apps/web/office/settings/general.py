@@ -94,12 +94,11 @@ def build_payment_groups(office: Office) -> list[Group]:
     keys = mode.setting_keys
     corrections = (known.CORRECTION_DAYS,) if "correction_days" in keys else ()
     vat = known.build_vat_field(profile, of_organiser=mode.issuer == "seller")
+    payouts = known.PAYOUTS if "netting" in keys else (known.CONTRACT_PAYOUTS,)
     periods = (Group(Message("Billing periods"), (known.BILLING,)),) if "billing" in keys else ()
     return [
         Group(Message("Invoices"), (vat, known.DUE_DAYS, known.NOTES)),
-        Group(
-            Message("Payments"), known.PAYOUTS if "netting" in keys else (known.CONTRACT_PAYOUTS,)
-        ),
+        Group(Message("Payments"), (*payouts, known.MINIMUM_AMOUNT)),
         Group(Message("Readings"), (*corrections, known.FINAL_VALUES)),
         *periods,
     ]

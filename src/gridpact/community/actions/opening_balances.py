@@ -1,0 +1,112 @@
+"""The action that enters the balances of a community that comes from another program."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.opening_balances import post_opening_balance
+from gridpact.community.membership.directory import person_named, read_people
+from gridpact.community.payments.ledger_balances import update_ledger_balances
+from gridpact.community.payments.opening_balances import read_opening_balances
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
+from gridpact.energy.tables.calendar import FIRST_DATE
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+
+# Three decimals are rejected, because 1.250 can also mean 1250.
+_ROW = re.compile(r'"?([^;\t]+?)"?\s*[;\t]\s*"?([-+]?[0-9]{1,7}(?:[.,][0-9]{1,2})?)"?')
+
+
+class OpeningBalance(NamedTuple):
+    """A member's opening balance before and after the action; positive if the member owes it."""
+
+    member: str
+    name: str
+    old_cents: int
+    cents: int
+
+
+@dataclass(frozen=True)
+class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
+    """Set or correct the opening balances of the listed members. The others keep theirs."""
+
+    text: str
+    """A line for each member: its name, number or id, a semicolon or tab, and the amount."""
+    day: date
+    name = "opening-balances"
+    title = Message("Opening balances")
+
+    def plan(self, office: Office, today: date) -> Plan[list[OpeningBalance]]:
+        """Find the members, and their present opening balances."""
+        if not FIRST_DATE <= self.day <= today:
+            raise InputError([Problem("day", Message("Enter a date up to {day}.", day=today))])
+        stored = {key: item.cents for key, item in read_opening_balances(office.folder).items()}
+        balances = [
+            OpeningBalance(person.id, person.member.name, stored.get(person.id, 0), cents)
+            for person, cents in _parse_balances(self.text, read_people(office.folder))
+        ]
+        return Plan(balances, digest=compute_digest((balances, self.day)))
+
+    def apply(
+        self, session: Session, preview: list[OpeningBalance]
+    ) -> Outcome[list[OpeningBalance]]:
+        """Post the differences."""
+        office = session.office
+        office.finish(session.key)
+        with write_database(office.folder) as db:
+            for member, _, old_cents, cents in preview:
+                if cents != old_cents:
+                    post_opening_balance(db, member, cents - old_cents, self.day)
+        update_ledger_balances(office, session.key)
+        owed, credits_ = (
+            Money(sum(max(0, sign * item.cents) for item in preview) * NANO_PER_CENT, currency)
+            for sign in (1, -1)
+            for currency in (office.settings.currency,)
+        )
+        summary = Message(
+            "The opening balances are set. These members owe {owed} and receive {credits}.",
+            owed=owed,
+            credits=credits_,
+        )
+        return Outcome(preview, summary)
+
+
+def _parse_balances(text: str, people: list[Person]) -> list[tuple[Person, int]]:
+    rows = [(number, line.strip()) for number, line in enumerate(text.splitlines(), 1)]
+    rows = [row for row in rows if row[1]]
+    if rows and re.fullmatch(r"\D+[;\t]\D+", rows[0][1]):  # a header
+        del rows[0]
+    balances: dict[str, tuple[Person, int]] = {}
+    problems = []
+    for number, line in rows or [(1, "")]:
+        where = Message("Line {number}", number=str(number))
+        if not (match := _ROW.fullmatch(line)):
+            message = Message(
+                "“{line}” is not a member and an amount. Write it like “Ada Moser;-12.50”.",
+                line=line,
+            )
+            problems.append(Problem(where, message))
+            continue
+        try:
+            person = person_named(people, match[1], match[1])
+        except InputError as error:
+            problems += error.problems
+            continue
+        if person.id in balances:
+            message = Message("{name} is listed twice. Enter one total.", name=person.member.name)
+            problems.append(Problem(where, message))
+        balances[person.id] = person, int(Decimal(match[2].replace(",", ".")) * 100)
+    if problems:
+        raise InputError(problems)
+    return list(balances.values())
