@@ -27,12 +27,17 @@ def run(*arguments):
 
 
 def init(parent, market="auction", *options):
-    """Create the folder `parent/c` without members. Later options override the defaults."""
+    """Create the folder `parent/c` without members. Later options override the defaults.
+
+    The market estimates missing readings after three days, and the office bills the estimates.
+    """
     folder = parent / "c"
     defaults = ("--start", FIRST, "--slot-minutes", 60, "--rehearsal", "stepped", "--unsealed")
+    defaults += ("--term", "wait=3d")
     run("community", "init", folder, "--name", "Sonnfeld", "--market", market, *defaults, *options)
     path = folder / SETTINGS
-    path.write_text(with_sender(path.read_text("utf-8")), "utf-8")
+    settings = path.read_text("utf-8").replace("final_values = true", "final_values = false")
+    path.write_text(with_sender(settings), "utf-8")
     return folder
 
 

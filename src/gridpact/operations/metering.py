@@ -8,6 +8,7 @@ from itertools import groupby
 from typing import NamedTuple, cast
 
 from gridpact.core.model import Phase, Quality, Reading, SlotCarbon, SlotReadings, SlotState
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.types import MarkedPoint, energy_key
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import position_key, slot_carbon_key, slot_key
@@ -22,6 +23,9 @@ from gridpact.operations.view import LedgerView
 
 _BILLED, _UNBILLED = "readings", "unbilled"
 _EMPTY = DayFile(0, [], [])
+FILES_WAIT_S = 50 * SECONDS_PER_DAY
+"""Time after a day for which `waits_for_files` holds it: a month, and most of the next one."""
+FILES_OVERDUE_S = FILES_WAIT_S - 7 * SECONDS_PER_DAY
 
 
 class MeterDay(NamedTuple):
@@ -37,8 +41,7 @@ class MeterDay(NamedTuple):
     @property
     def terms(self) -> MarketTerms:
         """The market terms in force on the day; a simulation has none."""
-        market = self.plan.market.market
-        return cast("MarketTerms", get_terms(self.view, market, self.plan.day.start_s))
+        return _get_terms(self.view, self.plan)
 
     def list_readings(self, namespace: str, start_s: int) -> list[Reading]:
         """Return the meter's billed or unbilled readings of a slot."""
@@ -79,6 +82,17 @@ class MeterDay(NamedTuple):
                 yield self.report(starts[0], payload, "estimate", self.plan.readings_deadline_s)
 
 
+def waits_for_files(terms: MarketTerms) -> bool:
+    """Return whether a missing file is awaited beyond the readings deadline.
+
+    The ledger's deadline is too short for monthly files, and a day cannot be final before it.
+    So these terms keep a short deadline, and state the longer wait as a `grace_s` of 0, which the
+    commands store for no fixed wait that is longer than 0.
+    """
+    times, has_files = terms.timetable, terms.readings == ReadingSource.METERING_OPERATOR
+    return has_files and times is not None and times.grace_s == 0 < times.readings_s
+
+
 def has_all_readings(view: LedgerView, market: str, start_s: int) -> bool:
     """Return whether every meter that owes a reading for a slot has a billed one."""
     slot = cast("SlotState", view.value(slot_key(market, start_s)))
@@ -99,6 +113,9 @@ def report_readings(context: Context) -> Iterator[Step]:
             continue
         yield Wake(plan.readings_deadline_s)
         is_late = context.now_s >= plan.readings_deadline_s
+        if is_late and _is_held(view, plan, context.now_s):
+            yield Wake(plan.day.end_s + FILES_WAIT_S)
+            continue
         owners = [owner for owner in _list_owners(view) if is_late or _has_file(view, plan, owner)]
         for meter in list_meters(view, plan, owners):
             has_files = meter.terms.readings == ReadingSource.METERING_OPERATOR
@@ -112,17 +129,35 @@ def report_readings(context: Context) -> Iterator[Step]:
 def list_missing_readings(context: Context) -> Iterator[Overdue]:
     """Yield the meters that are late with their readings, before estimates replace them."""
     for plan in list_plans(context.view, context.market):
+        # Daily files normally take a day or two, so they count as late from half the period.
+        files_due_s = plan.day.end_s + plan.timetable.readings_s // 2
+        if waits_for_files(_get_terms(context.view, plan)):
+            files_due_s = plan.day.end_s + FILES_OVERDUE_S
+            if context.now_s < files_due_s:  # Searching a month's slots for gaps is slow.
+                continue
         for meter in list_meters(context.view, plan) if plan.list_waiting(Phase.METERED) else ():
             gaps, file = meter.list_gaps(), meter.read_file()
             if not gaps or (file is not None and file.is_complete):
                 continue
             if meter.terms.readings == ReadingSource.METERING_OPERATOR:
-                # Files normally take a day or two, so they count as late from half the period.
-                since_s = plan.day.end_s + plan.timetable.readings_s // 2
-                yield Overdue(f"import the readings of {plan.day.day}", since_s, "office")
+                yield Overdue(f"import the readings of {plan.day.day}", files_due_s, "office")
             else:
                 since_s = plan.compute_due_s(Phase.DELIVERED, gaps[0]) + plan.timetable.grace_s
                 yield Overdue(f"send the readings of {plan.day.day}", since_s, meter.meter)
+
+
+def _get_terms(view: LedgerView, plan: DayPlan) -> MarketTerms:
+    return cast("MarketTerms", get_terms(view, plan.market.market, plan.day.start_s))
+
+
+def _is_held(view: LedgerView, plan: DayPlan, now_s: int) -> bool:
+    """Return whether a day that has no estimates yet still waits for a metering point's file."""
+    if not waits_for_files(_get_terms(view, plan)) or now_s >= plan.day.end_s + FILES_WAIT_S:
+        return False
+    if plan.day.count(Phase.METERED) == plan.day.slots:
+        return False
+    files = (meter.read_file() for meter in list_meters(view, plan))
+    return any(file is not None and file.missing for file in files)
 
 
 def _list_owners(view: LedgerView) -> list[str]:

@@ -19,15 +19,13 @@ from gridpact.community.actions.types import (
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.ledger_days import settled_day
-from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, command_line
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.design import Design, save_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters
-from gridpact.community.readings.quality import find_period_marks
-from gridpact.community.views.completeness import assess_days
+from gridpact.community.views.checks import check_drafts
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.client.submission import runs_by_itself
@@ -68,7 +66,11 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         documents = [document for bill in bills for document in bill.documents]
         # The check code changes with every block.
         digest = compute_digest([replace(item, check_code="") for item in documents])
-        return Plan(bills, list(self._check(office, documents, today)), digest)
+        findings = [
+            *self._check(office, documents),
+            *check_drafts(office, self.period, bills, today),
+        ]
+        return Plan(bills, findings, digest)
 
     def apply(self, session: Session, preview: list[ClosedBill]) -> Outcome[IssuedFiles]:
         """Issue the documents."""
@@ -88,12 +90,10 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         findings = list_findings("backup_needed", Level.WARNING, texts)
         return Outcome(IssuedFiles(paths, new), summary, findings)
 
-    def _check(self, office: Office, documents: list[Document], today: date) -> Iterator[Finding]:
-        settings, people, mode = office.settings, read_people(office.folder), get_mode(office)
-        members = [person for person in people if not person.is_forgotten]
-        first_day, last_day = settings.days_of(self.period)
+    def _check(self, office: Office, documents: list[Document]) -> Iterator[Finding]:
+        settings, mode = office.settings, get_mode(office)
         yield from mode.check_documents(self.period, documents)
-        day_before = first_day - timedelta(1)
+        day_before = settings.days_of(self.period)[0] - timedelta(1)
         earlier = settings.period(day_before)
         is_settled = settled_day(office, day_before) is not None
         if is_settled and not (read_bills(office, earlier) or mode.is_before_start(earlier)):
@@ -102,16 +102,6 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
                 period=DayRange(*settings.days_of(earlier)),
             )
             yield Finding("earlier_period_open", Level.CONFIRM, text)
-        coverage = assess_days(office, members, first_day, last_day, today)
-        if meters := {meter for day in coverage for meter in day.estimated}:
-            text = Message(
-                "{count} meter has values that were not measured. The documents say so.",
-                "{count} meters have values that were not measured. The documents say so.",
-                count=len(meters),
-            )
-            yield Finding("estimated_values", Level.WARNING, text)
-        marks = find_period_marks(office, people, self.period).describe()
-        yield from list_findings("marked_values", Level.WARNING, marks)
 
 
 class Cancellation(NamedTuple):

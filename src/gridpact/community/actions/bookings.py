@@ -19,6 +19,11 @@ from gridpact.community.payments.balances import REMAINDER_MAX_CENTS, dues
 from gridpact.community.payments.cash import require_at_rest
 from gridpact.community.payments.lost_batches import find_lost_batches
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.statement_balances import (
+    StatementRecords,
+    plan_records,
+    store_records,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -85,6 +90,12 @@ class Draft:
     scope: Sequence[int]
     """The ids of the bank entries to which the command applies."""
     kept: tuple[str, ...]
+    records: StatementRecords
+
+    @property
+    def has_news(self) -> bool:
+        """Whether committing would store anything."""
+        return self.books.entries != self.books.stored or bool(self.records.balances)
 
     def preview(self) -> Report:
         """Return the report that committing these bookings would give, without writing anything."""
@@ -94,6 +105,7 @@ class Draft:
         """Write the bookings."""
         books = self.books
         books.commit(key)
+        store_records(books.office, self.records)
         rows = [row for statement in self.statements for row in statement.rows]
         # A lost batch may have been planned after payments that were booked only now.
         while lost := find_lost_batches(books.office, rows, self.today):
@@ -168,8 +180,10 @@ def draft_booking(
     rows = [row for statement in statements for row in statement.rows]
     books = Reconciliation(office, find_lost_batches(office, rows, today))
     places: reassignment.Places = defaultdict(list)
-    for statement in statements:
-        for row, entry_id in zip(statement.rows, books.read(statement.rows), strict=True):
+    imports = [(statement, books.read(statement.rows)) for statement in statements]
+    records = plan_records(office, imports, len(books.stored), today)
+    for statement, entry_ids in imports:
+        for row, entry_id in zip(statement.rows, entry_ids, strict=True):
             places[row.place].append(entry_id)
     row_ids = [entry_id for ids in places.values() for entry_id in ids]
     scope = sorted(set(filter(None, row_ids))) if files else list(books.entries)
@@ -193,7 +207,7 @@ def draft_booking(
     free = [entry_id for entry_id in scope if entry_id not in uses]
     kept = reassignment.assign_references(books, meant, free, may_move=bool(files)) if meant else []
     books.match_waiting()
-    return Draft(books, today, statements, row_ids, scope, tuple(kept))
+    return Draft(books, today, statements, row_ids, scope, tuple(kept), records)
 
 
 def list_unmatched(office: Office) -> tuple[Question, ...]:

@@ -29,6 +29,7 @@ from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unma
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.restore import require_confirmed_restore, require_matched_entries
+from gridpact.community.views.checks import check_batches, check_statements
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -93,7 +94,9 @@ class BookPayments(Action[Draft, Report]):
             "Bank statement imported. {count} payments need matching.",
             count=len(report.unmatched),
         )
-        return Outcome(report, summary if report.unmatched else Message("Bank statement imported."))
+        summary = summary if report.unmatched else Message("Bank statement imported.")
+        # No finding of the plan, so that `--strict` accepts statements in any order.
+        return Outcome(report, summary, check_statements(session.office))
 
 
 @dataclass(frozen=True)
@@ -244,6 +247,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         findings = [
             *list_left_out(files.left_out),
             *check_unmatched_entries(office),
+            *check_batches(office, files.batches, today),
         ]
         return Plan(files, findings, compute_digest(files.batches), needs_key=False)
 

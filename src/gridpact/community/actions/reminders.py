@@ -22,6 +22,7 @@ from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.records import Records, read_records
+from gridpact.community.views.checks import check_statements, list_gap_payers
 from gridpact.community.views.reminders import DAYS, DAYS_MAX, Reason, plan_reminders
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -32,11 +33,12 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.community.views.books.invoice_list import InvoiceRow
 
-SkipReason = Reason | Literal["may_have_paid"]
+SkipReason = Reason | Literal["may_have_paid", "missing_statement"]
 REASONS: dict[SkipReason, Message] = {
     "direct_debit": Message("The next SEPA file collects it or sets it off."),
     "unassigned_payment": Message("An unmatched payment has this amount. Match it first."),
     "may_have_paid": Message("An unmatched payment seems to be this member's. Match it first."),
+    "missing_statement": Message("Its payment may be in a missing bank statement."),
     "deadline_running": Message("The deadline of its last reminder has not passed."),
     "last_level": Message("It has had its final reminder."),
 }
@@ -75,6 +77,7 @@ class Remind(Action[Reminders, list[Reminder]]):
         records = read_records(office)
         due = plan_reminders(office, records, today, self.days)
         payers = set(find_suggested_members(Reconciliation(office)))
+        payers |= list_gap_payers(office, records, due.reminders)
         if self.selected is None:
             chosen = [item for item in due.reminders if item.member not in payers]
         else:
@@ -90,7 +93,11 @@ class Remind(Action[Reminders, list[Reminder]]):
         }
         skipped: list[tuple[InvoiceRow, SkipReason]] = list(due.skipped)
         rows = list_invoices(office, records, today) if numbers else []
-        skipped += [(row, "may_have_paid") for row in rows if row.number in numbers]
+        skipped += [
+            (row, "may_have_paid" if row.member in likely else "missing_statement")
+            for row in rows
+            if row.number in numbers
+        ]
         # Reminders are numbered without gaps.
         letters = [replace(item, id=due.reminders[0].id + n) for n, item in enumerate(chosen)]
         findings = [
@@ -106,6 +113,8 @@ class Remind(Action[Reminders, list[Reminder]]):
             )
             for row, reason in skipped
         ]
+        # The letters that a gap puts in doubt are withheld, so there is nothing to confirm.
+        findings += (replace(item, level=Level.WARNING) for item in check_statements(office))
         preview = Reminders(records, letters, skipped)
         return Plan(preview, findings, compute_digest(letters), needs_key=False)
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from datetime import date
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from gridpact.community.invoicing.types import Document, Mandate, Party
 from gridpact.core.errors import InputError, Problem
@@ -65,6 +65,26 @@ class SkippedRow:
     """The reason and the row's content."""
 
 
+class Balances(NamedTuple):
+    """An account's balance before and after the rows of a statement, as the bank states them."""
+
+    account: str
+    """The account, as `ReadOptions.identify` names it."""
+    first_day: date
+    last_day: date
+    opening_cents: int
+    closing_cents: int
+
+
+def date_balances(
+    account: str, rows: Iterable[BankRow], opening_cents: int, closing_cents: int, *closed: date
+) -> list[Balances]:
+    """Return balances that span the days of their rows and the closing date, if there are any."""
+    # Opening dates are of no use: some banks give the first day, and others an earlier one.
+    days = [*(row.day for row in rows), *closed]
+    return [Balances(account, min(days), max(days), opening_cents, closing_cents)] if days else []
+
+
 @dataclass(frozen=True, slots=True)
 class Statement:
     """One statement file. Each of its rows is either in `rows` or in `skipped`."""
@@ -74,6 +94,10 @@ class Statement:
     skipped: tuple[SkippedRow, ...] = ()
     balance_checked: bool = False
     """Whether the file has balances, which the rows were verified against."""
+    balances: tuple[Balances, ...] = field(default=(), compare=False)
+    """The balances of each part of the file that states them."""
+    accounts: tuple[str, ...] = field(default=(), compare=False)
+    """The account of each row, as in `Balances`."""
 
 
 @dataclass(frozen=True, slots=True)

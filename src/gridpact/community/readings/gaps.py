@@ -10,9 +10,11 @@ from typing import TYPE_CHECKING
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.terms import point_id
-from gridpact.community.readings.settlement import settling
+from gridpact.community.office import MARKET
+from gridpact.community.readings.settlement import awaits_files, settling
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import days_between
+from gridpact.ledger.days.trading import traded_key
 from gridpact.ledger.days.types import DayEnergy
 
 if TYPE_CHECKING:
@@ -62,6 +64,30 @@ def waiting_days(
         days = [day for day in days if day in waiting]
     silent = set(days) - read
     return describe_waiting({day: waiting.get(day, []) for day in days}, silent)
+
+
+def find_market_estimates(
+    office: Office, people: Sequence[Person], days: Iterable[date]
+) -> dict[date, list[str]]:
+    """Return, by day, the members whose file is missing, so that the market has estimated them."""
+    points = [
+        (person, item, point_id(item.point)) for person in people for item in person.member.holdings
+    ]
+    by_day = {}
+    for day in days:
+        if office.is_shared(day) or not awaits_files(office, day):
+            continue
+        read = office.entries.summarize_day("energy", day, _list_points)
+        names = {
+            person.id: person.member.name
+            for person, holding, point in points
+            if point not in read
+            and holding.first_day <= day <= holding.last_day
+            and traded_key(person.id, MARKET, day.isoformat()) in office.entries
+        }
+        if names:
+            by_day[day] = list(names.values())
+    return by_day
 
 
 def describe_waiting(

@@ -1,6 +1,7 @@
 """Reports on the grid operator's substitute and provisional values.
 
-A substitute value is final although it was not measured. A provisional value will be replaced.
+A substitute value is final although it was not measured. A provisional value will be replaced,
+and so will a market's estimate for a missing file.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, SETTINGS
-from gridpact.community.readings.gaps import spans_of
+from gridpact.community.readings.gaps import find_market_estimates, spans_of
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.days.types import DayMarks, marks_key, split_marks
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.ledger.days.types import MarkedEnergy
+
+_NAMES_MAX = 10
 
 
 class Marks(NamedTuple):
@@ -87,9 +90,26 @@ def find_marks(
     return Marks(dict(substitute), dict(provisional))
 
 
-def find_period_marks(office: Office, people: Sequence[Person], period: str) -> Marks:
-    """Find the marked values of a billing period."""
-    return find_marks(office, people, days_between(*office.settings.days_of(period)))
+def describe_market_estimates(names: Mapping[date, list[str]]) -> Iterator[Message]:
+    """Describe each span of days on which the market has estimated the same members."""
+    for first, last, members in spans_of(names):
+        yield Message(
+            "{first} has no imported readings of {names}, only the market's estimates.",
+            "{count} days from {first} on have no imported readings of {names}, only the "
+            "market's estimates.",
+            count=(last - first).days + 1,
+            first=first,
+            names=", ".join(members[:_NAMES_MAX]) + (", …" if members[_NAMES_MAX:] else ""),
+        )
+
+
+def describe_preliminary(office: Office, people: Sequence[Person], period: str) -> list[Message]:
+    """Describe a period's values that the grid operator's final ones will replace."""
+    days = days_between(*office.settings.days_of(period))
+    return [
+        *find_marks(office, people, days).describe_provisional(),
+        *describe_market_estimates(find_market_estimates(office, people, days)),
+    ]
 
 
 def explain_wait_for_final_values(
@@ -98,7 +118,7 @@ def explain_wait_for_final_values(
     """Return why a period must wait for final values and how to go on; empty if it need not."""
     if not office.settings.wait_for_final_values:
         return []
-    reasons = list(find_period_marks(office, people, period).describe_provisional())
+    reasons = describe_preliminary(office, people, period)
     remedy = Message(
         "Import the grid operator's final values for these days, then close the period. To bill "
         "the provisional values now and correct them on the next invoices, set "

@@ -15,8 +15,9 @@ from gridpact.core.units import MICRO_PER_CENT, SECONDS_PER_DAY, SECONDS_PER_HOU
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.rules.tariffs import leaves_room
-from gridpact.ledger.rules.terms import MarketTerms, ReadingSource
+from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, Timetable
 from gridpact.ledger.rules.terms_changes import build_default_timetable, list_terms_problems
+from gridpact.operations.metering import waits_for_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -31,6 +32,9 @@ _PRICES = {
 }
 _DURATIONS = {"opening": "open_s", "gate": "gate_s", "clearing": "clearing_s", "wait": "readings_s"}
 KEYS = (*_PRICES, *_DURATIONS, "readings", "correction_days")
+UNTIL_FILES = "files"
+"""The value of `wait` with which a day waits for its files; see `waits_for_files`."""
+_FILES_DEADLINE_S = 3 * SECONDS_PER_DAY
 _UNITS_S = {"d": SECONDS_PER_DAY, "h": SECONDS_PER_HOUR, "min": 60, "s": 1}
 _DURATION_MAX_S = 31 * SECONDS_PER_DAY
 _CORRECTION_DAYS_MAX = 1100
@@ -43,7 +47,7 @@ def build_first_terms(market: Market, first_day: date, time_zone: str) -> Market
         first_day=first_day.isoformat(),
         start_s=midnight_s(first_day, parse_zone(time_zone)),
         time_zone=time_zone,
-        timetable=build_default_timetable(market, MECHANISMS[market.mechanism]),
+        timetable=_wait_for_files(build_default_timetable(market, MECHANISMS[market.mechanism])),
         correction_days=90,
         retail_micro_per_kwh=32 * MICRO_PER_CENT,
         feed_in_micro_per_kwh=8 * MICRO_PER_CENT,
@@ -68,6 +72,12 @@ def change_terms(
             terms = _change(terms, key, text, max_price_cents)
         except ValueError as error:
             problems.append(Problem(f"{key}={text}", str(error)))
+    if terms.timetable is not None and terms.readings is ReadingSource.DEVICES:
+        if changes.get("wait") == UNTIL_FILES and "readings" not in changes:
+            text = "applies only with readings=files; give a duration such as 3d"
+            problems.append(Problem(f"wait={UNTIL_FILES}", text))
+        if not terms.timetable.grace_s:  # Devices need the grace that `_wait_for_files` removes.
+            terms = replace(terms, timetable=_wait(terms.timetable, terms.timetable.readings_s))
     if not problems and _PRICES.keys() & changes.keys():
         problems += _check_price_band(terms)
     if not problems:
@@ -107,10 +117,14 @@ def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> 
                 f"invalid price; give 0 to {max_price_cents:g} cents per kWh, such as 12.5"
             )
         return replace(terms, **{_PRICES[key]: int(Decimal(number) * MICRO_PER_CENT)})
-    if key in _DURATIONS and terms.timetable is not None:
-        times = replace(terms.timetable, **{_DURATIONS[key]: _parse_duration_s(text)})
-        grace_s = min(times.readings_s, SECONDS_PER_HOUR)
-        return replace(terms, timetable=replace(times, grace_s=grace_s))
+    if key in _DURATIONS and (times := terms.timetable) is not None:
+        if key != "wait":
+            times = replace(times, **{_DURATIONS[key]: _parse_duration_s(text)})
+        elif text == UNTIL_FILES:
+            times = _wait_for_files(times)
+        else:
+            times = _wait(times, _parse_duration_s(text))
+        return replace(terms, timetable=times)
     if key == "readings":
         if text not in SOURCES:
             raise ValueError(f"unknown source of readings; give one of: {', '.join(SOURCES)}")
@@ -120,6 +134,14 @@ def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> 
             raise ValueError(f"invalid number of days; give 1 to {_CORRECTION_DAYS_MAX}")
         return replace(terms, correction_days=int(text))
     raise ValueError(f"{key!r} is not one of: {', '.join(KEYS)}{closest(key, KEYS)}")
+
+
+def _wait(times: Timetable, readings_s: int) -> Timetable:
+    return replace(times, readings_s=readings_s, grace_s=min(readings_s, SECONDS_PER_HOUR))
+
+
+def _wait_for_files(times: Timetable) -> Timetable:
+    return replace(times, readings_s=_FILES_DEADLINE_S, grace_s=0)
 
 
 def _parse_duration_s(text: str) -> int:
@@ -144,6 +166,8 @@ def format_terms(terms: MarketTerms) -> dict[str, str]:
             seconds = getattr(terms.timetable, field)
             unit = next(unit for unit, size in _UNITS_S.items() if seconds % size == 0)
             values[key] = f"{seconds // _UNITS_S[unit]}{unit}" if seconds else "0s"
+    if waits_for_files(terms):
+        values["wait"] = UNTIL_FILES
     values["readings"] = next(name for name in SOURCES if SOURCES[name] == terms.readings)
     values["correction_days"] = str(terms.correction_days)
     return values

@@ -26,6 +26,7 @@ from gridpact.community.views.books.entries import EntryRow, list_entries
 from gridpact.community.views.books.invoice_list import InvoiceRow, label_namesakes, list_invoices
 from gridpact.community.views.books.labels import OPENING, SALES
 from gridpact.community.views.books.records import Records, read_records
+from gridpact.community.views.checks import check_statements
 from gridpact.community.views.open_amounts import OpenAmount, list_open_amounts
 from gridpact.community.views.reminders import DAYS, ReminderPlan, plan_reminders
 from gridpact.core.errors import InputError
@@ -33,6 +34,7 @@ from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
+    from gridpact.community.findings import Finding
     from gridpact.community.office import Office
     from gridpact.community.views.snapshot import Snapshot
 
@@ -112,6 +114,11 @@ class Finances:
     def booked_until(self) -> date | None:
         """The day up to which payments are known."""
         return booked_until(self.office)
+
+    @cached_property
+    def statement_findings(self) -> list[Finding]:
+        """The gaps between bank statements, and the books' differences from the bank."""
+        return check_statements(self.office)
 
     @cached_property
     def books(self) -> Reconciliation:

@@ -23,7 +23,7 @@ from gridpact.community.readings.inbox import (
     scan_inbox,
 )
 from gridpact.community.readings.meter_files import PointFinder
-from gridpact.community.readings.quality import find_marks, find_period_marks
+from gridpact.community.readings.quality import describe_preliminary, find_marks
 from gridpact.community.readings.settlement import awaits_files, first_unbilled_day
 
 __all__ = [
@@ -37,9 +37,9 @@ __all__ = [
     "days_with_readings",
     "describe_columns",
     "describe_held",
+    "describe_preliminary",
     "find_first_correctable_day",
     "find_marks",
-    "find_period_marks",
     "first_unbilled_day",
     "hash_file",
     "is_complete",

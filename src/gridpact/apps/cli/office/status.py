@@ -17,6 +17,7 @@ def status(folder: Folder) -> None:
     Example: `gridpact community status sonnfeld`
     """
     from gridpact.community.modes.lookup import get_mode
+    from gridpact.community.views.checks import check_statements
     from gridpact.community.views.erasure import describe_erasures
     from gridpact.community.views.members import holds_own_key, read_people
     from gridpact.community.views.money import open_lines
@@ -48,5 +49,7 @@ def status(folder: Folder) -> None:
         typer.echo(line)
     if own := [person.member.name for person in members if holds_own_key(office, person)]:
         typer.echo(f"members with a key of their own: {', '.join(own)}")
+    for finding in check_statements(office):
+        typer.echo(f"! {finding}")
     for line in open_lines(office, clock.today(office)):
         typer.echo(line)

@@ -29,7 +29,8 @@ def terms(
         typer.Argument(
             metavar="[KEY=VALUE]...",
             help="retail, feed_in and network_fee in cents per kWh; opening, gate, clearing and "
-            "wait as durations such as 15min; readings (files or devices); correction_days.",
+            "wait as durations such as 15min, or wait=files; readings (files or devices); "
+            "correction_days.",
         ),
     ] = None,
     first_day: Annotated[

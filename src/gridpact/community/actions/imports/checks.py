@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from gridpact.community.actions.imports.importer import Import, differences_file
 from gridpact.community.findings import Finding, Level, list_findings
-from gridpact.community.office import Office
+from gridpact.community.office import MARKET, Office, command_line
+from gridpact.community.readings.settlement import awaits_files
 from gridpact.core.text.translation import Message
+from gridpact.ledger.days.trading import day_prices_key
+from gridpact.operations.metering import waits_for_files
 
 
 def check_import(office: Office, plan: Import) -> list[Finding]:
@@ -17,10 +20,34 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *list_findings("incomplete_days", Level.WARNING, plan.skipped_days),
         *list_findings("marked_values", Level.WARNING, plan.quality),
         *list_findings("allocation_differs", Level.WARNING, [_describe_differences(office, plan)]),
+        *list_findings("after_deadline", Level.NOTE, [_describe_late_days(office, plan)]),
         *list_findings("correction", Level.NOTE, (item.describe() for item in plan.changes)),
         *list_findings("estimated_days", Level.NOTE, plan.estimates),
         *list_findings("waiting_days", Level.NOTE, plan.waits),
     ]
+
+
+def _describe_late_days(office: Office, plan: Import) -> Message | None:
+    """Say what a fixed `wait` has cost, if the market estimated days before their first file."""
+    read = set(office.entries.list_days("energy"))
+    late = [
+        day
+        for day in plan.days
+        if day not in read
+        and day_prices_key(MARKET, day.isoformat()) in office.entries
+        and awaits_files(office, day)
+    ]
+    if not late or waits_for_files(office.terms.terms[-1]):
+        return None
+    return Message(
+        "The market has already estimated {count} of these days. The readings correct the bills, "
+        "but bring no certificates. {remedy}",
+        count=len(late),
+        remedy=Message(
+            "To let later days wait for their files, run `{command}`.",
+            command=command_line("terms", office.folder, "wait=files"),
+        ).in_browser(Message("To let later days wait, set the market's waiting time to “files”.")),
+    )
 
 
 def _describe_differences(office: Office, plan: Import) -> Message | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 from datetime import date
 from decimal import Decimal
@@ -12,7 +13,7 @@ from decimal import Decimal
 from lxml import etree
 from lxml.etree import _Element as Element
 
-from gridpact.community.banking.items import BankRow, SkippedRow, Statement
+from gridpact.community.banking.items import Balances, BankRow, SkippedRow, Statement, date_balances
 from gridpact.community.banking.readers.options import (
     ReadOptions,
     check_balances,
@@ -46,6 +47,8 @@ def read_camt(data: bytes, name: str, options: ReadOptions) -> Statement:
     skipped: list[SkippedRow] = []
     problems: list[Problem] = []
     checked = []
+    balances: list[Balances] = []
+    accounts: list[str] = []
     rows_in_line: Counter[int] = Counter()
 
     def next_place(entry: Element) -> str:
@@ -56,10 +59,11 @@ def read_camt(data: bytes, name: str, options: ReadOptions) -> Statement:
 
     for report in _parse_reports(data, name):
         place = f"{name}:{report.sourceline}"
-        options.check_account(_text(report, "Acct/Id/IBAN", "Acct/Id/Othr/Id"), place)
+        number = _text(report, "Acct/Id/IBAN", "Acct/Id/Othr/Id")
+        options.check_account(number, place)
         options.check_currency(_text(report, "Acct/Ccy").replace("XXX", ""), place)
         owner = {text for account in _all(report, "Acct") for text in _describe(account)}
-        total_cents = 0
+        first_row = len(rows)
         for entry in _all(report, "Ntry"):
             status = _text(entry, "Sts/Cd", "Sts/Prtry", "Sts") or "BOOK"
             if status in _NOT_EXECUTED:
@@ -70,7 +74,6 @@ def read_camt(data: bytes, name: str, options: ReadOptions) -> Statement:
                 if status != "BOOK":
                     raise _invalid(entry, name, "Sts", status)
                 for row in _read_entry(entry, name, owner, options):
-                    total_cents += row.cents
                     if row.cents:
                         rows.append(replace(row, place=next_place(entry)))
                     else:  # Banks send announcements as entries of zero.
@@ -78,10 +81,16 @@ def read_camt(data: bytes, name: str, options: ReadOptions) -> Statement:
                         skipped.append(SkippedRow(next_place(entry), "no_transaction", text))
             except InputError as error:
                 problems += error.problems
-        checked.append(not problems and _check_report(report, total_cents, name, options))
+        own_rows, account = rows[first_row:], options.identify(number)
+        stated = None if problems else _read_balances(report, account, own_rows, name, options)
+        checked.append(stated is not None)
+        balances += stated or ()
+        accounts += [account] * len(own_rows)
     if problems:
         raise InputError(problems)
-    return Statement(name, tuple(rows), tuple(skipped), all(checked))
+    return Statement(
+        name, tuple(rows), tuple(skipped), all(checked), tuple(balances), tuple(accounts)
+    )
 
 
 def _parse_reports(data: bytes, name: str) -> list[Element]:
@@ -108,15 +117,21 @@ def _parse_reports(data: bytes, name: str) -> list[Element]:
     raise rejection(name, message)
 
 
-def _check_report(report: Element, total_cents: int, name: str, options: ReadOptions) -> bool:
-    """Verify a report's entries against its balances; return False if it lacks them."""
+def _read_balances(
+    report: Element, account: str, rows: list[BankRow], name: str, options: ReadOptions
+) -> list[Balances] | None:
+    """Verify a report's rows against its balances and return those; None if it lacks them."""
     balances = {_text(balance, "Tp/CdOrPrtry/Cd"): balance for balance in _all(report, "Bal")}
     opening, closing = balances.get("OPBD", balances.get("PRCD")), balances.get("CLBD")
     if opening is None or closing is None:
-        return False
+        return None
     opening_cents, closing_cents = (_signed_cents(end, name, options) for end in (opening, closing))
+    total_cents = sum(row.cents for row in rows)
     check_balances(opening_cents, total_cents, closing_cents, f"{name}:{closing.sourceline}")
-    return True
+    closed = []
+    with suppress(ValueError):  # The rows' days are enough.
+        closed.append(date.fromisoformat(_text(closing, "Dt/Dt", "Dt/DtTm")[:10]))
+    return date_balances(account, rows, opening_cents, closing_cents, *closed)
 
 
 def _read_entry(entry: Element, name: str, owner: set[str], options: ReadOptions) -> list[BankRow]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from stdnum import iban
 
@@ -54,6 +54,11 @@ class ReadOptions:
         return len(digits) > 0 and any(
             own.endswith(digits) or (len(digits) >= 6 and digits in own) for own in accounts
         )
+
+    def identify(self, account: str) -> str:
+        """Return the community's IBAN, or its other account, for what a file calls the account."""
+        is_own = bool(account) and replace(self, account=None).owns(account)
+        return compact(self.account if self.account and not is_own else self.own_iban)
 
     def check_account(self, account: str, place: str) -> None:
         """Reject the statement of an account that is not the community's."""

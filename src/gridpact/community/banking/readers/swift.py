@@ -10,7 +10,7 @@ from typing import Any
 
 import mt940
 
-from gridpact.community.banking.items import BankRow, SkippedRow, Statement
+from gridpact.community.banking.items import Balances, BankRow, SkippedRow, Statement, date_balances
 from gridpact.community.banking.readers.amounts import cents_of
 from gridpact.community.banking.readers.options import (
     ReadOptions,
@@ -60,20 +60,26 @@ def read_mt940(text: str, name: str, options: ReadOptions) -> Statement:
     fields = _split_fields(text, name)
     rows: list[BankRow] = []
     opening: int | None = None
-    total_cents = 0
+    balances: list[Balances] = []
+    accounts: list[str] = []
+    account, first_row = options.identify(""), 0
     for index, field in enumerate(fields):
         if field.tag == "25":
-            options.check_account(field.value.partition("\n")[0], field.place)
+            number = field.value.partition("\n")[0]
+            options.check_account(number, field.place)
+            account = options.identify(number)
         elif field.tag == "60" and opening is None:
-            opening, total_cents = _read_balance(field, options), 0
+            opening, first_row = _read_balance(field, options)[0], len(rows)
         elif field.tag == "61" and opening is not None:
             end = index + 1
             while end < len(fields) and fields[end].tag == "86":
                 end += 1
             rows.append(_read_entry(field, fields[index + 1 : end]))
-            total_cents += rows[-1].cents
+            accounts += [account] if rows[-1].cents else []
         elif field.tag == "62" and opening is not None:
-            check_balances(opening, total_cents, _read_balance(field, options), field.place)
+            own_rows, (closing, closed) = rows[first_row:], _read_balance(field, options)
+            check_balances(opening, sum(row.cents for row in own_rows), closing, field.place)
+            balances += date_balances(account, own_rows, opening, closing, closed)
             opening = None
         elif field.tag in {"60", "61", "62"}:
             raise _incomplete(field)
@@ -81,7 +87,15 @@ def read_mt940(text: str, name: str, options: ReadOptions) -> Statement:
         raise _incomplete(fields[-1])
     zero = (row for row in rows if not row.cents)
     skipped = tuple(SkippedRow(row.place, "no_transaction", f"0.00 | {row.text}") for row in zero)
-    return Statement(name, tuple(row for row in rows if row.cents), skipped, balance_checked=True)
+    booked = tuple(row for row in rows if row.cents)
+    return Statement(
+        name,
+        booked,
+        skipped,
+        balance_checked=True,
+        balances=tuple(balances),
+        accounts=tuple(accounts),
+    )
 
 
 def _split_fields(text: str, name: str) -> list[_Field]:
@@ -113,10 +127,11 @@ def _parse(field: _Field, text: str) -> mt940.models.Transactions:
     return parser
 
 
-def _read_balance(field: _Field, options: ReadOptions) -> int:
+def _read_balance(field: _Field, options: ReadOptions) -> tuple[int, date]:
     (balance,) = _parse(field, f":60F:{field.value}").data.values()
     options.check_currency(balance.amount.currency, field.place)
-    return _to_cents(balance.amount.amount, field)
+    day = balance.date
+    return _to_cents(balance.amount.amount, field), date(day.year, day.month, day.day)
 
 
 def _read_entry(field: _Field, details: list[_Field]) -> BankRow:

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from datetime import date
 
-from gridpact.community.banking.items import BankRow, SkippedRow, Statement
+from gridpact.community.banking.items import BankRow, SkippedRow, Statement, date_balances
 from gridpact.community.banking.readers.amounts import (
     currencies_of,
     find_decimal_mark,
@@ -54,7 +54,7 @@ def read_table(rows: list[Row], name: str, options: ReadOptions) -> Statement:
     kinds = sort_rows(layout)
     transactions = kinds.transactions
     _check_currency(layout, transactions, options)
-    iban_columns = _check_account(layout, transactions, options)
+    number, iban_columns = _check_account(layout, transactions, options)
     days = _read_days(layout, transactions, options)
     mark = _choose_decimal_mark(layout, transactions, options)
     if "amount" in layout.roles:
@@ -64,7 +64,7 @@ def read_table(rows: list[Row], name: str, options: ReadOptions) -> Statement:
         amounts = _read_debits_and_credits(layout, transactions, mark)
     fees = [_cents(row, layout.column("fee"), mark) for row in transactions]
     amounts = _apply_fees(layout, kinds, amounts, fees, mark, options)
-    checked = check_table(layout, kinds, amounts, mark)
+    openings = check_table(layout, kinds, amounts, mark)
     entries, skipped = [], list(kinds.skipped)
     for row, day, cents, fee in zip(transactions, days, amounts, fees, strict=True):
         if not cents:
@@ -92,7 +92,12 @@ def read_table(rows: list[Row], name: str, options: ReadOptions) -> Statement:
         )
     order = {row.place: index for index, row in enumerate(rows)}
     skipped.sort(key=lambda row: order[row.place])
-    return Statement(name, tuple(entries), tuple(skipped), checked)
+    account, balances = options.identify(number), []
+    if openings and len(openings) == 1:
+        (opening,) = openings
+        balances = date_balances(account, entries, opening, opening + sum(amounts))
+    is_checked, accounts = openings is not None, (account,) * len(entries)
+    return Statement(name, tuple(entries), tuple(skipped), is_checked, tuple(balances), accounts)
 
 
 def _check_currency(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> None:
@@ -122,8 +127,14 @@ def _check_currency(layout: Layout, rows: Sequence[Row], options: ReadOptions) -
             options.check_currency(unit, place)
 
 
-def _check_account(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> list[int]:
-    """Reject the statement of another account; return the columns with counterparties' IBANs."""
+def _check_account(
+    layout: Layout, rows: Sequence[Row], options: ReadOptions
+) -> tuple[str, list[int]]:
+    """Reject the statement of another account.
+
+    Returns:
+        the account's IBAN if the table names it, and the columns with counterparties' IBANs.
+    """
     above = {
         iban: row.place
         for row in layout.preamble
@@ -153,7 +164,8 @@ def _check_account(layout: Layout, rows: Sequence[Row], options: ReadOptions) ->
             options.check_account(iban, row.place)
     # An unknown column holds the counterparty only if the own account is elsewhere.
     certain = columns if own or is_stated else layout.columns("iban")
-    return [column for column in certain if column not in own]
+    named = [*filter(options.owns, above), *(iban for column in own for iban in ibans[column])]
+    return next(filter(None, named), ""), [column for column in certain if column not in own]
 
 
 def _read_days(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> list[date]:

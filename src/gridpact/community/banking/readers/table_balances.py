@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from itertools import accumulate
 
 from gridpact.community.banking.readers.amounts import parse_amount
 from gridpact.community.banking.readers.cells import Row
@@ -15,23 +16,27 @@ from gridpact.community.banking.readers.row_kinds import SortedRows
 from gridpact.core.text.translation import Message
 
 
-def check_table(layout: Layout, rows: SortedRows, amounts: Sequence[int], mark: str) -> bool:
-    """Verify the signed amounts of the transactions; return False if there are no balances.
+def check_table(
+    layout: Layout, rows: SortedRows, amounts: Sequence[int], mark: str
+) -> set[int] | None:
+    """Verify the signed amounts of the transactions.
 
+    Returns:
+        the opening balances that fit the table, or None if it has no balances.
     Raises:
         InputError: the amounts contradict the balances.
     """
-    checked = _check_running(layout, rows.transactions, amounts, mark)
+    running = _check_running(layout, rows.transactions, amounts, mark)
     openings, closings = (
         {cents: row for row in labelled if (cents := _balance_of(row, mark)) is not None}
         for labelled in (rows.openings, rows.closings)
     )
     # Several different balances belong to parts of the table whose limits are unknown.
     if len(openings) != 1 or len(closings) != 1:
-        return checked
+        return running
     (opening,), (closing,) = openings, closings
     check_balances(opening, sum(amounts), closing, closings[closing].place)
-    return True
+    return {opening}
 
 
 def _balance_of(row: Row, mark: str) -> int | None:
@@ -47,25 +52,34 @@ def _balance_of(row: Row, mark: str) -> int | None:
     return -abs(cents) if is_overdrawn else cents
 
 
-def _check_running(layout: Layout, rows: Sequence[Row], amounts: Sequence[int], mark: str) -> bool:
+def _check_running(
+    layout: Layout, rows: Sequence[Row], amounts: Sequence[int], mark: str
+) -> set[int] | None:
     cells = (parse_amount(row.cell(layout.column("balance"))) for row in rows)
     balances = [amount.cents(mark) if amount else None for amount in cells]
     if sum(balance is not None for balance in balances) < 2:
-        return False
+        return None
     steps = list(zip(rows, amounts, balances, strict=True))
-    breaks = min(_find_breaks(steps), _find_breaks(steps[::-1]), key=len)
+    orders = [(order, _find_breaks(order)) for order in (steps, steps[::-1])]
+    breaks = min((breaks for _, breaks in orders), key=len)
     if not breaks:
-        return True
+        return {_find_opening(order) for order, others in orders if not others}
     if None not in balances:
         # In any order of rows, each balance but the last is the starting point of another row.
         before = Counter((balance or 0) - cents for _, cents, balance in steps)
-        if (Counter(balance or 0 for balance in balances) - before).total() <= 1:
-            return True
+        if (starts := before - Counter(balance or 0 for balance in balances)).total() <= 1:
+            return set(starts)
     message = Message(
         "The balance of this row does not follow from the previous balance and the amount. "
         "Download the complete statement again, without filters."
     )
     raise rejection(breaks[0].place, message)
+
+
+def _find_opening(steps: Sequence[tuple[Row, int, int | None]]) -> int:
+    """Return the first balance less the amounts that lead to it."""
+    totals = zip(steps, accumulate(cents for _, cents, _ in steps), strict=True)
+    return next(balance - total for (*_, balance), total in totals if balance is not None)
 
 
 def _find_breaks(steps: Sequence[tuple[Row, int, int | None]]) -> list[Row]:

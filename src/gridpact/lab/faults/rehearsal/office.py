@@ -103,7 +103,10 @@ class RehearsalOffice:
         for name in FELLOWS:
             options += ["--validator", await self.create_candidate(name)]
         await consortium.run(OPERATOR, "community", "init", OPERATOR, *options)
-        fill_in_sender(consortium.folder / OPERATOR / SETTINGS)
+        fill_in_sender(path := consortium.folder / OPERATOR / SETTINGS)
+        # A month is closed before its late files arrive, so that they become corrections.
+        text = path.read_text("utf-8").replace("final_values = true", "final_values = false")
+        path.write_text(text, "utf-8")
         consortium.start(OPERATOR)
         for name in FELLOWS:
             await self.join(name)

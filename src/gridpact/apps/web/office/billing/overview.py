@@ -13,7 +13,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.views.market import explain_open_days
 from gridpact.community.views.periods import State, list_open_days
-from gridpact.community.views.readings import find_period_marks
+from gridpact.community.views.readings import describe_preliminary
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ def _merge_waiting(periods: Iterable[Period]) -> list[Period]:
 def _list_obstacles(snapshot: Snapshot, period: Period) -> list[Message]:
     office = snapshot.office
     if period.state is State.PROVISIONAL:
-        return list(find_period_marks(office, snapshot.members, period.name).describe_provisional())
+        return describe_preliminary(office, snapshot.members, period.name)
     if period.state is State.NOT_FINAL:
         days = [day for day in list_open_days(snapshot, period.name) if not office.is_shared(day)]
         return list(explain_open_days(office, days))

@@ -47,7 +47,7 @@ def _find_step(period: Period) -> Task | None:
             return Task(title, detail, Message("Continue"), period.path, "invoice", "bad")
         case State.PROVISIONAL:
             title = Message("{period} waits for final readings", period=name)
-            detail = Message("Some of the grid operator's values are provisional.")
+            detail = Message("Some readings are provisional, or only the market's estimates.")
         case State.NOT_FINAL:
             title = Message("{period} waits for the market", period=name)
             detail = Message("Some days are not final yet.")

@@ -21,6 +21,7 @@ from gridpact.community.actions.payments import (
     list_left_out,
 )
 from gridpact.community.actions.types import compute_digest
+from gridpact.community.views.checks import check_batches
 from gridpact.community.views.finances import Finances
 from gridpact.community.views.money import FOLDER, UNKNOWN_REASON, batches_of, find_batches
 from gridpact.core.text.translation import Message
@@ -91,6 +92,7 @@ def show_files(request: WebRequest) -> Response[str]:
         left_out=[problem for problem in left_out if problem.code != UNKNOWN_REASON],
         questions=list_left_out(problem for problem in left_out if problem.code == UNKNOWN_REASON),
         unmatched=check_unmatched_entries(finances.office),
+        findings=check_batches(finances.office, batches, finances.today),
     )
 
 

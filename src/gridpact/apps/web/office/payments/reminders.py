@@ -30,6 +30,7 @@ from gridpact.community.actions.types import Progress
 from gridpact.community.mail_server import address_of
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
 from gridpact.community.views.books.pdf import write_pdf
+from gridpact.community.views.checks import list_gap_payers
 from gridpact.community.views.finances import Finances
 from gridpact.community.views.reminders import (
     DAYS,
@@ -51,7 +52,10 @@ def show_reminders(request: WebRequest, member: FromQuery[str] = "") -> Response
     """Show the reminders that are due, with all or one member's selected, and the earlier ones."""
     finances = get_finances(request)
     due = finances.reminder_plan.reminders
-    members = {member} if member else {item.member for item in due} - finances.likely_payers
+    members = {member}
+    if not member:
+        members = {item.member for item in due} - finances.likely_payers
+        members -= list_gap_payers(finances.office, finances.records, due)
     selected = [identify_reminder(reminder) for reminder in due if reminder.member in members]
     return _render(request, Form({"days": str(DAYS)}, selections={"letter": selected}))
 

@@ -80,7 +80,7 @@ def preview_statements(request: WebRequest, upload: FromPath[str]) -> Response[A
         booked=booked,
         unmatched=unmatched,
         skipped=[row for statement in report.statements for row in statement.skipped],
-        has_news=draft.books.entries != draft.books.stored,
+        has_news=draft.has_news,
         preview=plan.digest,
     )
 
@@ -105,7 +105,8 @@ def book_statements(request: WebRequest, upload: FromPath[str]) -> Response[Any]
             {"first": added.start, "last": added.stop - 1, "matched": matched}, doseq=True
         )
         path = UNMATCHED if outcome.result.unmatched else PATH
-        return JobResult(outcome.summary, (), path, f"{PATH}/imports/undo?{query}" if added else "")
+        undo = f"{PATH}/imports/undo?{query}" if added else ""
+        return JobResult(outcome.summary, (), path, undo, outcome.findings)
 
     back, seen = f"{STATEMENTS}/{upload}?{urlencode(answers)}", form.values.get("preview") or "none"
     return start(request, BookPayments(paths, answers=answers), back, seen, present)

@@ -60,6 +60,16 @@ def _list_amount_tasks(finances: Finances) -> Iterator[Task]:
 
 
 def _list_bank_tasks(finances: Finances) -> Iterator[Task]:
+    for finding in finances.statement_findings:
+        is_gap = finding.code == "statement_gap"
+        yield Task(
+            Message("The books differ from the bank account"),
+            finding.message,
+            Message("Import bank statement") if is_gap else Message("Review"),
+            f"{PATH}/statements" if is_gap else f"{PATH}/entries",
+            "bank",
+            "bad",
+        )
     if unmatched := finances.unmatched:
         yield Task(
             Message(

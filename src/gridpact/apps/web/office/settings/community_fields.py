@@ -154,7 +154,7 @@ FINAL_VALUES = Field(
     "wait_for_final_values",
     Message("Bill only final readings"),
     Flag(),
-    Message("A period stays open while the grid operator marks values as provisional."),
+    Message("A period stays open while readings are provisional, or only a market's estimates."),
 )
 NOTES = Field(
     "notes", Message("Notes on every invoice"), Lines(), Message("One sentence on each line.")

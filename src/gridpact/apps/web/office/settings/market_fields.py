@@ -73,12 +73,18 @@ READINGS = Field(
         {"files": Message("The grid operator's files"), "devices": Message("Members' own devices")}
     ),
 )
-_DURATION = Text(
+
+
+def _normalize_duration(text: str) -> str | None:
+    return text.replace(" ", "") if re.fullmatch(r"[0-9]{1,7} ?(d|h|min|s)", text) else None
+
+
+_NO_DURATION = Message("Enter a duration such as 3d, 12h, 15min or 30s.")
+_DURATION = Text(required=True, normalize=_normalize_duration, error=_NO_DURATION)
+_WAIT = Text(
     required=True,
-    normalize=lambda text: (
-        text.replace(" ", "") if re.fullmatch(r"[0-9]{1,7} ?(d|h|min|s)", text) else None
-    ),
-    error=Message("Enter a duration such as 3d, 12h, 15min or 30s."),
+    normalize=lambda text: text if text == "files" else _normalize_duration(text),
+    error=_NO_DURATION,
 )
 TIMETABLE = Group(
     Message("Timetable"),
@@ -89,8 +95,11 @@ TIMETABLE = Group(
         Field(
             "wait",
             Message("Waiting time for readings"),
-            _DURATION,
-            Message("Then gaps are estimated."),
+            _WAIT,
+            Message(
+                "Then gaps are estimated. If you import monthly, write “files”: each day then "
+                "waits for its files, for up to 50 days."
+            ),
         ),
         READINGS,
         CORRECTION_DAYS,

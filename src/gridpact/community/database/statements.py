@@ -1,0 +1,96 @@
+"""Tables of the balances that bank statements state, and of the account of each bank entry.
+
+They are created by the first import, since a database of version 0.2 lacks them.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import date
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.banking.continuity import Movement
+from gridpact.community.banking.items import Balances
+from gridpact.community.database.versions import has_table
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from sqlite3 import Connection
+
+_TABLES = (
+    """
+    CREATE TABLE IF NOT EXISTS statement_balances (
+        account TEXT NOT NULL,
+        first_day TEXT NOT NULL,
+        last_day TEXT NOT NULL,
+        opening_cents INTEGER NOT NULL,
+        closing_cents INTEGER NOT NULL,
+        entry_id INTEGER REFERENCES bank_entries,  -- the newest entry among the file's rows
+        PRIMARY KEY (account, first_day, last_day, opening_cents, closing_cents)
+    ) STRICT
+    """,
+    """
+    CREATE TABLE IF NOT EXISTS entry_sources (
+        entry_id INTEGER PRIMARY KEY REFERENCES bank_entries,
+        account TEXT NOT NULL,
+        is_stated INTEGER NOT NULL  -- whether a statement with balances has the entry
+    ) STRICT
+    """,
+)
+
+
+class Source(NamedTuple):
+    """The account of a bank entry, and whether a statement with balances has the entry."""
+
+    account: str
+    is_stated: bool
+
+
+def select_balances(db: Connection) -> list[Balances]:
+    """Return the statements' balances, except those of an import that was undone."""
+    if not has_table(db, "statement_balances"):
+        return []
+    rows = db.execute(
+        "SELECT account, first_day, last_day, opening_cents, closing_cents FROM statement_balances"
+        " LEFT JOIN bank_entries ON id = entry_id WHERE state IS NOT 'void'"
+    )
+    return [
+        Balances(account, date.fromisoformat(first), date.fromisoformat(last), *cents)
+        for account, first, last, *cents in rows
+    ]
+
+
+def select_movements(db: Connection) -> dict[str | None, list[Movement]]:
+    """Return the journal's change of the bank account for each entry, by account.
+
+    The account is None for an entry of an earlier version. This needs a stored statement.
+    """
+    movements = defaultdict(list)
+    for account, day, cents, is_stated in db.execute(
+        "SELECT account, day, posted, is_stated FROM bank_entries JOIN"
+        " (SELECT entry_id, sum(iif(debit = 'bank', cents, -cents)) AS posted FROM journal"
+        "  WHERE 'bank' IN (debit, credit) GROUP BY entry_id) AS sums ON id = sums.entry_id"
+        " LEFT JOIN entry_sources ON id = entry_sources.entry_id WHERE posted ORDER BY day, id"
+    ):
+        movements[account].append(Movement(date.fromisoformat(day), cents, bool(is_stated)))
+    return dict(movements)
+
+
+def save_statements(
+    db: Connection, balances: Mapping[Balances, int | None], sources: Mapping[int, Source]
+) -> None:
+    """Store balances with the id of their file's newest entry, and sources by the entry's id."""
+    for table in _TABLES:
+        db.execute(table)
+    db.executemany(
+        "REPLACE INTO statement_balances VALUES (?, ?, ?, ?, ?, ?)",
+        [
+            (account, str(first_day), str(last_day), *cents, entry_id)
+            for (account, first_day, last_day, *cents), entry_id in balances.items()
+        ],
+    )
+    db.executemany(
+        "INSERT INTO entry_sources VALUES (?, ?, ?) ON CONFLICT (entry_id)"
+        " DO UPDATE SET account = excluded.account, is_stated = 1 WHERE excluded.is_stated",
+        [(entry_id, *source) for entry_id, source in sources.items()],
+    )

@@ -1,0 +1,87 @@
+"""The balances of imported statements, and their comparison with the books."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.banking.continuity import Discrepancy, find_discrepancies
+from gridpact.community.banking.readers.options import compact
+from gridpact.community.database.cache import cache_query
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.statements import (
+    Source,
+    save_statements,
+    select_balances,
+    select_movements,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+    from datetime import date
+
+    from gridpact.community.banking.items import Balances, Statement
+    from gridpact.community.office import Office
+
+_read_balances, _read_movements = cache_query(select_balances), cache_query(select_movements)
+
+
+class StatementRecords(NamedTuple):
+    """The records that an import adds besides its entries; see `save_statements`."""
+
+    balances: dict[Balances, int | None]
+    sources: dict[int, Source]
+
+
+def plan_records(
+    office: Office,
+    imports: Iterable[tuple[Statement, Sequence[int | None]]],
+    known_count: int,
+    today: date,
+) -> StatementRecords:
+    """Return the new balances and sources of statements, each given with its rows' entry ids.
+
+    Args:
+        known_count: the number of entries before the import.
+    """
+    stored, records = set(_read_balances(office.folder)), StatementRecords({}, {})
+    for statement, ids in imports:
+        # A statement for the running month may be dated at the month's end.
+        dated = (
+            item._replace(first_day=min(item.first_day, today), last_day=min(item.last_day, today))
+            for item in statement.balances
+        )
+        new = [item for item in dated if item not in stored]
+        records.balances.update(dict.fromkeys(new, max(filter(None, ids), default=None)))
+        for row, account, entry_id in zip(statement.rows, statement.accounts, ids, strict=True):
+            if entry_id and any(
+                item.account == account and item.first_day <= row.day <= item.last_day
+                for item in new
+            ):
+                records.sources[entry_id] = Source(account, is_stated=True)
+            elif entry_id and entry_id > known_count:
+                records.sources.setdefault(entry_id, Source(account, is_stated=False))
+    return records
+
+
+def store_records(office: Office, records: StatementRecords) -> None:
+    """Store the result of `plan_records`, after its entries."""
+    if any(records):
+        with write_database(office.folder) as db:
+            save_statements(db, *records)
+
+
+def list_discrepancies(office: Office) -> list[Discrepancy]:
+    """Return the gaps between statements and the books' differences from them, for all accounts."""
+    if not (balances := _read_balances(office.folder)):
+        return []
+    movements, own = _read_movements(office.folder), compact(office.settings.sender.iban)
+    movements[own] = sorted(
+        [*movements.get(None, ()), *movements.get(own, ())], key=lambda item: item.day
+    )
+    return [
+        discrepancy
+        for account in sorted({item.account for item in balances})
+        for discrepancy in find_discrepancies(
+            [item for item in balances if item.account == account], movements.get(account, ())
+        )
+    ]

@@ -1,0 +1,237 @@
+"""The checks before money moves, which `close` and `pay` run in every mode."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from datetime import date
+from itertools import product
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.database.cache import cache_query
+from gridpact.community.database.totals import Totals, select_reference_periods, select_totals
+from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.membership.directory import read_people
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.payments.statement_balances import list_discrepancies
+from gridpact.community.readings.gaps import find_market_estimates
+from gridpact.community.readings.quality import describe_market_estimates, find_marks
+from gridpact.community.views.completeness import assess_days
+from gridpact.core.text.translation import DayRange, Message, Money
+from gridpact.core.units import NANO_PER_CENT, floor_divide
+
+if TYPE_CHECKING:
+    from gridpact.community.banking import Batch
+    from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.database.reminders import Reminder
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+    from gridpact.community.views.books.records import Records
+
+USUAL_PERIODS = 12
+"""The number of earlier periods with which an amount is compared; a year has all seasons."""
+HIGH_FACTOR, LOW_FACTOR = 3, 10
+"""An amount per day is unusual if it is so many times above or below all earlier ones."""
+MARGIN_CENTS = 2_000
+"""The least difference that is worth a warning, since small amounts vary much with the weather."""
+NAMED_MAX = 10
+"""The number of unusual amounts that are named; the others are counted."""
+_read_totals, _read_periods = cache_query(select_totals), cache_query(select_reference_periods)
+
+
+class _Unusual(NamedTuple):
+    """A member's amount in a period, with the nearest of its earlier amounts."""
+
+    period: str
+    name: str
+    cents: int
+    usual_cents: int
+
+
+def check_drafts(
+    office: Office, period: str, bills: Sequence[ClosedBill], today: date
+) -> list[Finding]:
+    """Return the findings on the documents that closing a period would issue."""
+    drafted: Counter[tuple[str, str, bool]] = Counter()
+    for bill in bills:
+        for document in bill.documents:
+            cents = document.owed_cents if document.kind == "invoice" else -document.owed_cents
+            drafted[bill.member, period, cents > 0] += abs(cents)
+    return _check(office, {period: {member for member, *_ in drafted}}, drafted, today)
+
+
+def check_batches(office: Office, batches: Iterable[Batch], today: date) -> list[Finding]:
+    """Return the findings on the documents that SEPA batches would collect or pay out."""
+    periods, members = _read_periods(office.folder), defaultdict(set)
+    for batch in batches:
+        for item in batch.items:
+            if item.reference in periods:  # A seller's sales account has no documents.
+                member, period = periods[item.reference]
+                members[period].add(member)
+    return _check(office, members, Counter(), today)
+
+
+def check_statements(office: Office) -> list[Finding]:
+    """Report the gaps between bank statements, and books that differ from the bank's balance."""
+    findings = []
+    for item in list_discrepancies(office):
+        opening, closing, booked, difference = (
+            _to_money(office, cents)
+            for cents in (
+                *(item.opening_cents, item.closing_cents, item.booked_cents),
+                item.closing_cents - item.booked_cents,
+            )
+        )
+        if item.is_gap:
+            text = Message(
+                "A bank statement is missing: one ends on {first_day} with {closing}, but the next "
+                "begins on {last_day} with {opening}. A change of {difference} is not in the "
+                "books. Import the statements for the days between.",
+                first_day=item.first_day,
+                closing=opening,
+                last_day=item.last_day,
+                opening=closing,
+                difference=difference,
+            )
+            findings.append(Finding("statement_gap", Level.CONFIRM, text))
+        else:
+            text = Message(
+                "The bank's balance on {last_day} is {closing}, but the entries since {first_day} "
+                "lead to {booked}. Decide any possible duplicates, and compare the entries with "
+                "the statements: a payment is missing or counts twice.",
+                first_day=item.first_day,
+                last_day=item.last_day,
+                closing=closing,
+                booked=booked,
+            )
+            findings.append(Finding("balance_differs", Level.WARNING, text))
+    return findings
+
+
+def list_gap_payers(office: Office, records: Records, reminders: Iterable[Reminder]) -> set[str]:
+    """Return the members whose payment of a reminder's invoice may be in a missing statement."""
+    ends = [item.last_day for item in list_discrepancies(office) if item.is_gap]
+    return {
+        reminder.member
+        for reminder in (reminders if ends else ())
+        if any(records.documents[item.number][2].issued <= max(ends) for item in reminder.items)
+    }
+
+
+def _check(
+    office: Office,
+    members: Mapping[str, Collection[str]],
+    drafted: Counter[tuple[str, str, bool]],
+    today: date,
+) -> list[Finding]:
+    """Check periods, given with the ids of the members whose money moves."""
+    people = [person for person in read_people(office.folder) if not person.is_forgotten]
+    totals = drafted + Counter(_read_totals(office.folder))
+    return [
+        *(
+            item
+            for name in sorted(members)
+            for item in _check_readings(office, people, name, today)
+        ),
+        *_check_amounts(office, people, members, totals),
+        *check_statements(office),
+    ]
+
+
+def _check_readings(
+    office: Office, people: Sequence[Person], period: str, today: date
+) -> Iterator[Finding]:
+    span = DayRange(*office.settings.days_of(period))
+    coverage = [item for item in assess_days(office, people, *span, today) if item.estimated]
+    if not coverage:
+        return
+    days = [item.day for item in coverage]
+    unread = describe_market_estimates(find_market_estimates(office, people, days))
+    yield from list_findings("market_estimates", Level.CONFIRM, unread)
+    meters = {meter for item in coverage for meter in item.estimated}
+    text = Message(
+        "{period}: {count} meter has estimates or other values that were not measured. "
+        "The documents say so.",
+        "{period}: {count} meters have estimates or other values that were not measured. "
+        "The documents say so.",
+        count=len(meters),
+        period=span,
+    )
+    yield Finding("estimated_values", Level.WARNING, text)
+    ids = {meter.member for meter in meters}
+    marks = find_marks(office, [person for person in people if person.id in ids], days)
+    yield from list_findings("marked_values", Level.WARNING, marks.describe())
+
+
+def _check_amounts(
+    office: Office, people: Sequence[Person], members: Mapping[str, Collection[str]], totals: Totals
+) -> list[Finding]:
+    """Name the members whose amounts are furthest from their usual ones."""
+    unusual = [
+        item
+        for period, ids in sorted(members.items())
+        for item in _find_unusual(office, [p for p in people if p.id in ids], period, totals)
+    ]
+    unusual.sort(key=lambda item: -abs(item.cents - item.usual_cents))
+    texts = [
+        Message(
+            "{period}: the amount of {name} is {amount}, but earlier periods suggest about "
+            "{usual}. Check the readings and prices.",
+            period=DayRange(*office.settings.days_of(item.period)),
+            name=item.name,
+            amount=_to_money(office, item.cents),
+            usual=_to_money(office, item.usual_cents),
+        )
+        for item in unusual[:NAMED_MAX]
+    ]
+    if count := len(unusual[NAMED_MAX:]):
+        texts.append(
+            Message(
+                "{count} more amount is unusual.", "{count} more amounts are unusual.", count=count
+            )
+        )
+    return list_findings("unusual_total", Level.CONFIRM, texts)
+
+
+def _find_unusual(
+    office: Office, people: Sequence[Person], period: str, totals: Totals
+) -> Iterator[_Unusual]:
+    """Compare members' charges and credits with earlier ones, scaled to the same number of days."""
+    spans = {name: office.settings.days_of(name) for name in {period, *(key[1] for key in totals)}}
+    earlier = sorted((span, name) for name, span in spans.items() if span < spans[period])
+    start = get_mode(office).get_first_day()
+    for person, is_owed in product(people, (True, False)):
+        cents = totals.get((person.id, period, is_owed))
+        if not cents or not (days := _count_days(person, start, *spans[period])):
+            continue
+        usual = [
+            floor_divide(past_cents * days, past_days)
+            for span, name in earlier[-USUAL_PERIODS:]
+            if (past_cents := totals.get((person.id, name, is_owed)))
+            and (past_days := _count_days(person, start, *span))
+        ]
+        if usual and (usual_cents := _find_exceeded(cents, usual)) is not None:
+            yield _Unusual(period, person.member.name, cents, usual_cents)
+
+
+def _find_exceeded(cents: int, usual: Sequence[int]) -> int | None:
+    """Return the highest or the lowest usual amount if an amount is far beyond it."""
+    high, low = max(usual), min(usual)
+    if cents > max(HIGH_FACTOR * high, high + MARGIN_CENTS):
+        return high
+    return low if low > max(LOW_FACTOR * cents, cents + MARGIN_CENTS) else None
+
+
+def _count_days(person: Person, start: date, first_day: date, last_day: date) -> int:
+    """Count the days from a member's first to its last one in a period, but none before `start`."""
+    first_day = max(start, first_day)
+    held = [
+        (max(first_day, item.first_day), min(last_day, item.last_day))
+        for item in person.member.holdings
+        if max(first_day, item.first_day) <= min(last_day, item.last_day)
+    ]
+    return (max(last for _, last in held) - min(held)[0]).days + 1 if held else 0
+
+
+def _to_money(office: Office, cents: int) -> Money:
+    return Money(cents * NANO_PER_CENT, office.settings.currency)
