@@ -11,6 +11,7 @@ from msgspec import Meta
 
 from gridpact.community import settings_template as template
 from gridpact.community.billing_calendar import BillingCalendar, Length
+from gridpact.community.findings import Level
 from gridpact.community.invoicing.tax_profile import (
     DEFAULT_STATUS,
     TaxProfile,
@@ -143,6 +144,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """The community's VAT status in its tax profile; members have their own."""
     notes: list[str] = []
     """Sentences that are printed on every invoice and credit note."""
+    acknowledged: list[Literal["retail_without_vat", "supplier_duties"]] = []
+    """Codes of lasting warnings that you have dealt with, which then become notes."""
     grid_co2_g_per_kwh: Annotated[float, Meta(ge=0, le=CO2_MAX)] | None = None
     """CO2 of a kWh from the grid, for comparison in the web app; optional."""
     tariffs: dict[str, Cents | Steps] = {}
@@ -175,6 +178,10 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     def is_trading(self) -> bool:
         """Whether members trade in a market instead of sharing energy by a key."""
         return self.market not in (SHARING, CONTRACTS)
+
+    def get_warning_level(self, code: str) -> Level:
+        """Return the level of a lasting warning, which is a note once it is acknowledged."""
+        return Level.NOTE if code in self.acknowledged else Level.WARNING
 
     def has_own_prices(self, day: date) -> bool:
         """Return whether a day has the prices of these settings, and not those of a market."""

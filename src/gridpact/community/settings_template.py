@@ -63,7 +63,8 @@ notice_days = 30         # suggested for new offers
 # law = "de-42b"         # in Germany, within one building; the default there is "de-42c"
 """
 TRADING_KEYS = """\
-market = {market}       # `gridpact community terms` shows its prices and timetable
+market = {market}       # `gridpact community terms` shows its prices and timetable,
+                         # whose `retail` and `network_fee` are without the VAT that you charge
 certificates = {certificates}        # "granular", "eu-go" or "cn-gec"; fixed once it is set"""
 TRADING_PRICES = """\
 [prices]

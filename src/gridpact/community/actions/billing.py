@@ -25,6 +25,7 @@ from gridpact.community.payments.balances import dues
 from gridpact.community.periods.design import Design, save_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters
+from gridpact.community.periods.tax_checks import check_taxes
 from gridpact.community.views.checks import check_drafts
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
@@ -93,6 +94,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
     def _check(self, office: Office, documents: list[Document]) -> Iterator[Finding]:
         settings, mode = office.settings, get_mode(office)
         yield from mode.check_documents(self.period, documents)
+        yield from check_taxes(documents, settings)
         day_before = settings.days_of(self.period)[0] - timedelta(1)
         earlier = settings.period(day_before)
         is_settled = settled_day(office, day_before) is not None

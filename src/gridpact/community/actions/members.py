@@ -75,12 +75,12 @@ class ImportMembers(Action[Update, None]):
             joined=len(preview.joined),
             changed=len(preview.changed),
         )
-        duties = (
-            get_mode(session.office).warn_about_duties()
-            if preview.joined or preview.changed
-            else []
-        )
-        return Outcome(None, summary, list_findings("supplier_duties", Level.WARNING, duties))
+        if not (preview.joined or preview.changed):
+            return Outcome(None, summary)
+        mode = get_mode(session.office)
+        level = session.office.settings.get_warning_level("supplier_duties")
+        duties = list_findings("supplier_duties", level, mode.warn_about_duties())
+        return Outcome(None, summary, [*duties, *mode.check_prices()])
 
 
 @dataclass(frozen=True)

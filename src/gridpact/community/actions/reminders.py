@@ -76,8 +76,8 @@ class Remind(Action[Reminders, list[Reminder]]):
             raise InputError([Problem("days", text)])
         records = read_records(office)
         due = plan_reminders(office, records, today, self.days)
-        payers = set(find_suggested_members(Reconciliation(office)))
-        payers |= list_gap_payers(office, records, due.reminders)
+        likely = set(find_suggested_members(Reconciliation(office)))
+        payers = likely | list_gap_payers(office, records, due.reminders)
         if self.selected is None:
             chosen = [item for item in due.reminders if item.member not in payers]
         else:

@@ -17,6 +17,7 @@ from gridpact.community.actions.settings_file import (
 from gridpact.community.actions.types import Action, DirectAction, Outcome, Plan, Session
 from gridpact.community.findings import Finding, Level
 from gridpact.community.mail_password import store_mail_password
+from gridpact.community.modes.lookup import get_mode
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -50,7 +51,9 @@ class SaveSettings(Action[list[str], int]):
             store_mail_password(office.folder, mail, self.mail_password, session.key.public)
         keys = [*preview, "mail.password"] if self.mail_password else preview
         summary = Message("Changed: {fields}.", fields=", ".join(keys))
-        return Outcome(days, summary if keys else Message("Nothing has changed."))
+        has_new_vat = any(key.partition(".")[0] == "vat" for key in keys)
+        findings = get_mode(office).check_prices() if has_new_vat else []
+        return Outcome(days, summary if keys else Message("Nothing has changed."), findings)
 
 
 def _flatten(table: dict[str, object], prefix: str = "") -> dict[str, object]:

@@ -13,6 +13,7 @@ from gridpact.community.findings import Level, list_findings
 from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.office import Task
+from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.terms import format_terms, warn_of_low_prices
 from gridpact.community.trading.terms_update import revise_terms
 from gridpact.core.errors import InputError, Problem
@@ -58,6 +59,9 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
             *list_findings("later_terms_changed", Level.WARNING, later),
             *list_findings("low_price", Level.WARNING, low),
         ]
+        if self.values.keys() & {"retail", "network_fee"}:
+            day, retail = date.fromisoformat(revised[0].first_day), revised[0].retail_micro_per_kwh
+            findings += check_retail_vat(office.settings, day, retail)
         digest = compute_digest(revised)
         return Plan(revised, findings, digest, needs_key=not needs_approval(office))
 

@@ -1,4 +1,4 @@
-"""Warnings for a seller whose plants exceed the size from which a supplier's duties apply."""
+"""Warnings for sellers and communities whose plants are large enough for a supplier's duties."""
 
 from __future__ import annotations
 
@@ -15,6 +15,8 @@ from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.community.settings import Settings
@@ -72,7 +74,7 @@ def list_duty_warnings(office: Office, person: Person) -> list[Message]:
             limit=limit,
             duties=duties,
         )
-    elif (peak_w := measure_peak_w(office, person.id)) > limit_w:
+    elif (peak_w := measure_peak_w(office, person.id, office.open_days())) > limit_w:
         text = Message(
             "{name} has fed in {peak} kW, so the plants are at least that large. Above {limit} kW, "
             "a supplier's duties apply. {duties}",
@@ -93,6 +95,47 @@ def list_duty_warnings(office: Office, person: Person) -> list[Message]:
     return [text]
 
 
+def list_community_duties(
+    office: Office, people: Iterable[Person], plants_w: Mapping[str, int], days: Sequence[date]
+) -> Iterator[Message]:
+    """Warn an Austrian energy community whose plants, or a member's, are above the limit.
+
+    Source: [ELWG], § 66 (3), § 67 (8) and § 69 (1). Ours: the statute does not say whether
+    members' plants count as the community's, so they are added up.
+
+    Args:
+        plants_w: the registered power by member id.
+        days: the days whose feed-in gives a lower bound for plants without a registered power.
+    """
+    day = days[-1] if days else clock.today(office)
+    limits = next((row for row in reversed(LIMITS["at"]) if row.first_day <= day), None)
+    if limits is None or office.settings.country != "AT":
+        return
+    first_day = days[0] if days else day
+    sizes = [
+        (person.member, plants_w.get(person.id) or measure_peak_w(office, person.id, days))
+        for person in people
+        if any(item.gives and item.last_day >= first_day for item in person.member.holdings)
+    ]
+    if (total_w := sum(size_w for _, size_w in sizes)) > limits.other_w:
+        yield Message(
+            "The members' plants have at least {size} kW. A community that takes part with more "
+            "than {limit} kW has a supplier's duties (§§ 66, 67 and 69 ElWG). The manual page "
+            "“Invoices” lists them.",
+            size=_to_kw(total_w),
+            limit=_to_kw(limits.other_w),
+        )
+    if names := [member.name for member, size_w in sizes if size_w > limits.household_w]:
+        yield Message(
+            "Plants above {limit} kW: {names}. A household with such plants has a supplier's "
+            "duties (§ 69 ElWG), and another member above {other_limit} kW, unless an organiser "
+            "takes them over.",
+            limit=_to_kw(limits.household_w),
+            names=", ".join(names),
+            other_limit=_to_kw(limits.other_w),
+        )
+
+
 def describe_organiser_duties(settings: Settings) -> Message | None:
     """Return a note for the organiser that holds whatever the size of the plants."""
     return {
@@ -107,10 +150,10 @@ def describe_organiser_duties(settings: Settings) -> Message | None:
     }.get(choose_law(settings))
 
 
-def measure_peak_w(office: Office, member: str) -> int:
-    """Return a member's highest measured feed-in on the days that are still open to correction."""
+def measure_peak_w(office: Office, member: str, days: Iterable[date]) -> int:
+    """Return a member's highest measured feed-in on those of the days that have readings."""
     peak_w, zone = 0, office.settings.zone
-    for day in office.open_days():
+    for day in days:
         if (readings := energy_of(office, member, day)) is None:
             continue
         fed_in_wh = Counter[int]()

@@ -6,63 +6,31 @@ from datetime import date
 from decimal import Decimal
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated
 
 import msgspec
 from msgspec import Meta
 
+from gridpact.community.invoicing.tax_rules import (
+    Example,
+    RequiredFields,
+    Requirement,
+    VatRule,
+    VatStatus,
+    choose_text,
+)
 from gridpact.community.invoicing.types import Vat
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.core.units import floor_divide
 from gridpact.energy.tables.toml_file import read_toml
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Collection, Iterator
 
 PROFILES = Path(__file__).parent / "profiles"
 DEFAULT_STATUS = "private"
 """VAT status of a member for whom the member table gives none."""
-
-Percent = Annotated[float, Meta(ge=0, le=100)]
-PartyField = Literal["street", "post_code", "town", "vat_id", "tax_number", "register_id", "email"]
-
-
-class VatRule(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
-    """The VAT treatment of a sale."""
-
-    category: Literal["S", "E", "AE", "O"]
-    """EN 16931 category: S (standard), E (exempt), AE (reverse charge) or O (outside VAT)."""
-    percent: Percent | dict[date, Percent] = {}
-    """The rate, or rates by their first day of delivery; for category S only."""
-    wording: dict[str, str] = {}
-    """The sentence that the law requires on the invoice, by language."""
-
-    @property
-    def rates(self) -> dict[date, float]:
-        """The rates in percent by their first day; empty if no VAT is charged."""
-        return self.percent if isinstance(self.percent, dict) else {date.min: self.percent}
-
-
-class VatStatus(VatRule, forbid_unknown_fields=True, frozen=True):
-    """A kind of seller, with the rule for its sales."""
-
-    buyers: dict[str, VatRule] = {}
-    """Rules that replace this one, by the VAT status of the buyer."""
-    words: list[str] = []
-    """Synonyms for this status that a member table may use."""
-    occasional_only: bool = False
-    """Whether the status is only for occasional sales; a seller with a contract gets a warning."""
-
-
-class RequiredFields(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
-    """Details of the parties that an invoice must show, unless it is outside the scope of VAT."""
-
-    seller: list[PartyField] = []
-    buyer: list[PartyField] = []
-    buyer_above: Annotated[float, Meta(ge=0, le=1e12)] = 0
-    """Invoices up to this total do not need the buyer's details."""
-    law: str = ""
-    """The provision to cite when a detail is missing."""
 
 
 class TaxProfile(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
@@ -76,6 +44,8 @@ class TaxProfile(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Invoices are kept for this many years after the year of issue."""
     vat: dict[str, VatStatus]
     required: RequiredFields = RequiredFields()
+    requirements: list[Requirement] = []
+    examples: list[Example] = []
     max_price: Annotated[float, Meta(gt=0, le=100_000)] = 200
     """Highest plausible energy price in hundredths per kWh; it catches a wrong unit."""
     max_fee: Annotated[float, Meta(gt=0, le=1_000_000)] = 1000
@@ -114,9 +84,29 @@ class TaxProfile(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
             )
             raise InputError([Problem("VAT status", message)])
         rate_permille = round(10 * rule.rates[max(starts)]) if starts else 0
-        languages = (language, language.partition("_")[0], "en", *rule.wording)
-        wording = next((rule.wording[name] for name in languages if name in rule.wording), "")
-        return Vat(rule.category, rate_permille, wording)
+        return Vat(rule.category, rate_permille, choose_text(rule.wording, language))
+
+    def find_rules(self, vats: Collection[Vat]) -> list[tuple[str, VatRule]]:
+        """Return the rules behind the VAT of a document's lines, each with its seller's status.
+
+        The lines decide, because a correction can have the VAT of a status that has since ended.
+        """
+        return [
+            (name, rule)
+            for name, status in self.vat.items()
+            for rule in (status, *status.buyers.values())
+            if any(map(rule.produces, vats))
+        ]
+
+    def list_requirements(
+        self, vats: Collection[Vat], total_cents: int, day: date
+    ) -> list[Requirement]:
+        """Return the requirements for a document, given its VAT, total and last day of delivery."""
+        if any(vat.category == "O" for vat in vats):
+            return []
+        statuses = {name for name, _ in self.find_rules(vats)}
+        requirements = (*self.required.expand(), *self.requirements)
+        return [item for item in requirements if item.applies(statuses, total_cents, day)]
 
 
 @cache
@@ -151,7 +141,8 @@ def read_profile(path: Path) -> TaxProfile:
         InputError: the file is unreadable, incomplete or contradicts itself.
     """
     profile = _decode(path)
-    errors = [*_check_currency(profile), *_check_statuses(profile)]
+    errors = [*_check_currency(profile), *_check_statuses(profile), *_check_references(profile)]
+    errors = errors or list(_check_examples(profile))
     if errors:
         raise InputError([Problem(f"{path.name}, {key}", message) for key, message in errors])
     return profile
@@ -188,19 +179,9 @@ def _check_statuses(profile: TaxProfile) -> Iterator[tuple[str, Message]]:
     owners: dict[str, str] = {}
     for name, status in profile.vat.items():
         key = f"vat.{name}"
-        if (status.category == "S") != bool(status.rates):
-            yield key, Message("category S needs percent, and no other category may have it")
-        if status.category != "S" and not (status.wording and all(status.wording.values())):
-            yield key, Message("wording is missing; an invoice without VAT must give the reason")
-        for percent in status.rates.values():
-            if not percent or Decimal(str(percent)) * 10 % 1:
-                yield (
-                    key,
-                    Message(
-                        "the rate {rate} must be above 0 and have at most one decimal",
-                        rate=str(percent),
-                    ),
-                )
+        yield from _check_rule(key, status)
+        for buyer, rule in status.buyers.items():
+            yield from _check_rule(f"{key}.buyers.{buyer}", rule)
         for word in (name, *status.words):
             if owners.setdefault(word.casefold().replace("_", " "), name) != name:
                 yield (
@@ -209,3 +190,54 @@ def _check_statuses(profile: TaxProfile) -> Iterator[tuple[str, Message]]:
                         "the word {word} also names another status; remove one", word=repr(word)
                     ),
                 )
+
+
+def _check_rule(key: str, rule: VatRule) -> Iterator[tuple[str, Message]]:
+    if (rule.category == "S") != bool(rule.rates):
+        yield key, Message("category S needs percent, and no other category may have it")
+    if rule.category != "S" and not (rule.wording and all(rule.wording.values())):
+        yield key, Message("wording is missing; an invoice without VAT must give the reason")
+    for percent in rule.rates.values():
+        if not percent or Decimal(str(percent)) * 10 % 1:
+            text = Message(
+                "the rate {rate} must be above 0 and have at most one decimal", rate=str(percent)
+            )
+            yield key, text
+
+
+def _check_references(profile: TaxProfile) -> Iterator[tuple[str, Message]]:
+    """Find mistyped names of statuses, with which a rule would silently never apply."""
+    references = {f"vat.{name}.buyers": list(item.buyers) for name, item in profile.vat.items()}
+    for i, requirement in enumerate(profile.requirements, 1):
+        references[f"requirements.{i}"] = requirement.statuses
+    for i, example in enumerate(profile.examples, 1):
+        references[f"examples.{i}"] = [example.seller, example.buyer]
+    for key, names in references.items():
+        for name in sorted(set(names) - profile.vat.keys()):
+            text = Message(
+                "{status} is not a VAT status of the tax profile; use one of {known}",
+                status=repr(name),
+                known=", ".join(profile.vat),
+            )
+            yield key, text
+
+
+def _check_examples(profile: TaxProfile) -> Iterator[tuple[str, Message]]:
+    def describe(category: str, total_cents: int, needs: Collection[str]) -> str:
+        return ", ".join((category, str(Decimal(total_cents).scaleb(-2)), *sorted(set(needs))))
+
+    for i, example in enumerate(profile.examples, 1):
+        vat = profile.get_vat(example.seller, example.buyer, example.day, "en")
+        net_cents = round(100 * example.net)
+        total_cents = net_cents + floor_divide(net_cents * vat.rate_permille + 500, 1000)
+        requirements = profile.list_requirements([vat], total_cents, example.day)
+        needs = [f"{role}.{name}" for item in requirements for role, name in item.fields]
+        actual = describe(vat.category, total_cents, () if example.needs is None else needs)
+        expected = describe(example.category, round(100 * example.total), example.needs or ())
+        if actual != expected:
+            text = Message(
+                "the example expects {expected}, but the rules give {actual}; correct one of them",
+                expected=expected,
+                actual=actual,
+            )
+            yield f"examples.{i}", text

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
+from gridpact.community.invoicing.tax_rules import Requirement
 from gridpact.community.invoicing.types import Document, Party
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, check_language
@@ -207,13 +208,9 @@ def _required_fields(
 ) -> Iterator[tuple[str, Message]]:
     """Check the details of seller and buyer that the country requires where VAT applies."""
     profile = profile or load_shipped_profiles().get(document.community.country)
-    if profile is None or any(line.vat.category == "O" for line in document.lines):
-        return
-    required = profile.required
-    is_small = abs(document.total_cents) <= round(100 * required.buyer_above)
-    law = required.law or Message("the tax profile")
-    for role, names in (("seller", required.seller), ("buyer", [] if is_small else required.buyer)):
-        if missing := [name for name in names if not getattr(getattr(document, role), name)]:
+    for requirement, role, missing in list_missing_details(document, profile) if profile else ():
+        law = requirement.law or Message("the tax profile")
+        if requirement.stops:
             yield (
                 f"{role}.{missing[0]}",
                 Message(
@@ -224,3 +221,15 @@ def _required_fields(
                     Message("Complete the address and tax details, as {law} requires.", law=law)
                 ),
             )
+
+
+def list_missing_details(
+    document: Document, profile: TaxProfile
+) -> Iterator[tuple[Requirement, str, list[str]]]:
+    """Yield each unmet requirement, with the party (`seller` or `buyer`) and its empty fields."""
+    vats = {line.vat for line in document.lines}
+    for requirement in profile.list_requirements(vats, document.total_cents, document.last_day):
+        for role, names in (("seller", requirement.seller), ("buyer", requirement.buyer)):
+            party = getattr(document, role)
+            if missing := [str(name) for name in names if not getattr(party, name)]:
+                yield requirement, role, missing

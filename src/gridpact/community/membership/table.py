@@ -181,6 +181,9 @@ class MemberReader:
     ) -> None:
         self._country, self._has_vat_id, self._warnings = country, has_vat_id, warnings
         self._businesses = {status for status, rule in profile.vat.items() if rule.category != "O"}
+        self._reverse_charged = {
+            name for name, rule in profile.vat.items() if rule.category == "AE"
+        }
         self._statuses = {
             plain_name(word): status
             for status, rule in profile.vat.items()
@@ -261,7 +264,18 @@ class MemberReader:
         is_business = cells.parse_business_role(find_row(rows, "role").text("role"))
         if not delivers or not (is_business or party.vat_id):
             return DEFAULT_STATUS  # the status matters only on credit notes
-        if is_business and party.vat_id and self._has_vat_id and "business" in self._statuses:
+        status = self._statuses.get("business") if is_business and party.vat_id else None
+        if status and status not in self._reverse_charged:
+            self._warnings.append(
+                Message(
+                    "{name} is a business with a VAT id, so it gets the VAT status {status}. If "
+                    "that is wrong, enter its status in a column 'USt-Status' or 'VAT status'.",
+                    name=party.name,
+                    status=status,
+                )
+            )
+            return status
+        if status and self._has_vat_id:
             self._warnings.append(
                 Message(
                     "{name} is a business with a VAT id, so its credit notes use reverse charge. "
@@ -269,7 +283,7 @@ class MemberReader:
                     name=party.name,
                 )
             )
-            return self._statuses["business"]
+            return status
         self._warnings.append(
             Message(
                 "{name} is a business or has a VAT id, but has no VAT status, so its credit notes "

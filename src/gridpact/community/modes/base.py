@@ -10,11 +10,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import date
 from typing import Any, ClassVar, Literal, NamedTuple
 
+from gridpact.community.contracts.supplier_duties import list_community_duties
 from gridpact.community.database.invoices import ClosedBill
-from gridpact.community.findings import Finding
+from gridpact.community.findings import Finding, list_findings
 from gridpact.community.invoicing.types import Day, Document, Vat
 from gridpact.community.member_types import Member, Person
 from gridpact.community.membership.changes import warn_about_tariffs
+from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.sites import Site
 from gridpact.community.membership.table import TableEntry
 from gridpact.community.office import Office, Task
@@ -27,6 +29,7 @@ from gridpact.community.settings import Settings
 from gridpact.core.errors import Problem
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message, Translator
+from gridpact.energy.tables.calendar import LAST_DATE, days_between
 from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.duty import Overdue
 
@@ -94,8 +97,18 @@ class Mode(ABC):
         """Warn about members' tariffs and prices that may be mistakes."""
         return warn_about_tariffs(self.office.settings, members)
 
-    def warn_about_duties(self) -> list[Message]:
-        """Warn about the legal duties that the stored members have."""
+    def warn_about_duties(self, days: Sequence[date] = ()) -> list[Message]:
+        """Warn about the legal duties that the stored members' plants bring.
+
+        Args:
+            days: the days whose readings show how large the plants are at least.
+        """
+        people = [person for person in read_people(self.office.folder) if not person.is_forgotten]
+        plants_w = {member: site.plant_w for member, site in self.read_sites(people).items()}
+        return list(list_community_duties(self.office, people, plants_w, days))
+
+    def check_prices(self, day: date = LAST_DATE) -> list[Finding]:
+        """Return the findings on a day's prices, by default on the latest ones."""
         return []
 
     def read_sites(self, people: Sequence[Person]) -> dict[str, Site]:
@@ -183,7 +196,14 @@ class Mode(ABC):
 
     def check_documents(self, period: str, documents: Sequence[Document]) -> Iterable[Finding]:
         """Return the mode's findings on the drafts of a period."""
-        return ()
+        if not documents:
+            return
+        settings = self.office.settings
+        first_day, last_day = settings.days_of(period)
+        yield from self.check_prices(last_day)
+        duties = self.warn_about_duties(list(days_between(first_day, last_day)))
+        level = settings.get_warning_level("supplier_duties")
+        yield from list_findings("supplier_duties", level, duties)
 
     # The move to another ledger
 

@@ -74,7 +74,7 @@ class Contracts(Sharing):
     def warn_about_prices(self, members: Sequence[Member]) -> Iterable[Message]:
         return ()
 
-    def warn_about_duties(self) -> list[Message]:
+    def warn_about_duties(self, days: Sequence[date] = ()) -> list[Message]:
         return [
             text
             for person in self._read_members()

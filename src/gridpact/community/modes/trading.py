@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from datetime import date
 
 from gridpact.community.agents import plan_site_instructions
+from gridpact.community.findings import Finding, Level
 from gridpact.community.invoicing.types import Day, Vat
 from gridpact.community.member_types import Member, Person
 from gridpact.community.membership.sites import Site
@@ -20,11 +21,13 @@ from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.series import Readings
 from gridpact.community.trading.connections import plan_connections
 from gridpact.community.trading.market_days import list_unbilled_days, plan_day_billing
+from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.sites import read_sites
 from gridpact.community.trading.terms import format_terms
 from gridpact.community.trading.unit_limits import read_registered_w
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message, Translator
+from gridpact.energy.tables.calendar import LAST_DATE
 from gridpact.operations.duty import Overdue
 
 
@@ -44,7 +47,12 @@ class Trading(Mode):
     imported_state = "complete"
 
     def describe_status(self, people: Sequence[Person], today: date) -> Iterable[str]:
-        return describe_market(self.office, people)
+        yield from describe_market(self.office, people)
+        for finding in self.check_prices():
+            yield str(finding) if finding.level == Level.NOTE else f"! {finding}"
+
+    def check_prices(self, day: date = LAST_DATE) -> list[Finding]:
+        return check_retail_vat(self.office.settings, day)
 
     def list_overdue_work(self, people: Sequence[Person]) -> list[Overdue]:
         return list_overdue_work(self.office, people)

@@ -5,6 +5,7 @@ from gridpact.community.tariffs.time_of_day import STEP_S, TIME_PRICES_MAX, Week
 from gridpact.community.trading.connections import name_meter
 from gridpact.community.trading.market_days import explain_open_days
 from gridpact.community.trading.meters import plan_meter_key
+from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.terms import KEYS, format_terms, warn_of_low_prices
 from gridpact.community.trading.terms_update import find_first_unopened_day
 from gridpact.community.trading.validators import (
@@ -20,6 +21,7 @@ __all__ = [
     "Consortium",
     "Weekday",
     "cents_text",
+    "check_retail_vat",
     "create_candidate",
     "explain_open_days",
     "find_first_unopened_day",

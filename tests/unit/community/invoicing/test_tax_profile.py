@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import re
 from datetime import UTC, date, datetime
 
 import msgspec
@@ -25,6 +26,7 @@ from gridpact.apps.cli import app
 from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.tax_profile import PROFILES, read_profile
+from gridpact.community.invoicing.tax_rules import Requirement
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.payments.batches import prepare
@@ -32,6 +34,8 @@ from gridpact.community.settings import PROFILE_FILE
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, LineKind
 from gridpact.ledger.days.types import midnight_s
+
+SOURCES = SWITZERLAND.parents[2] / "docs/reference/sources.md"
 
 
 @pytest.fixture
@@ -127,6 +131,10 @@ def test_settings_must_agree_with_the_profile(swiss, values, error):
         ("vat.private", "vat.person", "vat.private: missing"),
         ('"befreit"', '"Privat"', "also names another status"),
         ("retention_years", "years", "unknown field"),
+        ("[required]", '[[requirements]]\nstatuses = ["normal"]\n[required]', "requirements.1"),
+        ("[required]", '[vat.standard.buyers.firm]\ncategory = "S"\n[required]', "buyers.firm"),
+        ("total = 108.1", "total = 107.7", "examples.1"),
+        ('needs = ["seller.town"]', "needs = []", "examples.1"),
     ],
 )
 def test_a_wrong_profile_is_rejected(tmp_path, old, new, error):
@@ -141,6 +149,31 @@ def test_init_takes_the_country_of_a_valid_shipped_profile(tmp_path, path):
     profile = read_profile(path)
     assert init(tmp_path / "c", "--country", profile.country).exit_code == 0
     assert Office.open(tmp_path / "c").settings.tax == profile
+
+
+@pytest.mark.parametrize("path", sorted(PROFILES.glob("*.toml")), ids=lambda path: path.name)
+def test_each_shipped_rule_has_a_source_and_an_example(path):
+    profile = read_profile(path)  # This checks the results of the examples.
+    used = []
+    for example in profile.examples:
+        vat = profile.get_vat(example.seller, example.buyer, example.day, "en")
+        used += [rule for _, rule in profile.find_rules([vat])]
+        if example.needs is not None:
+            used += profile.list_requirements([vat], round(100 * example.total), example.day)
+    statuses = profile.vat.values()
+    special = (rule for status in statuses for rule in status.buyers.values())
+    references = SOURCES.read_text("utf-8")
+    for rule in (*statuses, *special, *profile.requirements):
+        assert rule in used
+        keys = re.findall(r"\[\w+\]", rule.source)
+        assert keys
+        assert all(f"| {key} |" in references for key in keys)
+
+
+def test_a_requirement_applies_from_its_first_to_its_last_day():
+    requirement = Requirement(first_day=date(2026, 1, 1), last_day=date(2026, 1, 31))
+    days = date(2025, 12, 31), date(2026, 1, 1), date(2026, 1, 31), date(2026, 2, 1)
+    assert [requirement.applies(set(), 1, day) for day in days] == [False, True, True, False]
 
 
 @pytest.mark.parametrize(

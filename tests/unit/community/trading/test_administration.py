@@ -261,10 +261,3 @@ def test_euros_in_place_of_cents_are_rejected_or_reported(folder, tmp_path):
 def test_advance_says_that_the_clock_does_not_run_backwards(folder):
     assert "did not move" not in run("community", "advance", folder, "2026-10-31T13:00")
     assert "did not move" in run("community", "advance", folder, "2026-10-01")
-
-
-def test_terms_show_the_retail_price_with_vat_if_the_community_charges_it(folder):
-    assert "VAT" not in run("community", "terms", folder)
-    settings = folder / "community.toml"
-    settings.write_text(settings.read_text().replace('"small_business"', '"standard"'))
-    assert "with it, retail is 38.4\n" in run("community", "terms", folder)

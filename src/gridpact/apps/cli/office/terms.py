@@ -54,7 +54,7 @@ def terms(
     from gridpact.apps.cli.validators.proposals import print_proposals
     from gridpact.community.actions.terms import ChangeTerms
     from gridpact.community.office import SETTINGS
-    from gridpact.community.views.market import cents_text, warn_of_low_prices
+    from gridpact.community.views.market import check_retail_vat, warn_of_low_prices
     from gridpact.node.duty_key import has_duties
 
     if first_day is not None and not changes:
@@ -72,18 +72,17 @@ def terms(
         print_proposals([proposal])
         typer.echo("until it is enacted, the terms remain:")
     _print_terms(office.terms.terms)
-    settings = office.settings
-    today = datetime.fromtimestamp(office.now_s(), settings.zone).date()
-    gross = settings.get_comparison(today).retail
-    if gross != settings.prices.get_comparison(today).retail:
-        # Members would pay more than at their supplier if a price with VAT was entered.
-        typer.echo(f"they exclude the community's VAT; with it, retail is {cents_text(gross)}")
+    reported = {finding.code for finding in runner.findings} if runner else set()
+    vat_findings = [item for item in check_retail_vat(office.settings) if item.code not in reported]
+    for finding in vat_findings:
+        typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
     current_s = office.terms.at(office.now_s()).start_s
     coming = (dated for dated in office.terms.terms if dated.start_s >= current_s)
     for warning in dict.fromkeys(text for dated in coming for text in warn_of_low_prices(dated)):
         if warning not in map(str, runner.findings if runner else ()):
             typer.echo(f"! {warning}")
     findings = runner.encode_findings() if runner else []
+    findings += [finding.to_json() for finding in vat_findings]
     output.print(terms=_encode_terms(office.terms.terms), findings=findings)
 
 

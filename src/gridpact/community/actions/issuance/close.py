@@ -32,6 +32,7 @@ from gridpact.community.periods.issue_log import (
     require_issued,
 )
 from gridpact.community.periods.payment_terms import apply_payment_terms
+from gridpact.community.periods.tax_checks import add_tax_notes
 from gridpact.community.readings.gaps import silent_days, waiting_days
 from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.community.readings.staleness import find_stale_days, require_current
@@ -155,7 +156,8 @@ def drafts(
         announce_accounts(office, bills)
         design = read_design(office.folder)
         for bill in bills:
-            bill.documents[:] = [apply_design(document, design) for document in bill.documents]
+            noted = [add_tax_notes(document, office.settings) for document in bill.documents]
+            bill.documents[:] = [apply_design(document, design) for document in noted]
     return bills
 
 

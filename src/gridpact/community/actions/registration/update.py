@@ -87,7 +87,7 @@ def update_of(office: Office, path: Path) -> Update:
     table = read_members(
         path,
         settings.country,
-        settings.tax_profile,
+        settings.general_profile,
         has_vat_id=mode.allows_reverse_charge(settings),
         site_fields=mode.site_fields,
     )

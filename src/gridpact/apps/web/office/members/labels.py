@@ -25,6 +25,7 @@ VAT_STATUSES = {
     "small_business": Message("Small business, exempt from VAT"),
     "standard": Message("Business, standard rate"),
     "reverse_charge": Message("Business, reverse charge"),
+    "reseller": Message("Reseller of electricity, reverse charge"),
     "flat_rate_farmer": Message("Farmer, flat rate"),
 }
 TECHNOLOGIES = {

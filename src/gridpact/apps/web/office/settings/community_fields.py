@@ -27,6 +27,7 @@ _VAT_STATUSES = {
     "small_business": Message("Exempt as a small business"),
     "standard": Message("Standard rate"),
     "reverse_charge": Message("Reverse charge"),
+    "reseller": Message("Reseller of electricity, reverse charge"),
     "flat_rate_farmer": Message("Flat rate for farmers"),
 }
 

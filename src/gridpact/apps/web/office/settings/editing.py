@@ -136,6 +136,6 @@ def begin_saving(
             "The settings are saved. {count} days were settled again.",
             count=days,
         )
-        return JobResult(repriced if days else SAVED)
+        return JobResult(repriced if days else SAVED, findings=outcome.findings)
 
     return start(request, SaveSettings(new, mail_password), back, present=present)

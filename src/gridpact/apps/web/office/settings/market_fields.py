@@ -112,7 +112,12 @@ def build_band_group(profile: TaxProfile) -> Group:
     """Return the fields that bound market prices: retail price, feed-in tariff and network fee."""
     control = build_price_control(profile)
     fields = (
-        Field("retail", RETAIL, control, Message("No buyer pays more, with the network fee.")),
+        Field(
+            "retail",
+            RETAIL,
+            control,
+            Message("Without VAT. No buyer pays more before VAT, with the network fee."),
+        ),
         Field("feed_in", FEED_IN, control, Message("No seller receives less.")),
         Field("network_fee", NETWORK_FEE, control, Message("For energy from the community.")),
     )

@@ -1,0 +1,78 @@
+"""The tax profile's notes on drafts, and its findings that a person can confirm."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import date
+from typing import TYPE_CHECKING
+
+from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.invoicing.tax_rules import choose_text
+from gridpact.community.invoicing.validation import list_missing_details
+from gridpact.community.membership.fields import LABELS
+from gridpact.core.text.translation import Message, Money, join_messages
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from gridpact.community.invoicing.types import Document
+    from gridpact.community.settings import Settings
+
+
+def add_tax_notes(document: Document, settings: Settings) -> Document:
+    """Return a draft with the notes of the VAT rules that its lines have."""
+    rules = settings.tax.find_rules({line.vat for line in document.lines})
+    notes = dict.fromkeys(choose_text(rule.note, document.language) for _, rule in rules)
+    return replace(document, notes=(*filter(None, notes), *document.notes))
+
+
+def check_taxes(documents: Sequence[Document], settings: Settings) -> list[Finding]:
+    """Return the doubtful VAT statuses and the missing details of drafts, each once."""
+    doubts = dict.fromkeys(text for item in documents for text in _list_doubts(item, settings))
+    gaps = dict.fromkeys(text for item in documents for text in _list_gaps(item, settings))
+    return [
+        *list_findings("vat_status_doubtful", Level.CONFIRM, doubts),
+        *list_findings("tax_details_missing", Level.CONFIRM, gaps),
+    ]
+
+
+def _list_doubts(document: Document, settings: Settings) -> Iterator[Message]:
+    # A correction of earlier days keeps their VAT, so another status would not change it.
+    lines = (line for line in document.lines if (line.last_day or date.max) >= document.first_day)
+    for status, rule in settings.tax.find_rules({line.vat for line in lines}):
+        if rule.caution:
+            english, translated = (
+                Message(
+                    "{name} has the VAT status {status}. {caution}",
+                    name=document.seller.name,
+                    status=status,
+                    caution=choose_text(rule.caution, language),
+                )
+                for language in ("en", settings.language)
+            )
+            yield english.in_browser(translated)
+
+
+def _list_gaps(document: Document, settings: Settings) -> Iterator[Message]:
+    for requirement, role, missing in list_missing_details(document, settings.tax):
+        name, law = getattr(document, role).name, requirement.law or Message("the tax profile")
+        labels = (LABELS.get(field.replace("post_code", "postcode"), field) for field in missing)
+        fields = join_messages(", ", *labels)
+        if requirement.above:
+            yield Message(
+                "Missing for {name}: {fields}. A document above {amount} needs this under {law}, "
+                "so enter it before you issue the documents.",
+                name=name,
+                fields=fields,
+                amount=Money(round(100 * requirement.above) * NANO_PER_CENT, document.currency),
+                law=law,
+            )
+        else:
+            yield Message(
+                "Missing for {name}: {fields}. A document needs this under {law}, so enter it "
+                "before you issue the documents.",
+                name=name,
+                fields=fields,
+                law=law,
+            )

@@ -1,0 +1,51 @@
+"""The warning that a market's retail price is without VAT, unlike that of the other modes."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from typing import TYPE_CHECKING
+
+from gridpact.community.findings import Finding
+from gridpact.community.tariffs.prices import cents_text
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message
+from gridpact.core.units import PERMILLE, floor_divide
+from gridpact.energy.tables.calendar import LAST_DATE
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.settings import Settings
+
+CODE = "retail_without_vat"
+_STEP_MICRO = 100
+"""Suggested prices are rounded down to a hundredth of a cent, so that buyers never pay more."""
+
+
+def check_retail_vat(
+    settings: Settings, day: date = LAST_DATE, retail_micro_per_kwh: int | None = None
+) -> list[Finding]:
+    """Say what buyers can pay on a day, if the community adds VAT to the market's prices.
+
+    Args:
+        retail_micro_per_kwh: a new price; by default that of the day's terms.
+    """
+    try:
+        rate_permille = 0 if settings.has_own_prices(day) else settings.get_vat_permille(day)
+    except InputError:  # `close` reports a missing rate.
+        return []
+    if not rate_permille:
+        return []
+    net = retail_micro_per_kwh or settings.prices.get_comparison(day).retail
+    gross_permille = PERMILLE + rate_permille
+    reduced = _STEP_MICRO * floor_divide(net * PERMILLE, gross_permille * _STEP_MICRO)
+    text = Message(
+        "The market's retail price of {net} ct/kWh is without VAT, so with {rate} % VAT buyers "
+        "pay up to {gross}. If their suppliers charge {net} with VAT, change it to {reduced} in "
+        "the market's terms. The network fee is without VAT too.",
+        net=Decimal(cents_text(net)),
+        rate=Decimal(rate_permille) / 10,
+        gross=Decimal(cents_text(floor_divide(net * gross_permille, PERMILLE))),
+        reduced=Decimal(cents_text(reduced)),
+    )
+    return [Finding(CODE, settings.get_warning_level(CODE), text)]

@@ -1,0 +1,54 @@
+"""A trading community that charges VAT is told that its retail price is without it."""
+
+import json
+
+import pytest
+from tests.support.document_cases import INVOICE
+from tests.support.trading_community import TABLE, found, run
+
+from gridpact import Community
+from gridpact.community.actions.members import ImportMembers
+from gridpact.community.actions.settings import SaveSettings
+from gridpact.community.actions.settings_file import read_settings_text
+from gridpact.community.actions.terms import ChangeTerms
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import Office
+
+CODE = "retail_without_vat"
+
+
+@pytest.fixture
+def community(tmp_path):
+    return Community(found(tmp_path, "auction").folder)
+
+
+def charge_vat(community, more=""):
+    old = read_settings_text(community.folder)
+    text = old.text.replace('vat = "small_business"', f'{more}\nvat = "standard"')
+    return community.apply(SaveSettings(old._replace(text=text))).findings
+
+
+def select(findings):
+    return [(item.level, item.values["gross"]) for item in findings if item.code == CODE]
+
+
+def check_close(community):
+    return get_mode(Office.open(community.folder)).check_documents("2026-11", [INVOICE])
+
+
+def test_each_step_up_to_the_first_invoice_gives_the_price_with_vat(community, tmp_path):
+    assert select(check_close(community)) == []
+    (finding,) = charge_vat(community)
+    assert finding.values == {"net": "32", "rate": "20", "gross": "38.4", "reduced": "26.66"}
+    table = tmp_path / "more.csv"
+    table.write_text(TABLE.replace("Ada Moser", "Ada Kern"), "utf-8")
+    assert select(community.apply(ImportMembers(table)).findings) == [("warning", "38.4")]
+    assert select(check_close(community)) == [("warning", "38.4")]
+    assert select(community.plan(ChangeTerms({"retail": "25"})).findings) == [("warning", "30")]
+    assert "38.4" in run("community", "status", community.folder)
+    assert "38.4" in run("community", "terms", community.folder)
+
+
+def test_an_acknowledged_warning_is_a_note(community):
+    charge_vat(community, f"acknowledged = {json.dumps([CODE])}")
+    assert select(check_close(community)) == [("note", "38.4")]
