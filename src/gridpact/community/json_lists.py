@@ -40,5 +40,10 @@ def read_list(path: Path, kind: type[Item]) -> list[Item]:
 def write_list(path: Path, values: Sequence[object]) -> None:
     """Replace a list; only the owner of the file may read it."""
     make_folder(path.parent)
-    data = msgspec.json.format(msgspec.json.encode(values), indent=1)
-    write_atomically(path, data + b"\n", OWNER_ONLY)
+    # A period's bills with their proofs are large, so the text is built once, item by item.
+    data = bytearray()
+    for value in values:
+        data += b"," if data else b"["
+        data += msgspec.json.format(msgspec.json.encode([value]), indent=1)[1:-2]
+    data += b"\n]\n" if data else b"[]\n"
+    write_atomically(path, data, OWNER_ONLY)

@@ -62,7 +62,7 @@ def make_folder(path: Path) -> None:
         raise StoreError(f"{path}: {message}") from error
 
 
-def write_atomically(path: Path, data: bytes, mode: int = 0o666) -> None:
+def write_atomically(path: Path, data: bytes | bytearray, mode: int = 0o666) -> None:
     """Write a temporary file, sync it to disk, and rename it to `path`.
 
     Args:
@@ -163,7 +163,7 @@ def take_lock(descriptor: int) -> bool:
     return True
 
 
-def write_durably(path: Path, data: bytes, mode: int = 0o666) -> None:
+def write_durably(path: Path, data: bytes | bytearray, mode: int = 0o666) -> None:
     """Write a new file and sync it to disk; raise OSError on failure.
 
     Args:

@@ -19,6 +19,8 @@ ONLY_HERE = (
     "`gridpact manual serving`."
 )
 
+_M_ARENA_MAX = -8
+
 
 def serve(
     what: Annotated[
@@ -104,6 +106,7 @@ def _serve_folder(folder: Path, place: Place, passphrase_file: Path | None, pass
     if homes := sorted(folder.glob(f"*/{NODE}")):
         text = f"holds several validators; name one of them, such as {homes[0].parent}"
         raise InputError([Problem(str(folder), text)])
+    _limit_heaps()
     office_key = key_for_pages(folder, passphrase_file) if (folder / SETTINGS).is_file() else None
     site = add_duties(open_site(folder, office_key, password))
     if site.folder.community is None:
@@ -117,6 +120,15 @@ def _serve_folder(folder: Path, place: Place, passphrase_file: Path | None, pass
         if invitation := first_invitation(site):
             typer.echo(f"choose the office's password: {place.address}{invitation}")
     serve_site(site, place)
+
+
+def _limit_heaps() -> None:
+    """Let all threads share two heaps, since a heap for each would keep much freed memory."""
+    import ctypes
+    import platform
+
+    if platform.libc_ver()[0] == "glibc":
+        ctypes.CDLL(None).mallopt(_M_ARENA_MAX, 2)
 
 
 def _serve_wizard(folder: Path, place: Place, passphrase_file: Path | None, password: str) -> None:
