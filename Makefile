@@ -54,6 +54,7 @@ explore: .venv/.test     ## properties with other examples each time; `make test
 office: .venv/.test       ## random events in a community against a model; SEEDS=0:2000 for more
 	$(BIN)/python -m tests.properties.office_driver $(subst :, ,$(SEEDS))
 	$(BIN)/python -m tests.properties.office_contract_driver $(subst :, ,$(SEEDS))
+	$(BIN)/python -m tests.properties.office_correction_driver $(subst :, ,$(SEEDS))
 kill: .venv/.run          ## a writer killed at random moments, then audited
 	$(BIN)/gridpact kill --rounds 200 $(ARGS)
 chaos: .venv/.run         ## faults on real validators; ARGS="--engine weighted-raft --rounds 20"

@@ -24,7 +24,11 @@ from tests.released import (
 
 from gridpact.node.signer import keyfile
 
-IN_RELEASE_FOLDER = {"ledgers": write.main, "names": names.record}
+IN_RELEASE_FOLDER = {
+    "ledgers": write.main,
+    "names": names.record,
+    "checker": lambda release: community.run(release, "checker", "checker.html"),
+}
 IN_OWN_FOLDER = {
     "community": community.record,
     "trading": offices.record_trading,

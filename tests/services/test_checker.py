@@ -13,29 +13,36 @@ from multiprocessing import get_context
 from pathlib import Path
 from random import Random
 from threading import Thread
+from unittest.mock import patch
 
 import pytest
 from msgspec.structs import replace
 from playwright.sync_api import Browser, Page
 from pypdf import PdfReader
+from tests.released.recordings import list_recordings
 from tests.support import seller_invoices
 from tests.support import trading_invoices as trading
 from tests.support.archived_community import archive_november
-from tests.support.community_folder import ADA, SUNS, TODAY, join, month, new_office
+from tests.support.community_folder import ADA, SUN, SUNS, TODAY, join, month, new_office
 from tests.support.document_forgeries import FORGERIES, Sent, page_with
 from tests.support.tariff_settings import close_period, edit_settings, new_swiss_office, time_table
 from tests.unit.apps.cli.small_run import call
 from tests.unit.community.test_billing_calendar import make_office, run_close, set_billing
 
+from gridpact import Community
 from gridpact.apps.web.checker import checker_page
 from gridpact.apps.web.checker.page import _script
+from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.manual_rows import AddManualRow
+from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.contracts.pdf import render_contract
 from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
+from gridpact.community.periods.issue_log import DOCUMENTS, issued_documents, read_bills
+from gridpact.community.views.corrections import list_differences
 from gridpact.core.model import LineKind
 from gridpact.ledger.kernel.blocks import read_record, record_hash
 from gridpact.ledger.kernel.proofs import ProofFile, proof_bytes
@@ -151,6 +158,52 @@ def test_invoices_in_sellers_names_are_proved_and_a_changed_gift_is_not(
     reason, text = check_file(page, contract, code)
     assert (reason, "before you pay" in text) == ("supply-contract", False)
     assert "community" not in page.inner_text("body")
+
+
+def correct_november(home: Path, mode: str) -> list[tuple[Path, str]]:
+    """Correct an invoiced month's price, fee and VAT; return the later PDFs and their codes."""
+    if mode == "trading":
+        folder = trading.invoice_november(home)
+        trading.trade(folder, 33, 1)
+    else:
+        office = seller_invoices.make_market(home) if mode == "contracts" else new_office(home)
+        if mode == "sharing":
+            month(office)
+        close(office, PERIOD, unlock(office.folder / KEY), TODAY)
+        folder = office.folder
+    community, before = Community(folder), issued_documents(Office.open(folder))
+    status = "small_business" if mode == "trading" else "standard"
+    prices = {"shared": 14} if mode == "sharing" else {}
+    office = edit_settings(Office.open(folder), fee_per_month=2, vat=f'"{status}"', **prices)
+    if mode == "contracts":
+        join(office, seller_invoices.TABLE.replace("standard", "small_business"))
+    elif mode == "sharing":
+        table = f"Name;Zählpunkt;Richtung;bis\nAda Moser;{ADA};Verbrauch;30.11.2026\n"
+        join(office, f"{table}Sun GmbH;{SUN};Erzeugung;30.11.2026\n")
+    with patch("gridpact.community.clock.today", lambda *_: trading.JANUARY):
+        facts = [item.fact for item in list_differences(Office.open(folder), PERIOD)]
+        community.apply(CorrectPeriod(PERIOD, facts))
+        community.apply(AddManualRow("m1", -120, "Refund", PERIOD))
+        community.apply(CancelDocument(before[-1].document.number))
+        community.apply(ClosePeriod(PERIOD))
+        community.apply(ClosePeriod("2026-12"))
+    later = [row.document for row in issued_documents(Office.open(folder)) if row not in before]
+    kinds = {line.adjustment.kind for item in later for line in item.lines if line.adjustment}
+    assert kinds == {"fee", "vat", "manual"}
+    return [(trading.find_pdf(folder, item), item.check_code) for item in later]
+
+
+@pytest.mark.parametrize("mode", ["sharing", "trading", "contracts"])
+def test_corrected_invoices_verify_with_released_checkers(mode, browser, tmp_path) -> None:
+    with ProcessPoolExecutor(1, get_context("spawn")) as pool:
+        documents = pool.submit(correct_november, tmp_path, mode).result()
+    with browser.new_context() as context:
+        page = context.new_page()
+        for checker in list_recordings("checker.html"):
+            page.goto(checker.as_uri())
+            for path, code in documents:
+                assert (path.name, check_file(page, path.read_bytes(), code)[0]) == (path.name, "")
+                assert call("verify", path, "--root", code).code == 0
 
 
 def test_an_invoice_in_francs_with_prices_by_time_of_day_is_proved(

@@ -140,11 +140,11 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Days for which a day's readings can still be corrected."""
     wait_for_final_values: bool = False
     """Whether a period with provisional values stays open. New communities start with it on."""
-    vat: str = "small_business"
-    """The community's VAT status in its tax profile; members have their own."""
+    vat: str | Annotated[dict[date, str], Meta(min_length=1)] = "small_business"
+    """The community's VAT status in its tax profile, or statuses by their first day."""
     notes: list[str] = []
     """Sentences that are printed on every invoice and credit note."""
-    acknowledged: list[Literal["retail_without_vat", "supplier_duties"]] = []
+    acknowledged: tuple[Literal["retail_without_vat", "supplier_duties"], ...] = ()
     """Codes of lasting warnings that you have dealt with, which then become notes."""
     grid_co2_g_per_kwh: Annotated[float, Meta(ge=0, le=CO2_MAX)] | None = None
     """CO2 of a kWh from the grid, for comparison in the web app; optional."""
@@ -216,7 +216,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         Raises:
             InputError: the tax profile has no rate on that day.
         """
-        return self.general_profile.get_vat(self.vat, buyer, day, self.language).rate_permille
+        status = get_status_on(self.vat, day)
+        return self.general_profile.get_vat(status, buyer, day, self.language).rate_permille
 
     def get_comparison(self, day: date) -> Comparison:
         """Return a day's prices without the community; `retail` and `network_fee` include VAT.
@@ -279,6 +280,13 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     def days_of(self, period: str) -> tuple[date, date]:
         """Return the first and the last day of a billing period, or raise InputError."""
         return self.calendar.days_of(period)
+
+
+def get_status_on(status: str | dict[date, str], day: date) -> str:
+    """Return the VAT status of a day; the first of several also applies before its first day."""
+    if isinstance(status, str):
+        return status
+    return status[max((start for start in status if start <= day), default=min(status))]
 
 
 def read_settings(path: Path, folder: Path | None = None) -> Settings:
@@ -394,12 +402,13 @@ def _check_profile(settings: Settings) -> Iterator[tuple[str, Message]]:
             country=settings.country,
         )
         yield "contracts.law", message
-    if settings.vat not in profile.vat:
+    statuses = {settings.vat} if isinstance(settings.vat, str) else set(settings.vat.values())
+    for status in sorted(statuses - profile.vat.keys()):
         yield (
             "vat",
             Message(
                 "{status} is not a VAT status of the tax profile; use one of {known}",
-                status=repr(settings.vat),
+                status=repr(status),
                 known=", ".join(profile.vat),
             ),
         )

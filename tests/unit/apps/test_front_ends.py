@@ -25,9 +25,11 @@ from gridpact.community.actions import (
     billing,
     contract_steps,
     entries,
+    manual_rows,
     member_devices,
     members,
     opening_balances,
+    past_periods,
     payments,
     readings,
     reminders,
@@ -61,6 +63,7 @@ from gridpact.community.readings.formats import load_formats
 from gridpact.community.readings.inbox import INBOX, list_held
 from gridpact.community.views.books.entries import Category
 from gridpact.community.views.books.records import read_records
+from gridpact.community.views.corrections import list_waiting_rows
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 
@@ -194,6 +197,38 @@ def bill_month(user, correction):
         billing.ClosePeriod(PERIOD),
         ["close", PERIOD, "--json"],
         lambda pages: pages.submit(f"{CLOSING}/preview", CLOSING),
+    )
+
+
+def correct_the_past(user):
+    """Correct the month's fees, add and withdraw a manual row, and lock the year before."""
+    old, path = read_settings_text(user.folder), "/office/corrections"
+    text = edit_settings(old.text, {("prices", "fee_per_month"): 2})
+    (user.folder / SETTINGS).write_text(text, "utf-8")
+    user.do(
+        past_periods.CorrectPeriod(PERIOD, ["fees"]),
+        ["correct", PERIOD, "fees", "--json"],
+        lambda pages: pages.submit(
+            f"{path}/periods/{PERIOD}?fact=fees", f"{path}/periods/{PERIOD}"
+        ),
+    )
+    ada = find_ada(user.folder).id
+    user.do(
+        manual_rows.AddManualRow(ada, -150, "Refund", PERIOD),
+        ["row add", ada, "Refund", "--amount", "-1.50", "--period", PERIOD, "--json"],
+        lambda pages: pages.submit(
+            path, f"{path}/rows", member=ada, text="Refund", amount="-1.50", row_period=PERIOD
+        ),
+    )
+    user.do(
+        manual_rows.WithdrawManualRow(1),
+        ["row withdraw", 1, "--json"],
+        lambda pages: pages.submit(path, f"{path}/rows/1/withdraw"),
+    )
+    user.do(
+        past_periods.LockYear(2025),
+        ["lock", 2025, "--json"],
+        lambda pages: pages.submit("/office/reports?year=2025", "/office/reports/2025/lock"),
     )
 
 
@@ -455,6 +490,7 @@ def read_state(folder):
     office, people = Office.open(folder), read_people(folder)
     return {
         "documents": [replace(row.document, check_code="") for row in issued_documents(office)],
+        "waiting rows": list_waiting_rows(office),
         "journal": read_records(office).journal,
         "batches": [(batch.day, batch.items) for batch in batches_of(office)],
         "direct invoices": [item.open_cents for item in read_direct_items(office).values()],
@@ -525,6 +561,7 @@ def test_all_front_ends_give_equal_findings_and_records(mode, tmp_path, monkeypa
             bill_month(user, correction)
             collect_payments(user)
             explain_return(user)
+            correct_the_past(user)
             manage_readings(user, correction)
             {"trading": run_market, "contracts": run_contracts}.get(mode, id)(user)
             manage_members(user)

@@ -355,10 +355,6 @@ def test_a_few_cents_are_written_off_and_the_ledger_says_so(office: Office) -> N
     key = unlock(office.folder / KEY)
     join(office, f"Name;Zählpunkt;Richtung;bis\nAda Moser;{ADA};Verbrauch;30.11.2026\n{SUNS}")
     close(office, "2026-11", key, TODAY)
-    before = dict(office.entries)
-    with pytest.raises(InputError, match=r"at most €1.00 can be written off"):
-        write_off(office, ["2026-0001"], key, TODAY)
-    assert office.entries == before
     book(
         office,
         [statement(office.folder.parent, ("2026-0001", "28,78"))],

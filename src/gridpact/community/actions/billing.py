@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.issuance.cancellation import cancel, find_document
 from gridpact.community.actions.issuance.close import close, preview
+from gridpact.community.actions.issuance.period_facts import check_facts
 from gridpact.community.actions.types import (
     Action,
     DirectAction,
@@ -95,6 +96,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         settings, mode = office.settings, get_mode(office)
         yield from mode.check_documents(self.period, documents)
         yield from check_taxes(documents, settings)
+        yield from check_facts(office, self.period)
         day_before = settings.days_of(self.period)[0] - timedelta(1)
         earlier = settings.period(day_before)
         is_settled = settled_day(office, day_before) is not None

@@ -12,6 +12,7 @@ from gridpact.community.office import MARKET, Task
 from gridpact.community.periods.documents import KINDS
 from gridpact.community.periods.issue_log import list_unreplaced, plans
 from gridpact.community.readings.staleness import simulate
+from gridpact.community.settings import get_status_on
 from gridpact.core.text.amounts import money_text
 from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.ledger.days.types import (
@@ -118,7 +119,8 @@ def corrections(
                     where = replacing.get((person.id, seller, period, kind), "")
                     papers[seller, where][day] += after[seller] - before[seller]
         for (seller, where), changes in papers.items():
-            issuers = [statuses[seller]] if seller else [office.settings.vat, person.member.vat]
+            own_status = get_status_on(office.settings.vat, date.fromisoformat(max(changes)))
+            issuers = [statuses[seller]] if seller else [own_status, person.member.vat]
             before_vat = any(rules[name].category == "S" for name in issuers if name in rules)
             changed = tuple(map(date.fromisoformat, changes))
             yield Correction(

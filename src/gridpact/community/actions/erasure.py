@@ -6,6 +6,7 @@ from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.connection import compact_database, write_database
+from gridpact.community.database.manual_rows import delete_manual_rows
 from gridpact.community.database.members import erase_member
 from gridpact.community.database.migration import erase_archived_member
 from gridpact.community.database.requests import erase_findings
@@ -77,6 +78,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     with write_database(office.folder) as db:
         erase_archived_member(office.folder, person.id)
         erase_member(db, person.id)
+        delete_manual_rows(db, person.id)
     compact_database(office.folder)
     documents = list_own_documents(office, person.id)
     paths = [

@@ -30,7 +30,7 @@ def add_cash_entry(office: Office, day: date, cents: int, text: str, category: C
     Raises:
         InputError: the category is invalid, or an identical entry exists.
     """
-    _check_category(office, category)
+    _check_category(office, category, day)
     with write_database(office.folder) as db:
         for entry in select_vouchers(db).values():
             if (entry.day, entry.cents, entry.text, entry.is_reversed) == (day, cents, text, False):
@@ -50,9 +50,9 @@ def categorize_entry(office: Office, voucher: str, category: Category) -> None:
     Raises:
         InputError: the entry is unknown, reversed, a possible duplicate or a member's payment.
     """
-    _check_category(office, category)
     with write_database(office.folder) as db:
         entry = _find_entry(db, voucher)
+        _check_category(office, category, entry.day)
         balances = select_balances(db, entry)
         if not any(balances[account] for account in STATES):
             text = Message(
@@ -99,12 +99,12 @@ def _save(db: Connection, entry: Entry, category: Category) -> None:
     save_category(db, entry, name, category.vat_permille, is_neutral=category.is_neutral)
 
 
-def _check_category(office: Office, category: Category) -> None:
+def _check_category(office: Office, category: Category, day: date) -> None:
     if not category.name.strip():
         raise InputError([Problem("category", Message("Give a category, such as Insurance."))])
     if category.vat_permille and category.is_neutral:
         text = Message("A neutral entry has no VAT. Leave out this option.")
-    elif category.vat_permille and not charges_vat(office.settings):
+    elif category.vat_permille and not charges_vat(office.settings, day):
         text = Message("The community charges no VAT and cannot deduct any. Leave out this option.")
     else:
         return

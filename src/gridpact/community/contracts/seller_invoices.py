@@ -13,10 +13,9 @@ import msgspec
 from gridpact.community.bill_items import get_day, get_energy_wh, get_purpose
 from gridpact.community.contracts.records import find_holding
 from gridpact.community.database.invoices import ClosedBill
-from gridpact.community.invoicing.references import make_reference, parse_issuer
+from gridpact.community.invoicing.references import make_reference
 from gridpact.community.invoicing.types import Day, Document, Line, Party, Vat
 from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.directory import read_people
 from gridpact.community.periods.billing import ComparedEnergy, Row
 from gridpact.community.periods.documents import (
     check_draft,
@@ -25,8 +24,10 @@ from gridpact.community.periods.documents import (
     read_days,
     sum_days,
 )
-from gridpact.community.periods.issue_log import Numbering, issued_documents, name_bill
+from gridpact.community.periods.issue_log import Numbering, name_bill
+from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.periods.payment_terms import apply_payment_terms
+from gridpact.community.periods.series import Series
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Message
@@ -40,7 +41,6 @@ if TYPE_CHECKING:
     from datetime import date
 
     from gridpact.community.member_types import Person
-    from gridpact.community.office import Office
     from gridpact.community.periods.bill_lines import BillLines
     from gridpact.node.storage.store import LedgerStore
 
@@ -53,7 +53,7 @@ MIXED_PAYMENT = Message(
 
 
 def draft_seller_bills(
-    store: LedgerStore, index: BillLines, office: Office, period: str, issue_date: date, code: str
+    store: LedgerStore, index: BillLines, rows: OfficeRows, period: str, issue_date: date, code: str
 ) -> Iterator[ClosedBill]:
     """Yield a closed bill for each seller and buyer, with an invoice unless its energy is zero.
 
@@ -62,10 +62,20 @@ def draft_seller_bills(
     Raises:
         InputError: details that the law or the bank requires are missing; it names all of them.
     """
-    people = {person.id: person for person in read_people(office.folder) if not person.is_forgotten}
+    office, people = rows.facts.office, rows.facts.people
     pairs = [(seller, buyer) for buyer in people for seller in index.list_sellers(buyer, period)]
+    # A correction of VAT is due even if the contract has ended since.
+    known = set(pairs)
+    pairs += [
+        pair
+        for series in rows.facts.lines
+        if series.issuer in people
+        and series.member in people
+        and (pair := series.parties) not in known
+        and rows.list_rows(series, period)
+    ]
     keys = [bill_key(buyer, name_bill(period, seller)) for seller, buyer in pairs]
-    invoices = SellerInvoices(office, period, issue_date)
+    invoices = SellerInvoices(rows, period, issue_date)
     get_numbering = cache(partial(Numbering, office, issue_date))
     problems: list[Problem] = []
     for (seller, buyer), proof in zip(pairs, office.cache.prove(store, keys), strict=True):
@@ -94,25 +104,14 @@ def draft_seller_bills(
 class SellerInvoices:
     """Writes the sellers' invoices of a period, without numbers."""
 
-    def __init__(self, office: Office, period: str, issue_date: date) -> None:
-        self._office, self._writer = office, make_writer(office, period, issue_date)
+    def __init__(self, rows: OfficeRows, period: str, issue_date: date) -> None:
+        self._rows, self._period, self._office = rows, period, rows.facts.office
+        self._writer = make_writer(self._office, period, issue_date)
         self._days = list(days_between(self._writer.first_day, self._writer.last_day))
 
     @cached_property
     def _contracts(self) -> dict[str, SupplyContract]:
         return {contract.id: contract for contract in list_contracts(self._office)}
-
-    @cached_property
-    def _billed_lines(self) -> dict[tuple[str, str], list[Line]]:
-        """The priced lines of the invoices that are not cancelled, by seller and buyer."""
-        issued = issued_documents(self._office)
-        lines: dict[tuple[str, str], list[Line]] = defaultdict(list)
-        cancelled = {document.cancels for _, _, document in issued}
-        for _, buyer, document in issued:
-            if document.organiser and not document.cancels and document.number not in cancelled:
-                priced = (line for line in document.lines if line.price_micro)
-                lines[parse_issuer(document.number), buyer] += priced
-        return lines
 
     def write(self, seller: Person, buyer: Person, lines: Sequence[BillLine]) -> list[Document]:
         """Return a seller's invoice to a buyer, or nothing if the bill lines cancel out.
@@ -122,17 +121,21 @@ class SellerInvoices:
         """
         settings, translator = self._office.settings, self._writer.translator
         lines = [line for line in lines if get_purpose(line) == "invoice"]
-        energies = _sum_energy(lines)
-        if not energies:
+        series = Series(buyer.id, "invoice", seller.id)
+        energies, adjustments = _sum_energy(lines), self._rows.list_rows(series, self._period)
+        if not energies and not adjustments:
             return []
-        is_gift = not any(price for _, _, price in energies)
-        vats = dict.fromkeys((day for _, day, _ in energies), Vat("O", 0, translator.render(GIFT)))
-        get_vat = (vats if is_gift else self._choose_vats(seller, buyer, vats)).__getitem__
+        is_gift = not adjustments and not any(price for _, _, price in energies)
+        gift = Vat("O", 0, translator.render(GIFT))
+        vats = {day: gift if is_gift else self._get_vat(series, day) for _, day, _ in energies}
+        get_vat = vats.__getitem__
         contracts = [self._contracts[name] for name in dict.fromkeys(key[0] for key in energies)]
         # The organiser may collect only what both parties have agreed that it collects.
         routes = {
             self._contracts[name].terms.through_organiser for name, _, price in energies if price
         }
+        if adjustments and not routes:  # The VAT takes the route of the last invoice.
+            routes = {int(not self._rows.facts.lines[series][-1].document.is_direct)}
         through_organiser = routes == {1}
         _, messages = read_days(self._office, buyer, LineKind.PURCHASE, self._days)
         if any(day not in self._days for _, day, _ in energies):
@@ -156,7 +159,7 @@ class SellerInvoices:
         draft = self._writer.write(
             replace(buyer.member, party=party_of(buyer)),
             "invoice",
-            list(self._make_rows(energies, get_vat)),
+            [*self._make_rows(energies, get_vat), *adjustments],
             days if any(day.community_wh for day in days) else (),
             compared,
             notes,
@@ -173,23 +176,8 @@ class SellerInvoices:
         check_draft(document, settings.tax)
         return [document]
 
-    def _choose_vats(self, seller: Person, buyer: Person, days: Iterable[date]) -> dict[date, Vat]:
-        vats = {day: self._get_vat(seller, buyer, day) for day in days}
-        if all(vat.category == "O" for vat in vats.values()):
-            return vats
-        # EN 16931 (BR-O-11) allows no other category beside O. E has the same amounts.
-        return {
-            day: replace(vat, category="E") if vat.category == "O" else vat
-            for day, vat in vats.items()
-        }
-
-    def _get_vat(self, seller: Person, buyer: Person, day: date) -> Vat:
-        # A correction is taxed like the line that it corrects, whatever the status is by now.
-        for line in self._billed_lines[seller.id, buyer.id] if day not in self._days else ():
-            if (line.first_day or day) <= day <= (line.last_day or day):
-                return line.vat
-        settings = self._office.settings
-        vat = settings.tax.get_vat(seller.member.vat, buyer.member.vat, day, settings.language)
+    def _get_vat(self, series: Series, day: date) -> Vat:
+        vat, seller = self._rows.facts.get_vat(series, day), self._rows.facts.people[series.issuer]
         if vat.category == "AE":
             text = Message(
                 "The VAT status {status} is for sales to a reseller, but neighbours consume the "

@@ -235,8 +235,7 @@ def _post_for_seller(db: Connection, document: Document) -> None:
 
 def find_account(document: Document, line: Line) -> Account:
     """Return the account to which a line of the community's own document is posted."""
-    # A premium for certificates is part of the price of green energy.
-    if line.type in ("energy", "certificates", "grid-energy"):
+    if line.is_supply or document.kind == "self_billed":  # A credit note has no fees.
         return Account.ENERGY_SALES if document.kind == "invoice" else Account.ENERGY_PURCHASES
     return Account.OTHER_INCOME if line.type == "penalty" else Account.FEES
 

@@ -10,6 +10,10 @@ from datetime import date
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.findings import build_stop
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, join_messages
+
 if TYPE_CHECKING:
     from sqlite3 import Connection
 
@@ -116,6 +120,8 @@ def post(
         reference: the payment reference, if one of the accounts is `MEMBERS`.
         source: the voucher, which is an invoice's number, a bank entry's id or a cash entry's.
         text: a note without personal data, since the journal is never erased.
+    Raises:
+        InputError: the day is in a locked year.
     """
     if cents < 0:
         debit, credit = credit, debit
@@ -123,6 +129,8 @@ def post(
     entry_id = source if isinstance(source, int) else None
     cash_id = source.id if isinstance(source, CashEntryId) else None
     if cents:
+        if day.year <= select_locked_year(db):
+            raise describe_locked_year(day)
         db.execute(
             "INSERT INTO journal VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
             (str(day), debit, credit, abs(cents), reference, invoice, entry_id, text, cash_id),
@@ -139,6 +147,24 @@ def select_latest_postings(db: Connection) -> dict[tuple[str, bool], tuple[int, 
         (reference, bool(is_debit)): (row_id, date.fromisoformat(day))
         for reference, is_debit, row_id, day in rows
     }
+
+
+def select_locked_year(db: Connection) -> int:
+    """Return the last locked year, or 0."""
+    if not db.execute("SELECT 1 FROM sqlite_schema WHERE name = 'year_lock'").fetchone():
+        return 0
+    return int(db.execute("SELECT year FROM year_lock").fetchone()[0])
+
+
+def describe_locked_year(day: date) -> InputError:
+    """Return the error for an entry in a locked year."""
+    text = Message(
+        "This would change the books on {day}, but {year} is locked.", day=day, year=str(day.year)
+    )
+    remedy = Message(
+        "Use a later date, or unlock the year with `gridpact community lock --undo`."
+    ).in_browser(Message("Use a later date, or unlock the year under Reports."))
+    return build_stop("year_locked", [Problem("", join_messages(" ", text, remedy))])
 
 
 def select_journal(db: Connection) -> list[JournalRow]:

@@ -18,8 +18,8 @@ from gridpact.core.units import NANO_PER_CENT, floor_divide
 
 Item = Literal["energy", "certificates", "grid-energy", "network-fee", "handling-fee", "penalty"]
 """The kinds of charge that a market bills, in the order in which an invoice lists them."""
-RowType = Item | Literal["recurring-fee", "one-off-fee"]
-"""The thing that a row bills: an item of the ledger, or one of the community's own fees."""
+RowType = Item | Literal["recurring-fee", "one-off-fee", "manual", "vat-correction"]
+"""The thing that a row bills: an item of the ledger, or one of the office's own amounts."""
 Purpose = Literal["invoice", "self_billed", "penalties"]
 """The purpose of a document. A member has at most one valid document per purpose and period.
 
@@ -75,6 +75,19 @@ class Vat:
     """The legally required sentence that explains why no VAT is charged."""
 
 
+@dataclass(frozen=True, slots=True)
+class Adjustment:
+    """The origin of a line that corrects a fee or VAT, or that the office has added by hand."""
+
+    kind: Literal["fee", "vat", "manual"]
+    key: str
+    """The fee's own text, `supply` or `other` for the net amount of VAT, or a manual row's id."""
+    period: str
+    """The period that the line corrects; empty for a manual row that corrects none."""
+    is_untaxed: bool = False
+    """Whether a manual row is outside VAT, whatever the seller's status is."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Line:
     """One priced row. Quantity times price is exact in billionths of the currency."""
@@ -95,10 +108,13 @@ class Line:
     """Key of the one-off fee that this line bills, so that no other invoice bills it again."""
     item: Item | UnsetType = UNSET
     """The thing that a market billed; unset for shared energy and for the community's own fees."""
+    adjustment: Adjustment | UnsetType = UNSET
 
     @property
     def type(self) -> RowType:
         """The thing that the line bills."""
+        if self.adjustment and self.adjustment.kind != "fee":
+            return "manual" if self.adjustment.kind == "manual" else "vat-correction"
         if self.item:
             return self.item
         if self.one_off_fee:
@@ -115,6 +131,18 @@ class Line:
     def is_fee(self) -> bool:
         """Whether the line is for one of the community's own fees, which no ledger line backs."""
         return self.type in ("recurring-fee", "one-off-fee")
+
+    @property
+    def is_on_ledger(self) -> bool:
+        """Whether the line adds up lines of the ledger's bill."""
+        return not (self.is_fee or self.adjustment)
+
+    @property
+    def is_supply(self) -> bool:
+        """Whether the line is part of the price of energy, as a premium for certificates is."""
+        if self.adjustment:
+            return (self.adjustment.kind, self.adjustment.key) == ("vat", "supply")
+        return self.type in ("energy", "certificates", "grid-energy")
 
     @property
     def energy_wh(self) -> int:

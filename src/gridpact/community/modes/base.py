@@ -8,6 +8,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import date
+from functools import partial
 from typing import Any, ClassVar, Literal, NamedTuple
 
 from gridpact.community.contracts.supplier_duties import list_community_duties
@@ -22,7 +23,9 @@ from gridpact.community.membership.table import TableEntry
 from gridpact.community.office import Office, Task
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.billing import MEMBERSHIP_FEE, Kind, Row
-from gridpact.community.periods.shared_rows import sum_shared_rows
+from gridpact.community.periods.facts import BillingFacts
+from gridpact.community.periods.office_rows import OfficeRows
+from gridpact.community.periods.shared_rows import name_priced_points, sum_shared_rows
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.series import Readings
 from gridpact.community.settings import Settings
@@ -61,6 +64,8 @@ class Mode(ABC):
     field_hints: ClassVar[Mapping[str, Message]] = {}
     """Explanations of member fields that differ from the usual ones."""
     fee_label: ClassVar[Message] = MEMBERSHIP_FEE
+    estimate_note: ClassVar[Message | None] = None
+    """The advice to estimate, if it fits every period that waits for readings."""
     correction_note: ClassVar[Message] = Message(
         "Correction: readings or prices of that day were changed later."
     )
@@ -164,8 +169,13 @@ class Mode(ABC):
 
     # Documents
 
+    def read_facts(self) -> BillingFacts:
+        """Return the fees and VAT by which each period is billed."""
+        return BillingFacts(self.office, self.fee_label, self.get_first_day())
+
     def sum_rows(
         self,
+        member: Member,
         lines: Sequence[BillLine],
         kind: Kind,
         period: str,
@@ -175,7 +185,8 @@ class Mode(ABC):
     ) -> list[Row]:
         """Return the rows of a document for its bill lines. `days` are the period's billed days."""
         labels = {name: price.label for name, price in self.office.settings.time_of_day.items()}
-        return sum_shared_rows(lines, kind, translator, days, get_vat, labels)
+        name_points = partial(name_priced_points, self.office, member, kind)
+        return sum_shared_rows(lines, kind, translator, days, get_vat, labels, name_points)
 
     def list_notes(
         self,
@@ -189,7 +200,13 @@ class Mode(ABC):
         return on_readings
 
     def draft_seller_bills(
-        self, store: LedgerStore, index: BillLines, period: str, issue_date: date, code: str
+        self,
+        store: LedgerStore,
+        index: BillLines,
+        rows: OfficeRows,
+        period: str,
+        issue_date: date,
+        code: str,
     ) -> Iterable[ClosedBill]:
         """Draft the invoices in members' names; `code` is the period's check code."""
         return ()

@@ -29,7 +29,9 @@ from gridpact.community.office import Task
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.billing import Kind, Row
 from gridpact.community.periods.issue_log import read_bills
+from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.readings.operator_report import Difference
+from gridpact.community.readings.quality import describe_placeholders
 from gridpact.community.readings.series import Readings
 from gridpact.community.readings.staleness import simulate
 from gridpact.community.settings import Settings
@@ -57,6 +59,10 @@ class Contracts(Sharing):
     site_fields = ("plant", "household")
     field_hints = MappingProxyType(_HINTS)
     fee_label = Message("Organiser's fee")
+    estimate_note = Message(
+        "to bill the other contracts now, estimate the missing readings; a metering point without "
+        "earlier ones then counts as zero until its readings arrive"
+    )
 
     @classmethod
     def allows_reverse_charge(cls, settings: Settings) -> bool:
@@ -117,9 +123,15 @@ class Contracts(Sharing):
         return ()  # The organiser bills no energy.
 
     def draft_seller_bills(
-        self, store: LedgerStore, index: BillLines, period: str, issue_date: date, code: str
+        self,
+        store: LedgerStore,
+        index: BillLines,
+        rows: OfficeRows,
+        period: str,
+        issue_date: date,
+        code: str,
     ) -> Iterable[ClosedBill]:
-        return draft_seller_bills(store, index, self.office, period, issue_date, code)
+        return draft_seller_bills(store, index, rows, period, issue_date, code)
 
     def check_documents(self, period: str, documents: Sequence[Document]) -> Iterable[Finding]:
         office = self.office
@@ -136,6 +148,8 @@ class Contracts(Sharing):
         days = days_between(*office.settings.days_of(period))
         texts = self.describe_unbilled_energy(read_people(office.folder), days)
         yield from list_findings("energy_without_contract", Level.CONFIRM, texts)
+        unread = describe_placeholders(office, self._read_members(), days)
+        yield from list_findings("contract_without_readings", Level.WARNING, unread)
 
     def require_movable(self) -> None:
         text = (

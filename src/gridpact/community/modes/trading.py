@@ -86,6 +86,7 @@ class Trading(Mode):
 
     def sum_rows(
         self,
+        member: Member,
         lines: Sequence[BillLine],
         kind: Kind,
         period: str,

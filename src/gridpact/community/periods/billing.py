@@ -14,7 +14,7 @@ import numpy as np
 from msgspec import UNSET, UnsetType
 
 from gridpact.community.invoicing import Day, Document, Line, Party, Vat, round_to_cents
-from gridpact.community.invoicing.types import Item
+from gridpact.community.invoicing.types import Adjustment, Item
 from gridpact.community.readings.series import FED_IN
 from gridpact.community.tariffs.fees import FeeCharge, charge_whole_months
 from gridpact.community.tariffs.prices import SHARED_CENTS, Comparison, micro_per_kwh
@@ -98,6 +98,7 @@ class Row(NamedTuple):
     vat: Vat = NO_VAT
     one_off_fee: str | UnsetType = UNSET
     item: Item | UnsetType = UNSET
+    adjustment: Adjustment | UnsetType = UNSET
 
     @property
     def amount_nano(self) -> int:
@@ -143,6 +144,20 @@ def fee_rows(
     return rows
 
 
+def _unify_exemptions(rows: Sequence[Row]) -> Sequence[Row]:
+    """Give the rows without VAT one category and one reason, which changes no amount.
+
+    EN 16931 allows one group of exempt rows (BR-E-01), and no other category beside O (BR-O-11).
+    """
+    exempt = list(dict.fromkeys(row.vat for row in rows if row.vat.category in ("E", "O")))
+    is_outside = all(row.vat.category == "O" for row in rows)
+    reasons = list(dict.fromkeys(vat.reason for vat in exempt))
+    # A reason may be one that was joined for an earlier document.
+    parts = (text for text in reasons if not any(text in other != text for other in reasons))
+    vat = Vat("O" if is_outside else "E", 0, " ".join(parts))
+    return [row._replace(vat=vat) if row.vat in exempt else row for row in rows]
+
+
 def note_estimates(estimated_days: int, total_days: int) -> Message:
     """Return the note on a document that rests on missing or estimated readings."""
     return Message(
@@ -176,7 +191,7 @@ class Writer:
         notes: Sequence[str] = (),
     ) -> Document:
         """Write a member's invoice or credit note."""
-        translator = self.translator
+        translator, rows = self.translator, _unify_exemptions(rows)
         cents = round_to_cents([row.amount_nano for row in rows])
         if cents != [round_to_cents([row.amount_nano])[0] for row in rows]:
             notes = [*notes, translator.render(SHARED_ROUNDING)]

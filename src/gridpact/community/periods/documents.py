@@ -27,9 +27,8 @@ from gridpact.core.text.translation import Message, Translator
 from gridpact.ledger.days.trading import TradedDay, traded_key
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
-    from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.invoicing.tax_profile import TaxProfile
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
@@ -51,22 +50,6 @@ def make_writer(office: Office, period: str, today: date) -> Writer:
         sepa=settings.tax.sepa,
         is_rehearsal=office.is_rehearsal,
     )
-
-
-def list_billed_fees(bills: Mapping[str, Sequence[ClosedBill]]) -> dict[str, set[str]]:
-    """Return the keys of the one-off fees on each member's invoices that are not cancelled."""
-    documents = [
-        (bill.member, document)
-        for period_bills in bills.values()
-        for bill in period_bills
-        for document in bill.documents
-    ]
-    cancelled = {document.cancels for _, document in documents}
-    billed: dict[str, set[str]] = defaultdict(set)
-    for member, document in documents:
-        if not document.cancels and document.number not in cancelled:
-            billed[member].update(line.one_off_fee for line in document.lines if line.one_off_fee)
-    return billed
 
 
 def check_draft(document: Document, profile: TaxProfile) -> None:

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date
 from itertools import groupby
 
 from gridpact.community.bill_items import get_day, get_energy_wh
 from gridpact.community.invoicing.types import Vat
+from gridpact.community.ledger_days import settled_day
+from gridpact.community.member_types import Member
+from gridpact.community.membership.terms import split_by_price
+from gridpact.community.office import Office
 from gridpact.community.periods.billing import ENERGY_LINES, Kind, Row
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Translator
@@ -22,11 +26,13 @@ def sum_shared_rows(
     period_days: Sequence[date],
     get_vat: Callable[[date], Vat],
     labels: Mapping[str, str],
+    name_points: Callable[[BillLine], str] = lambda _: "",
 ) -> list[Row]:
     """Add up lines of the same price and VAT; each corrected day of another period gets a row.
 
     Args:
         labels: the names of the prices by time of day, by their keys.
+        name_points: returns the metering points that a line bills, if it is not for all.
     """
     if not lines:  # A member that sells nothing needs no VAT rule.
         return []
@@ -34,18 +40,54 @@ def sum_shared_rows(
     for _, group in groupby(period_days, get_vat):
         days = list(group)
         spans |= dict.fromkeys(days, (days[0], days[-1]))
-    sums: dict[tuple[date, date, int, str], int] = defaultdict(int)
+    # A reversal and the line that it reverses must cancel out before either gets a row.
+    daily_wh: dict[tuple[date, int, str], int] = defaultdict(int)
+    examples = {}
     for line in lines:
-        day = get_day(line)
-        price_micro = line.price_sum_micro_per_kwh // 2
-        sums[*spans.get(day, (day, day)), price_micro, get_window_name(line)] += get_energy_wh(line)
+        key = get_day(line), line.price_sum_micro_per_kwh // 2, get_window_name(line)
+        daily_wh[key] += get_energy_wh(line)
+        examples[key] = line
+    groups: dict[tuple[date, date, int, str, str], dict[date, int]] = defaultdict(dict)
+    for key, energy_wh in daily_wh.items():
+        day, price_micro, window = key
+        if energy_wh:
+            span = spans.get(day, (day, day))
+            groups[*span, price_micro, window, name_points(examples[key])][day] = energy_wh
+    prices = Counter((first, window, points) for first, _, _, window, points in groups)
     rows = []
-    for (first, last, price_micro, window), energy_wh in sorted(sums.items(), reverse=True):
-        text = translator.render(ENERGY_LINES[kind])
-        if window:
-            text += f", {labels.get(window, window)}"
+    for (first, last, price_micro, window, points), parts in sorted(groups.items(), reverse=True):
+        names = (translator.render(ENERGY_LINES[kind]), labels.get(window, window), points)
+        text = ", ".join(filter(None, names))
         if first not in spans:
             text = translator.gettext("Correction: {description}", description=text)
-        if energy_wh:
-            rows.append(Row(text, energy_wh, price_micro, first, last, vat=get_vat(first)))
+        # If the price has changed, each row names the days on which it applied.
+        span = (min(parts), max(parts)) if prices[first, window, points] > 1 else (first, last)
+        if energy_wh := sum(parts.values()):
+            rows.append(Row(text, energy_wh, price_micro, *span, vat=get_vat(first)))
     return rows
+
+
+def name_priced_points(office: Office, member: Member, kind: Kind, line: BillLine) -> str:
+    """Return the metering points that have a line's price, unless all of the member's have it."""
+    day, price_micro = get_day(line), line.price_sum_micro_per_kwh // 2
+    holdings = [
+        holding
+        for holding in member.holdings
+        if (holding.takes if kind == "invoice" else holding.gives)
+        and holding.first_day <= day <= holding.last_day
+    ]
+    if len(holdings) < 2 or (settled := settled_day(office, day)) is None:
+        return ""
+    common_micro = settled.price_micro_per_kwh if kind == "invoice" else settled.paid_micro_per_kwh
+    points = []
+    for holding in holdings:
+        parts = split_by_price(holding, office.settings)
+        own = next((price for part, price in parts if part.first_day <= day <= part.last_day), None)
+        # Prices by time of day apply only to points without a price of their own.
+        if (
+            own is None
+            if get_window_name(line)
+            else price_micro == (common_micro if own is None else own)
+        ):
+            points.append(holding.point)
+    return ", ".join(points) if len(points) < len(holdings) else ""

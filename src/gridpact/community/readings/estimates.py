@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.community.ledger_days import energy_of
+from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.terms import point_id
 from gridpact.energy.metering.substitutes import mend
 from gridpact.energy.tables.calendar import day_bounds, parse_zone, slots_of_days, wall_clock
-from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint
+from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, PointEnergy
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
     from datetime import date, tzinfo
 
     from gridpact.community.member_types import Holding, Person
@@ -40,7 +41,8 @@ def with_estimates(
     """Fill gaps in new readings, and days on which a metering point has no readings.
 
     A missing value is copied from a week or a day earlier, as in `mend`. If neither exists, the gap
-    remains and a day without readings is skipped.
+    remains and a day without readings is skipped. In an organiser's market, a party to a contract
+    gets a placeholder for such a day, so that it does not hold up the other contracts.
 
     Args:
         energies: readings that are about to be written, by member and day.
@@ -59,6 +61,8 @@ def with_estimates(
     slots = list(_list_day_slots(available, days, zone))
     span = _Span(days, wall_clock(slots, zone), [0, *accumulate(map(len, slots))])
     filled = dict(energies)
+    parties = restrict_to_contracts(office, people) if office.settings.has_contracts else ()
+    contracted = {person.id: person.member.holdings for person in parties}
     for person in people:
         readings = {
             (item.point, day): item
@@ -69,6 +73,8 @@ def with_estimates(
         new = {key: item for key, item in readings.items() if (person.id, key[1]) in energies}
         for holding in person.member.holdings:
             new |= _estimate_point(holding, readings, new, span)
+        for holding in contracted.get(person.id, ()):
+            new |= _list_placeholders(holding, readings.keys() | new.keys(), span)
         for day in {day for _, day in new}:
             before = energy_of(office, person.id, day)
             stored = {item.point: item for item in before.points} if before is not None else {}
@@ -81,6 +87,26 @@ def with_estimates(
                 version, [item for _, item in sorted(points.items())]
             )
     return filled
+
+
+def is_placeholder(energy: PointEnergy) -> bool:
+    """Return whether a day's readings are zeros that stand in for values that nobody knows."""
+    count = len(energy.allocated_wh or energy.sold_wh)
+    return 0 < count == len(energy.estimated) and not any((*energy.taken_wh, *energy.given_wh))
+
+
+def _list_placeholders(
+    holding: Holding, known: Collection[tuple[str, date]], span: _Span
+) -> dict[tuple[str, date], MarkedPoint]:
+    point, placeholders = point_id(holding.point), {}
+    for day, first, end in zip(span.days, span.firsts, span.firsts[1:], strict=False):
+        if holding.first_day <= day <= holding.last_day and (point, day) not in known:
+            sides = [[0] * (end - first) if used else [] for used in (holding.takes, holding.gives)]
+            # With an allocation of zero, the grid operator's allocation still binds the others.
+            placeholders[point, day] = MarkedPoint(
+                point, sides[0], sides[1], sides[0], sides[1], list(range(end - first)), [], []
+            )
+    return placeholders
 
 
 def _list_day_slots(
@@ -119,7 +145,7 @@ def _estimate_point(
         if energy is None:
             if holding.first_day <= day <= holding.last_day:
                 wanted[day] = slice(first, end)
-        elif len(energy.taken_wh or energy.given_wh) == end - first:
+        elif len(energy.taken_wh or energy.given_wh) == end - first and not is_placeholder(energy):
             for row, column in zip(wh, (energy.taken_wh, energy.given_wh), strict=True):
                 row[first:end] = column or 0
             missing[first:end] = False

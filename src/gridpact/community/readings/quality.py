@@ -7,14 +7,16 @@ and so will a market's estimate for a missing file.
 from __future__ import annotations
 
 from collections import defaultdict
+from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, SETTINGS
+from gridpact.community.readings.estimates import is_placeholder
 from gridpact.community.readings.gaps import find_market_estimates, spans_of
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import DayRange, Message
 from gridpact.energy.tables.calendar import days_between
-from gridpact.ledger.days.types import DayMarks, marks_key, split_marks
+from gridpact.ledger.days.types import DayEnergy, DayMarks, energy_key, marks_key, split_marks
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -100,6 +102,25 @@ def describe_market_estimates(names: Mapping[date, list[str]]) -> Iterator[Messa
             count=(last - first).days + 1,
             first=first,
             names=", ".join(members[:_NAMES_MAX]) + (", …" if members[_NAMES_MAX:] else ""),
+        )
+
+
+def describe_placeholders(
+    office: Office, people: Sequence[Person], days: Sequence[date]
+) -> Iterator[Message]:
+    """Describe each span of days on which the same members' contracts bill nothing yet."""
+    names = defaultdict(list)
+    for day, person in product(days, people):
+        energy = office.value(energy_key(person.id, MARKET, day.isoformat()), DayEnergy)
+        if energy and any(map(is_placeholder, energy.points)):
+            names[day].append(person.member.name)
+    for first, last, members in spans_of(names):
+        yield Message(
+            "{days}: the contracts of {names} bill nothing for lack of readings. Import these "
+            "within {limit} days of their dates, and the next invoices bill the energy.",
+            days=DayRange(first, last),
+            names=", ".join(members),
+            limit=office.settings.correction_days,
         )
 
 

@@ -2,29 +2,25 @@
 
 from __future__ import annotations
 
-from datetime import date, timedelta
+from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.ledger_days import energy_of, settled_day, settled_windows
+from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, Task
+from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.holders import assign_readings, plan_moves
-from gridpact.community.tariffs.time_of_day import plan_windows
-from gridpact.core.model import FeePayer
-from gridpact.core.units import floor_divide
-from gridpact.energy.tables.calendar import FIRST_DATE
 from gridpact.ledger.days.types import SettleDay, SettleTimedDay
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.ledger.settlement.network_fees import price_limits
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
-    from gridpact.ledger.days.types import CommunityDay, MarkedEnergy, TimedPrices
+    from gridpact.ledger.days.types import MarkedEnergy
 
 
 class Settling(NamedTuple):
@@ -35,25 +31,9 @@ class Settling(NamedTuple):
     """Names of the members whose readings are missing, by day."""
 
 
-def first_unbilled_day(office: Office) -> date:
-    """Return the day after the last closed period, or the earliest date if none is closed."""
-    ends = [office.settings.days_of(period)[1] for period in office.issued_periods()]
-    return max(ends) + timedelta(days=1) if ends else FIRST_DATE
-
-
 def repriced_days(office: Office) -> list[date]:
     """Return the settled days whose common price has changed in the settings."""
-    unbilled = first_unbilled_day(office)
-    return [
-        day
-        for day in office.open_days()
-        if office.settings.has_own_prices(day)
-        and (known := settled_day(office, day))
-        and (
-            _choose_prices(office, day, known, unbilled) != _get_settled_prices(known)
-            or _choose_windows(office, day, known, unbilled) != settled_windows(office, day)
-        )
-    ]
+    return PriceRule(office).list_repriced_days()
 
 
 def settling(
@@ -61,6 +41,7 @@ def settling(
     people: Sequence[Person],
     days: Iterable[date],
     energies: Mapping[tuple[str, date], MarkedEnergy],
+    prices: PriceRule | None = None,
 ) -> Settling:
     """Plan the settlement of days, after moving their readings to the metering points' holders.
 
@@ -79,7 +60,7 @@ def settling(
         for holding in person.member.holdings
     ]
     tasks, waiting = [], {}
-    unbilled, closed = first_unbilled_day(office), office.issued_periods()
+    prices, closed = prices or PriceRule(office), office.issued_periods()
     for day in sorted(days):
         known = settled_day(office, day)
         holders = {
@@ -112,10 +93,10 @@ def settling(
         if not office.is_shared(day):
             continue  # the node settles its slots
         period = office.settings.calendar.choose_open_period(day, closed)
-        prices = _choose_prices(office, day, known, unbilled)
-        fields = (MARKET, day.isoformat(), period, *prices, int(stated), 0)
+        shared, delivered, timed = prices.choose(day)
+        fields = (MARKET, day.isoformat(), period, shared, delivered, int(stated), 0)
         kind, body = Kind.SETTLE_DAY, SettleDay(*fields)
-        if timed := _choose_windows(office, day, known, unbilled):
+        if timed:
             kind, body = Kind.SETTLE_TIMED_DAY, SettleTimedDay(*fields, timed)
         tasks.append(Task(kind, body, None, f"settlement of {day}"))
     return Settling(tasks, waiting)
@@ -127,39 +108,3 @@ def awaits_files(office: Office, day: date) -> bool:
         return True
     terms = office.terms.on(day.isoformat())
     return terms.first_day <= day.isoformat() and terms.readings is ReadingSource.METERING_OPERATOR
-
-
-def _choose_prices(
-    office: Office, day: date, known: CommunityDay | None, unbilled: date
-) -> tuple[int, int]:
-    """Return the day's prices for consumers and for producers, in millionths per kWh.
-
-    Args:
-        known: the day, if it is settled.
-        unbilled: the first day without documents.
-    """
-    prices = office.settings.prices
-    # An invoiced day keeps its prices. So does a settled day before the first dated price.
-    if known is not None and day < max(unbilled, prices.first_day):
-        return _get_settled_prices(known)
-    if not office.settings.has_own_prices(day):
-        # The middle of the band, at which the market also shares a slot without trades.
-        tariff = office.terms.terms[0].build_tariff(day.isoformat())
-        middle = floor_divide(sum(price_limits(FeePayer.BUYER, tariff)), 2)
-        return middle, middle
-    return prices.on(day)
-
-
-def _choose_windows(
-    office: Office, day: date, known: CommunityDay | None, unbilled: date
-) -> TimedPrices | None:
-    """Return the day's prices by time of day; an invoiced day keeps those that it was billed at."""
-    if known is not None and day < unbilled:
-        return settled_windows(office, day)
-    if not office.settings.has_own_prices(day):
-        return None
-    return plan_windows(office.settings.time_of_day, day, office.settings.zone)
-
-
-def _get_settled_prices(day: CommunityDay) -> tuple[int, int]:
-    return day.price_micro_per_kwh, day.paid_micro_per_kwh

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, Task
+from gridpact.community.readings.estimates import is_placeholder
 from gridpact.energy.metering.types import Flag
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, ReportDay, split_marks
 from gridpact.ledger.rules.transactions import Kind
@@ -119,7 +120,9 @@ def _get_registers(point: MarkedPoint) -> tuple[list[int], ...]:
 
 def _is_allocated(point: MarkedPoint | None) -> bool:
     """Return whether readings include the grid operator's allocation."""
-    return point is not None and bool(point.allocated_wh or point.sold_wh)
+    if point is None or is_placeholder(point):
+        return False
+    return bool(point.allocated_wh or point.sold_wh)
 
 
 def plan_reports(energies: Mapping[tuple[str, date], MarkedEnergy]) -> list[Task]:

@@ -11,6 +11,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Office
 from gridpact.community.periods.issue_log import list_unreplaced, plans
 from gridpact.community.readings.copies import list_remaining
+from gridpact.community.views.corrections import list_waiting_rows
 from gridpact.core.model import Phase, SlotState
 from gridpact.core.text.translation import Message, Money
 from gridpact.ledger.days.trading import traded_key
@@ -97,6 +98,10 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
                     number=document.number,
                     period=period,
                 )
+    if list_waiting_rows(office, person.id):
+        yield Message(
+            "A correction or a manual row waits for the member. Close the next period first."
+        )
     account = office.value(account_key(person.id), Account)
     # A market's slots post to daily bills, which are copied onto those of periods.
     bills = (

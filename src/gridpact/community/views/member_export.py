@@ -6,6 +6,7 @@ from typing import Any
 
 import msgspec
 
+from gridpact.community.database.manual_rows import read_manual_rows
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_approved
 from gridpact.community.membership.predecessors import export_from_predecessors
@@ -45,6 +46,10 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
             "fields": application.fields,
             "consent": application.consent,
         }
+    if rows := [
+        row._asdict() for row in read_manual_rows(office.folder) if row.member == person.id
+    ]:
+        records["manual_rows"] = rows
     records |= get_mode(office).export_records(person)
     if earlier := export_from_predecessors(office, person.id):
         records["earlier_ledgers"] = earlier

@@ -2,6 +2,7 @@
 
 from gridpact.community.ledger_days import find_first_correctable_day
 from gridpact.community.readings.amounts import Comparison, DayTotals, compare_meters, sum_ledger
+from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.community.readings.formats import (
     FORMATS,
     describe_columns,
@@ -24,7 +25,7 @@ from gridpact.community.readings.inbox import (
 )
 from gridpact.community.readings.meter_files import PointFinder
 from gridpact.community.readings.quality import describe_preliminary, find_marks
-from gridpact.community.readings.settlement import awaits_files, first_unbilled_day
+from gridpact.community.readings.settlement import awaits_files
 
 __all__ = [
     "FORMATS",

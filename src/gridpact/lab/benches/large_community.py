@@ -12,6 +12,7 @@ import numpy as np
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.issuance.close import drafts, end_days
 from gridpact.community.actions.issuance.issue import record_bills
+from gridpact.community.actions.issuance.period_facts import plan_facts
 from gridpact.community.actions.registration.update import apply_update, update_of
 from gridpact.community.creation import create
 from gridpact.community.membership.directory import read_people
@@ -60,7 +61,8 @@ def write_community(folder: Path, days: int, members: int, today: date) -> None:
 
 def _invoice(office: Office, period: str, key: SigningKey, today: date) -> None:
     """Close a period, and book a bank statement in which most members settle their accounts."""
-    record_bills(office, period, drafts(office, period, today), key)
+    facts = plan_facts(office, period).changed
+    record_bills(office, period, drafts(office, period, today), key, facts)
     end_days(office, key, today)
     rows = (
         f"{today};{item.reference};{item.open_cents / 100:+.2f};EUR"

@@ -135,8 +135,8 @@ def test_a_month_has_one_row_for_each_price_and_each_corrected_day(office):
     (invoice,) = documents_of(office, ada, "2026-11", [*lines()[:4], another_day], TODAY)
     november, corrected = (date(2026, 11, 1), date(2026, 11, 30)), (date(2026, 10, 9),) * 2
     assert describe(invoice) == [
-        (20_001, 140_000, 280, *november),
-        (42_000, 120_000, 504, *november),
+        (20_001, 140_000, 280, date(2026, 11, 16), date(2026, 11, 16)),
+        (42_000, 120_000, 504, date(2026, 11, 1), date(2026, 11, 2)),
         (-6_000, 120_000, -72, *corrected),
     ]
     assert [line.what.startswith("Korrektur") for line in invoice.lines] == [False, False, True]

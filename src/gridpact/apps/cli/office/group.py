@@ -18,6 +18,7 @@ from gridpact.apps.cli.office.books import account, books, invoices, sales
 from gridpact.apps.cli.office.candidacy import candidate, join
 from gridpact.apps.cli.office.commands import FileForm, SharingKey
 from gridpact.apps.cli.office.contract import contract
+from gridpact.apps.cli.office.corrections import correct, lock, row
 from gridpact.apps.cli.office.entry import entry
 from gridpact.apps.cli.office.history import history
 from gridpact.apps.cli.office.inbox import formats, inbox
@@ -64,6 +65,8 @@ community.command()(inbox)
 community.command()(formats)
 community.command()(close)
 community.command()(cancel)
+community.command()(correct)
+community.add_typer(row)
 community.command()(send)
 community.command()(pay)
 community.command()(opening)
@@ -75,6 +78,7 @@ community.command()(account)
 community.command()(sales)
 community.command()(books)
 community.add_typer(accountant)
+community.command()(lock)
 community.add_typer(entry)
 community.add_typer(contract)
 community.command()(forget)

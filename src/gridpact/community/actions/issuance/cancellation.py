@@ -9,7 +9,10 @@ from msgspec import UNSET
 
 from gridpact.community.actions.issuance.issue import issue_bills
 from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.database.year_lock import require_open_year
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.design import apply_design, read_design
+from gridpact.community.periods.differences import record_cancellation
 from gridpact.community.periods.issue_log import (
     DOCUMENTS,
     Numbering,
@@ -18,6 +21,7 @@ from gridpact.community.periods.issue_log import (
     read_bills,
     require_issued,
 )
+from gridpact.community.periods.series import Series
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -50,13 +54,14 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
     old = next(bill for bill in closed[period] if document in bill.documents)  # with its proofs
     name = f"{name_bill(period, old.seller)}.cancelled-{document.number}"
     bill = next((bill for bill in closed[period] if bill.bill == name), None)
-    new_bills = []
+    new_bills, changed = [], {}
     if bill is None:
         # The ledger could not record the number for an erased buyer or seller.
         if any(closure_key(party) in office.entries for party in (old.member, old.seller)):
             text = Message("Its member has been erased, so it can no longer be cancelled.")
             raise InputError([Problem(number, text)])
         require_issued(office)
+        require_open_year(office.folder, today)
         numbering = Numbering(office, today, old.seller)
         sequence = numbering.next_sequence
         cancellation = dataclasses.replace(
@@ -79,7 +84,10 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             old.member, sequence, [cancellation], old.proof, name, source_proofs=old.source_proofs
         )
         new_bills.append(bill)
-    issue_bills(office, period, new_bills, key)
+        if document.purpose != "penalties":  # Penalties depend on no setting.
+            series = Series(old.member, document.kind, old.seller)
+            changed[period] = record_cancellation(get_mode(office).read_facts(), period, series)
+    issue_bills(office, period, new_bills, key, facts=changed)
     return office.folder / DOCUMENTS / period / f"{bill.documents[0].number}.pdf", period
 
 

@@ -11,8 +11,11 @@ import msgspec
 from gridpact.community.actions.issuance.archiving import archive_periods
 from gridpact.community.actions.issuance.issue import issue_bills
 from gridpact.community.actions.issuance.member_documents import documents_of
+from gridpact.community.actions.issuance.period_facts import finalize_fees, plan_facts
 from gridpact.community.actions.issuance.replacements import draft_replacements
+from gridpact.community.actions.issuance.totals import require_explained_totals
 from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.findings import build_stop
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.ledger_days import settled_day, unsettled_days
@@ -23,7 +26,6 @@ from gridpact.community.office import MARKET, Task
 from gridpact.community.payments.announcements import announce_accounts
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.design import apply_design, read_design
-from gridpact.community.periods.documents import list_billed_fees
 from gridpact.community.periods.issue_log import (
     Numbering,
     issued_documents,
@@ -31,6 +33,7 @@ from gridpact.community.periods.issue_log import (
     read_bills,
     require_issued,
 )
+from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.community.periods.tax_checks import add_tax_notes
 from gridpact.community.readings.gaps import silent_days, waiting_days
@@ -91,7 +94,8 @@ def close(
         bills = drafted
     else:
         bills = drafts(office, period, today, issue_date)
-    paths = issue_bills(office, period, bills, key, progress)
+    facts = plan_facts(office, period).changed if bills else {}
+    paths = issue_bills(office, period, bills, key, progress, facts)
     # A day with outdated results must not become final. Drafting new bills has ruled that out.
     if bills or not find_stale_days(office, read_people(office.folder)):
         end_days(office, key, issue_date or today)
@@ -144,15 +148,18 @@ def drafts(
     # A running node adds blocks, but all proofs and the check code must be of the same one.
     with office.ledger() as store, store.one_moment():
         index = BillLines(store, office, closed, projected)
+        rows = OfficeRows(plan_facts(office, period))
         if is_closed:
-            bills = draft_replacements(index, office, closed, period, issue_date)
+            bills = draft_replacements(index, rows, closed, period, issue_date)
         else:
-            bills = list(_draft_bills(store, index, office, period, issue_date))
+            bills = list(_draft_bills(store, index, rows, period, issue_date))
             require_known_cancellations(office, bills)
+        require_explained_totals(index, rows, period, bills)
     if bills or not is_closed:  # stale days must not keep missing files from being written
         require_current(office, period)
     if any(bill.documents for bill in bills):
         _require_chronological(office, issue_date, today)
+        require_open_year(office.folder, issue_date)
         announce_accounts(office, bills)
         design = read_design(office.folder)
         for bill in bills:
@@ -209,12 +216,15 @@ def _require_settled(office: Office, period: str, today: date) -> None:
                 )
             )
         problems = [Problem(period, join_messages("; ", text, remedy)) for text in waiting]
-        if not set(open_days).isdisjoint(silent_days(office, people)):
+        remedy = verbatim("import with --estimate").in_browser(
+            Message("choose “Fill gaps” on the Readings page")
+        )
+        if note := get_mode(office).estimate_note:
+            problems.append(Problem(period, join_messages("; ", note, remedy)))
+        elif not set(open_days).isdisjoint(silent_days(office, people)):
             text = Message(
                 "readings that will never arrive can be estimated from the previous week; {remedy}",
-                remedy=verbatim("import with --estimate").in_browser(
-                    Message("choose “Fill gaps” on the Readings page")
-                ),
+                remedy=remedy,
             )
             problems.append(Problem(period, text))
         raise build_stop("readings_missing", problems)
@@ -247,10 +257,10 @@ def _require_no_stranded_corrections(office: Office, period: str) -> None:
 
 
 def _draft_bills(
-    store: LedgerStore, index: BillLines, office: Office, period: str, issue_date: date
+    store: LedgerStore, index: BillLines, rows: OfficeRows, period: str, issue_date: date
 ) -> Iterator[ClosedBill]:
-    mode = get_mode(office)
-    numbering, billed_fees = Numbering(office, issue_date), list_billed_fees(plans(office))
+    office = rows.facts.office
+    mode, numbering = get_mode(office), Numbering(office, issue_date)
     # Members without energy are included, because they may owe a fee.
     people = [person for person in read_people(office.folder) if not person.is_forgotten]
     obsolete = {person.id: index.list_obsolete_bills(person.id, period) for person in people}
@@ -277,9 +287,7 @@ def _draft_bills(
             yield ClosedBill(member, numbering.next_sequence, [], proof, name, deferred=later)
         moved = [line for lines in sources.values() for line in lines]
         try:
-            unnumbered = documents_of(
-                office, person, period, own + moved, issue_date, billed_fees[member]
-            )
+            unnumbered = documents_of(office, person, period, own + moved, issue_date, rows)
         except InputError as error:
             problems += error.problems
             continue
@@ -300,7 +308,7 @@ def _draft_bills(
                 member, sequence, documents, proofs[own_key], "", moved, deferred, source_proofs
             )
     try:
-        yield from mode.draft_seller_bills(store, index, period, issue_date, code)
+        yield from mode.draft_seller_bills(store, index, rows, period, issue_date, code)
     except InputError as error:
         problems += error.problems
     if problems:
@@ -327,4 +335,5 @@ def end_days(office: Office, key: SigningKey, today: date) -> None:
         if day < last
     ]
     office.write(tasks, key)
+    finalize_fees(office, last)
     archive_periods(office, key, last)

@@ -12,6 +12,7 @@ import msgspec
 
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.invoices import insert_bill
+from gridpact.community.database.period_facts import PeriodFacts, save_period_facts
 from gridpact.community.findings import build_stop
 from gridpact.community.json_lists import write_list
 from gridpact.community.modes.lookup import get_mode
@@ -29,7 +30,7 @@ from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.transactions import Kind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
     from pathlib import Path
 
     from gridpact.community.database.invoices import ClosedBill
@@ -44,9 +45,12 @@ def issue_bills(
     new_bills: Sequence[ClosedBill],
     key: SigningKey,
     progress: Callable[[int, int], None] | None = None,
+    facts: Mapping[str, PeriodFacts] | None = None,
 ) -> list[Path]:
     """Issue a period's new bills, finish any that an interrupted run left, and write the PDFs.
 
+    Args:
+        facts: the facts of periods, which are stored in one transaction with the bills.
     Returns:
         the PDFs of all documents of the period.
     Raises:
@@ -56,20 +60,26 @@ def issue_bills(
     all_bills = [*read_bills(office, period), *new_bills]
     bills, folder = exclude_forgotten(office, all_bills), office.folder / DOCUMENTS / period
     with stage_pdfs(office, period, bills, progress):
-        record_bills(office, period, new_bills, key)
+        record_bills(office, period, new_bills, key, facts)
         # Other programs read this file; gridpact itself reads only the database.
         write_list(folder / PLAN, all_bills)
     return [folder / f"{document.number}.pdf" for bill in bills for document in bill.documents]
 
 
 def record_bills(
-    office: Office, period: str, new_bills: Sequence[ClosedBill], key: SigningKey
+    office: Office,
+    period: str,
+    new_bills: Sequence[ClosedBill],
+    key: SigningKey,
+    facts: Mapping[str, PeriodFacts] | None = None,
 ) -> None:
     """Store new bills, and put all of a period's bills on the ledger that are not there yet."""
     bills = exclude_forgotten(office, [*read_bills(office, period), *new_bills])
     with write_database(office.folder) as db:
         for bill in new_bills:
             insert_bill(db, period, bill)
+        if facts:
+            save_period_facts(db, facts)
     pending = (bill for bill in bills if bill.issued_as(period) not in office.entries)
     office.write([_make_task(office, period, bill) for bill in pending], key)
     if get_mode(office).issuer == "seller":  # No payment is ever booked for a direct invoice.
@@ -103,6 +113,7 @@ def _make_task(office: Office, period: str, bill: ClosedBill) -> Task:
         IssuedDocument(sha256(msgspec.json.encode(document)), total_nano(document))
         for document in bill.documents
     ]
+    # `require_explained_totals` has proved that the rest consists of nothing else.
     rest_nano = sum(map(total_nano, bill.documents)) - (on_ledger.total_nano if on_ledger else 0)
     charges = [Charge("fees, taxes and rounding", rest_nano)] if rest_nano else []
     return Task(

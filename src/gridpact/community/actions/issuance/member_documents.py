@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from datetime import date
 from functools import cache, partial
 
@@ -12,7 +12,7 @@ from gridpact.community.invoicing.types import Document, Vat
 from gridpact.community.member_types import Person
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
-from gridpact.community.periods.billing import ComparedEnergy, fee_rows
+from gridpact.community.periods.billing import ComparedEnergy
 from gridpact.community.periods.documents import (
     KINDS,
     check_draft,
@@ -22,10 +22,10 @@ from gridpact.community.periods.documents import (
     sum_days,
 )
 from gridpact.community.periods.market_rows import sum_market_rows
-from gridpact.community.tariffs.fees import charge_fees, charge_whole_months
+from gridpact.community.periods.office_rows import OfficeRows
+from gridpact.community.periods.series import Series
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message
-from gridpact.energy.tables.calendar import days_between
 
 NOT_A_SUPPLY = Message("No VAT: contractual penalties and damages are not payment for a supply.")
 
@@ -36,13 +36,13 @@ def documents_of(
     period: str,
     lines: Sequence[BillLine],
     today: date,
-    billed_fees: Collection[str] = (),
+    office_rows: OfficeRows | None = None,
 ) -> list[Document]:
     """Write a member's documents of a period, without numbers.
 
     Args:
         lines: the lines of its bill on the ledger.
-        billed_fees: its one-off fees that are on valid invoices already; see `list_billed_fees`.
+        office_rows: the source of fees and VAT, which several documents can share.
     Raises:
         InputError: a detail that the law or the bank requires is missing.
     """
@@ -51,23 +51,21 @@ def documents_of(
     first_day, last_day = settings.days_of(period)
     writer = make_writer(office, period, today)
     translator = writer.translator
-    period_days = list(days_between(max(first_day, mode.get_first_day()), last_day))
+    if office_rows is None:
+        facts = mode.read_facts()
+        facts.people[person.id] = person
+        office_rows = OfficeRows(facts)
+    period_days = office_rows.facts.list_days(period)
     documents = []
     for line_kind, kind in KINDS.items():
-        statuses = (settings.vat, member.vat) if kind == "invoice" else (member.vat, settings.vat)
-        get_vat = cache(partial(profile.get_vat, *statuses, language=settings.language))
+        series = Series(person.id, kind)
+        get_vat = cache(partial(office_rows.facts.get_vat, series))
         own_lines = [line for line in lines if get_purpose(line) == kind]
-        rows = mode.sum_rows(own_lines, kind, period, period_days, translator, get_vat)
+        rows = mode.sum_rows(member, own_lines, kind, period, period_days, translator, get_vat)
         notes = list(settings.notes)
         if any(not first_day <= (row.first_day or first_day) <= last_day for row in rows):
             notes.insert(0, translator.render(mode.correction_note))
-        if kind == "invoice":
-            text = translator.render(mode.fee_label)
-            charges = [
-                *charge_whole_months(member, settings.prices.fee_per_month, text, period_days),
-                *charge_fees(member, settings.fees, period_days, billed_fees),
-            ]
-            rows += fee_rows(charges, (first_day, last_day), get_vat)
+        rows += office_rows.list_rows(series, period)
         if not rows:
             continue
         days, messages = read_days(office, person, line_kind, period_days)

@@ -12,33 +12,30 @@ from gridpact.community.contracts.seller_invoices import SellerInvoices
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.types import Document, SetOff
 from gridpact.community.invoicing.validation import check_document
-from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import paid_and_sent
 from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.documents import list_billed_fees
 from gridpact.community.periods.issue_log import Numbering, list_unreplaced, name_bill
+from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.periods.payment_terms import apply_payment_terms
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
     from datetime import date
 
-    from gridpact.community.office import Office
-
 
 def draft_replacements(
     index: BillLines,
-    office: Office,
+    rows: OfficeRows,
     closed: Mapping[str, Sequence[ClosedBill]],
     period: str,
     issue_date: date,
 ) -> list[ClosedBill]:
     """Draft a replacement for each cancelled document of a period.
 
-    It has the current energy, address, taxes and fees. It keeps the payment reference of the
-    cancelled document, so earlier payments count towards it.
+    It has the current energy and address, and the fees and VAT of the period's facts. It keeps the
+    payment reference of the cancelled document, so earlier payments count towards it.
     """
-    bills = list(_draft(index, office, closed, period, issue_date))
+    bills = list(_draft(index, rows, closed, period, issue_date))
     successors = {
         document.replaces: document.number
         for bill in (*closed[period], *bills)
@@ -62,15 +59,14 @@ def _renew_set_off(document: Document, successors: Mapping[str, str]) -> Documen
 
 def _draft(
     index: BillLines,
-    office: Office,
+    rows: OfficeRows,
     closed: Mapping[str, Sequence[ClosedBill]],
     period: str,
     issue_date: date,
 ) -> Iterator[ClosedBill]:
+    office, people = rows.facts.office, rows.facts.people
     get_numbering = cache(partial(Numbering, office, issue_date))
-    seller_invoices = SellerInvoices(office, period, issue_date)
-    people = {person.id: person for person in read_people(office.folder) if not person.is_forgotten}
-    billed_fees = list_billed_fees(closed)
+    seller_invoices = SellerInvoices(rows, period, issue_date)
     for bill, old in list_unreplaced(closed, period):
         member, seller = bill.member, bill.seller
         if member not in people or (seller and seller not in people):
@@ -90,7 +86,7 @@ def _draft(
                 drafts, moved = write(invoiced), []
         else:
             drafts = documents_of(
-                office, people[member], period, invoiced + moved, issue_date, billed_fees[member]
+                office, people[member], period, invoiced + moved, issue_date, rows
             )
         numbering = get_numbering(seller)
         sign = 1 if old.kind == "invoice" else -1

@@ -8,6 +8,7 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.community.actions.corrections import Correction, corrections
+from gridpact.community.actions.issuance.period_facts import store_inferred_facts
 from gridpact.community.agents import read_instructions, send_instructions
 from gridpact.community.membership.changes import (
     describe_differences,
@@ -240,6 +241,8 @@ def _warn_about_table(
 
 def apply_update(office: Office, update: Update, key: SigningKey) -> None:
     """Write an update to the database and then to the ledger. It can be repeated after a crash."""
+    if any(isinstance(task.body, SetMembership) for task in update.tasks):
+        store_inferred_facts(office)
     write_people(office.folder, update.people)
     if update.buses:
         write_buses(office.folder, update.buses)

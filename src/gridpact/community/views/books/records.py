@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import date
 from sqlite3 import Connection
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import read_transfers
 from gridpact.community.payments.opening_balances import list_opening_documents
 from gridpact.community.periods.issue_log import MemberDocument
+from gridpact.community.settings import get_status_on
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -112,6 +114,8 @@ def sign_of(document: Document) -> int:
     return -1 if document.cancels else 1
 
 
-def charges_vat(settings: Settings) -> bool:
-    """Return whether the community's current status makes it charge and deduct VAT."""
-    return settings.general_profile.get_status(settings.vat).category == "S"
+def charges_vat(settings: Settings, day: date | None = None) -> bool:
+    """Return whether the community charges and deducts VAT on a day, or else on any day."""
+    days = [day] if day else list(settings.vat) if isinstance(settings.vat, dict) else [date.max]
+    statuses = (get_status_on(settings.vat, day) for day in days)
+    return any(settings.general_profile.get_status(name).category == "S" for name in statuses)

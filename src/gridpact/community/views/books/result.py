@@ -175,7 +175,8 @@ def list_non_deductible(records: Records, year: int) -> list[Document]:
     return [
         document
         for period, _, document in records.documents_of_year(year)
-        if document.kind == "self_billed" and not charged.get(period, charges_vat(records.settings))
+        if document.kind == "self_billed"
+        and not charged.get(period, charges_vat(records.settings, document.last_day))
     ]
 
 

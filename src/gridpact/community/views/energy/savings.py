@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.bill_items import classify_line, get_day, get_energy_wh
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
+from gridpact.community.settings import get_status_on
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.supply.bills import parse_contract
 
@@ -39,7 +40,7 @@ def gain_nano(
         day, sold = get_day(line), purpose == "self_billed"
         rate_permille = elsewhere_nano = 0
         if item != "penalty":
-            other = settings.vat
+            other = get_status_on(settings.vat, day)
             if seller := parse_contract(line).partition(".")[0]:
                 # A seller's line does not name the buyer, who is usually a household.
                 other = DEFAULT_STATUS if sold else (sellers_vat or {})[seller]

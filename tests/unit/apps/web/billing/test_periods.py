@@ -50,7 +50,7 @@ def test_a_correction_can_be_followed_from_either_period(own, tmp_path):
         text = words_of(page).replace("\N{MINUS SIGN}", "-").replace(" \N{EN DASH}", "")
         assert "Ada Moser · Invoice · 3 November 2026 · 4.000 kWh Receives €0.48" in text
         assert "Invoice Correction 248.0 €29.76 -€0.48 €29.28" in text
-        assert "2 meters have values that were not measured" in text
+        assert 'data-finding="estimated_values"' in page.text
         assert "Issued on 2 January 2027" in words_of(press(office, page, "Issue 2 documents"))
         assert "on the documents of December 2026" in words_of(office.get(NOVEMBER))
 

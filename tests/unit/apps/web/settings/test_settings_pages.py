@@ -7,6 +7,7 @@ from datetime import date
 from unittest.mock import patch
 
 import msgspec
+import pytest
 from tests.support.community_folder import ADA, KEY, TABLE, join, new_office
 from tests.support.web_forms import read_errors, read_form, submit
 from tests.unit.apps.web.office_client import clicking, words_of
@@ -102,6 +103,26 @@ def test_a_price_changes_from_its_day_and_can_be_withdrawn(own, office):
     assert "withdraw it and enter it again" in read_errors(moved)["since"]
     submit(office, submit(office, page, "Withdraw"), "Withdraw")
     assert text_of(own) == before
+
+
+def test_the_vat_status_changes_from_its_day(own, office):
+    before, page = text_of(own), save(office, "/payments", vat="standard")
+    assert Office.open(own).settings.vat == {
+        date(1971, 1, 1): "small_business",
+        JANUARY: "standard",
+    }
+    submit(office, page, "Withdraw")
+    assert text_of(own) == before
+
+
+@pytest.mark.parametrize("was_entered_late", [False, True])
+def test_a_mistake_in_invoiced_days_leads_to_its_correction(own, office, was_entered_late):
+    if was_entered_late:
+        save(office, "/prices", shared="14")
+    page = save(office, "/prices", shared="14", since="2026-11-01", is_correction="on")
+    assert "/office/corrections/periods/2026-11?fact=prices" in page.text
+    assert settled_day(Office.open(own), DECEMBER).price_micro_per_kwh == 140_000
+    assert settled_day(Office.open(own), date(2026, 11, 30)).price_micro_per_kwh == 120_000
 
 
 def test_an_invoiced_change_cannot_be_withdrawn(own, office):

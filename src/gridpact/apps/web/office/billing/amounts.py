@@ -70,7 +70,8 @@ def list_corrections(document: Document) -> list[Line]:
     return [
         line
         for line in document.lines
-        if not line.is_fee
+        if (line.adjustment or not line.is_fee)
+        and line.type != "vat-correction"  # Its net amounts cancel out.
         and line.first_day
         and not document.first_day <= line.first_day <= document.last_day
     ]

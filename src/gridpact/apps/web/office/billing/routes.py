@@ -3,7 +3,15 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.billing import cancellation, close, design, documents, mail, overview
+from gridpact.apps.web.office.billing import (
+    cancellation,
+    close,
+    corrections,
+    design,
+    documents,
+    mail,
+    overview,
+)
 from gridpact.apps.web.site import Part
 
 
@@ -22,6 +30,11 @@ def build_part(_: Community) -> Part:
             mail.mark_delivered,
             cancellation.confirm_cancellation,
             cancellation.cancel_document,
+            corrections.show_corrections,
+            corrections.preview_correction,
+            corrections.correct_period,
+            corrections.add_row,
+            corrections.withdraw_row,
             design.show_design,
             design.change_design,
             design.download_sample,

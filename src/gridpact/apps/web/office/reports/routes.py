@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.reports import accountant, downloads, gains, year
+from gridpact.apps.web.office.reports import accountant, downloads, gains, lock, year
 from gridpact.apps.web.site import Part
 from gridpact.community.modes.lookup import get_mode
 
@@ -16,6 +16,8 @@ def build_part(community: Community) -> Part:
             year.show_year,
             year.show_invoices,
             year.show_accounts,
+            lock.lock_year,
+            lock.unlock_year,
             gains.show_gains,
             accountant.show_export,
             accountant.download_export,

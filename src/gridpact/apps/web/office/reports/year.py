@@ -21,6 +21,7 @@ from gridpact.community.views.books.sales import compute_sales_statements
 from gridpact.community.views.books.sales_letter import name_period
 from gridpact.community.views.books.statements import compute_producer_statements
 from gridpact.community.views.books.tables import Table, format_cell
+from gridpact.community.views.corrections import read_locked_year
 from gridpact.community.views.documents import issued_documents
 from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
 from gridpact.community.views.finances import Finances
@@ -50,6 +51,8 @@ def show_year(request: WebRequest) -> Response[str]:
         request,
         "year",
         result=result,
+        is_over=year < context.today.year,
+        is_locked=year <= read_locked_year(finances.office.folder),
         income_cents=sum(row.cents for row in result.rows if row.cents > 0),
         closing={row.account: row.closing_cents for row in result.balances},
         Account=Account,

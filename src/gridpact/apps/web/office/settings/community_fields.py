@@ -12,7 +12,7 @@ from babel import Locale
 from stdnum import bic, iban
 from stdnum.eu import at_02
 
-from gridpact.apps.web.office.settings.controls import Choice, Flag, Lines, Number, Text
+from gridpact.apps.web.office.settings.controls import Choice, Choices, Flag, Lines, Number, Text
 from gridpact.apps.web.office.settings.fields import Dating, Field
 from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
@@ -160,6 +160,18 @@ FINAL_VALUES = Field(
 NOTES = Field(
     "notes", Message("Notes on every invoice"), Lines(), Message("One sentence on each line.")
 )
+ACKNOWLEDGED = Field(
+    "acknowledged",
+    Message("Warnings that you have dealt with"),
+    Choices(
+        {
+            "retail_without_vat": Message("A market's retail price is without VAT"),
+            "supplier_duties": Message("Large plants bring a supplier's duties"),
+        },
+        required=False,
+    ),
+    Message("They then appear as notes."),
+)
 GRID_CO2 = Field(
     "grid_co2_g_per_kwh",
     Message("CO₂ of electricity from the grid"),
@@ -209,7 +221,7 @@ def build_vat_field(profile: TaxProfile, *, of_organiser: bool = False) -> Field
     label = Message("VAT status of the community")
     if of_organiser:
         label = Message("VAT status of the organiser")
-    return Field("vat", label, Choice(options), hint)
+    return Field("vat", label, Choice(options), hint, Dating.OPTIONAL)
 
 
 @cache

@@ -154,10 +154,11 @@ class Choice:
 
 @dataclass(frozen=True, slots=True)
 class Choices:
-    """At least one of several options."""
+    """Any of several options."""
 
     kind: ClassVar[str] = "choices"
     options: Options
+    required: bool = True
 
     def show(self, value: tuple[object, ...], translator: Translator) -> str:
         """Return the selected values, separated by spaces."""
@@ -167,6 +168,6 @@ class Choices:
         """Return the selected values."""
         selected = tuple(key for key in self.options if str(key) in form.selections.get(name, ()))
         form.values[name] = " ".join(map(str, selected))
-        if not selected:
+        if self.required and not selected:
             form.reject(name, Message("Choose at least one."))
         return selected

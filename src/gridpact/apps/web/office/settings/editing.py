@@ -11,8 +11,9 @@ from litestar import Response
 
 from gridpact.apps.web.actions import start
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.settings.fields import (
+    IS_CORRECTION,
     SINCE,
     Group,
     Timeline,
@@ -138,4 +139,8 @@ def begin_saving(
         )
         return JobResult(repriced if days else SAVED, findings=outcome.findings)
 
+    form, office = get_form(request), get_context(request).community.read().office
+    if form.read_flag(IS_CORRECTION) and (day := form.read_date(SINCE)):
+        # Saving corrects nothing yet, so the next step is shown.
+        back = f"/office/corrections?period={office.settings.period(day)}"
     return start(request, SaveSettings(new, mail_password), back, present=present)

@@ -18,6 +18,8 @@ ENTRY = "NAME"
 """Placeholder in a key for the name of a fee, a tariff or a price by time of day."""
 SINCE = "since"
 """Name of the field with the first day of changed values."""
+IS_CORRECTION = "is_correction"
+"""Name of the checkbox that allows an invoiced day there."""
 
 _PLANNED = Message(
     "No value has changed. To move a planned change to another day, withdraw it and enter it again."
@@ -29,6 +31,8 @@ class Dating(Enum):
 
     EXTENDS_BACK = auto()
     """The setting's first value also applies before its first day."""
+    OPTIONAL = auto()
+    """As EXTENDS_BACK, but the form of an earlier release may send a value without a day."""
     STARTS = auto()
     """The setting has no value before its first day."""
     REQUIRED = auto()
@@ -113,28 +117,30 @@ class Timeline(NamedTuple):
     has_energy: bool = False
     """Whether any day has readings. Until then, there is no earlier value to keep."""
 
+    @property
+    def has_invoices(self) -> bool:
+        """Whether any day is invoiced."""
+        return self.unbilled > FIRST_DATE
+
     def read_since(self, form: Form) -> date | None:
         """Return the first day of changed values."""
         day = Day().read(form, SINCE)
         if day is None:
             form.reject(SINCE, Message("Enter the day from which the change applies."))
-        elif day < self.unbilled:
-            self.reject_billed(form, SINCE)
+        elif day < self.unbilled and not form.read_flag(IS_CORRECTION):
+            message = Message(
+                "This day is invoiced. Choose {day} or a later day, unless you correct a mistake.",
+                day=self.unbilled,
+            )
+            form.reject(SINCE, message)
         return day
-
-    def reject_billed(self, form: Form, name: str) -> None:
-        """Record that a field's day is already invoiced."""
-        message = Message(
-            "Invoiced days cannot change. Choose {day} or a later day.", day=self.unbilled
-        )
-        form.reject(name, message)
 
 
 def read_changes(
     fields: Iterable[Field], form: Form, settings: Settings, timeline: Timeline, entry: str = ""
 ) -> dict[tuple[str, ...], Any]:
     """Return the submitted values that differ from the settings, by the path of their key."""
-    changes, latest_day = {}, FIRST_DATE
+    changes, dated, latest_day = {}, {}, FIRST_DATE
     for field in fields:
         stored = field.get_value(settings, entry)
         # Forms of earlier releases have fewer fields, and must not clear the others.
@@ -145,11 +151,20 @@ def read_changes(
         if field.dating is not None:
             value = _apply_dating(field.dating, stored, value, form, timeline)
             latest_day = max([latest_day, *list(list_steps(stored))[1:]])
+            dated[field.locate(entry)] = list_steps(stored)
         if value != (None if stored == date.max else stored):
             changes[field.locate(entry)] = value
     # The form shows planned values, so entering only an earlier day would look like a change.
     if not changes and "" < form.values.get(SINCE, "") < latest_day.isoformat():
-        form.reject(SINCE, _PLANNED)
+        if not form.read_flag(IS_CORRECTION):
+            form.reject(SINCE, _PLANNED)
+        elif day := timeline.read_since(form):  # The right values were entered too late.
+            return {
+                key: {start: old for start, old in steps.items() if start < day}
+                | {day: steps[max(steps)]}
+                for key, steps in dated.items()
+                if day < max(steps, default=day)
+            }
     return changes
 
 
@@ -165,9 +180,11 @@ def _apply_dating(dating: Dating, stored: Any, value: Any, form: Form, timeline:
     if dating is not Dating.REQUIRED and not timeline.has_energy:
         # The form asks for no day then, so it changes only the value that it has shown.
         return steps | {max(steps): value} if isinstance(stored, dict) and steps else value
+    if dating is Dating.OPTIONAL and SINCE not in form.values:
+        return value
     if (day := timeline.read_since(form)) is None:
         return stored
     earlier = {start: old for start, old in steps.items() if start < day}
-    if not earlier and dating is Dating.EXTENDS_BACK:
+    if not earlier and dating in {Dating.EXTENDS_BACK, Dating.OPTIONAL}:
         earlier = {FIRST_DATE: steps[min(steps)]}
     return earlier | {day: value}

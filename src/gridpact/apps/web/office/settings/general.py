@@ -97,7 +97,7 @@ def build_payment_groups(office: Office) -> list[Group]:
     payouts = known.PAYOUTS if "netting" in keys else (known.CONTRACT_PAYOUTS,)
     periods = (Group(Message("Billing periods"), (known.BILLING,)),) if "billing" in keys else ()
     return [
-        Group(Message("Invoices"), (vat, known.DUE_DAYS, known.NOTES)),
+        Group(Message("Invoices"), (vat, known.DUE_DAYS, known.NOTES, known.ACKNOWLEDGED)),
         Group(Message("Payments"), (*payouts, known.MINIMUM_AMOUNT)),
         Group(Message("Readings"), (*corrections, known.FINAL_VALUES)),
         *periods,
@@ -156,7 +156,7 @@ def save_payments(request: WebRequest) -> Response[Any]:
     office, form = get_context(request).community.read().office, get_form(request)
     fields, timeline = list_fields(build_payment_groups(office)), read_timeline(office)
     changes = read_changes(fields, form, office.settings, timeline)
-    has_date = timeline.has_energy and known.BILLING in fields
+    has_date = timeline.has_energy and known.BILLING.locate() in changes
     if new := check_changes(request, form, changes, SINCE if has_date else ""):
         return begin_saving(request, new, f"{PATH}/payments")
     return _render_payments(request, form)
@@ -199,6 +199,6 @@ def _render_payments(request: WebRequest, form: Form) -> Response[Any]:
     context = get_context(request)
     office = context.community.read().office
     timeline = read_timeline(office)
-    rows = list_step_rows([known.BILLING], office.settings, timeline, context.translator)
     groups = build_payment_groups(office)
+    rows = list_step_rows(list_fields(groups), office.settings, timeline, context.translator)
     return render_tab(request, "payments", form, groups=groups, timeline=timeline, steps=rows)

@@ -75,13 +75,12 @@ def save_terms(request: WebRequest) -> Response[Any]:
 
 
 def _present(plan: Plan[list[MarketTerms]], outcome: Outcome[ProposalSummary | None]) -> JobResult:
-    warnings = [finding.message for finding in plan.findings]
+    warnings = []
     if plan.preview[1:]:
         day = date.fromisoformat(plan.preview[-1].first_day)
         warnings.append(Message("Changes that were planned for {day} still apply.", day=day))
-    return JobResult(
-        outcome.summary if outcome.result else Message("The terms are saved."), warnings
-    )
+    summary = outcome.summary if outcome.result else Message("The terms are saved.")
+    return JobResult(summary, warnings, findings=plan.findings)
 
 
 def _open_office(request: WebRequest) -> Office:

@@ -7,7 +7,7 @@ from typing import Any
 from litestar import Response, get, post
 
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.office.settings.community_fields import BILLING
+from gridpact.apps.web.office.settings.community_fields import BILLING, build_vat_field
 from gridpact.apps.web.office.settings.editing import (
     PATH,
     begin_saving,
@@ -53,7 +53,7 @@ def show_prices(request: WebRequest) -> Response[Any]:
 
 @post("/settings/prices", sync_to_thread=True)
 def save_prices(request: WebRequest) -> Response[Any]:
-    """Change prices from a day that is not invoiced yet."""
+    """Change prices from a day on."""
     office, form = get_context(request).community.read().office, get_form(request)
     fields = list_fields(build_groups(office))
     changes = read_changes(fields, form, office.settings, read_timeline(office))
@@ -69,7 +69,8 @@ def withdraw_change(request: WebRequest) -> Response[Any]:
     context, form = get_context(request), get_form(request)
     office = context.community.read().office
     settings, entry = office.settings, form.values.get("entry", "")
-    fields = [BILLING, *list_fields(build_groups(office))]
+    billing = [BILLING, build_vat_field(settings.general_profile)]
+    fields = [*billing, *list_fields(build_groups(office))]
     for table in list_tables(office).values():
         fields += table.build_fields(settings.general_profile, context.translator)
     key, day = form.values.get("key"), form.read_date("day")
@@ -77,7 +78,7 @@ def withdraw_change(request: WebRequest) -> Response[Any]:
         if day and row.is_removable and (row.field.key, row.first_day) == (key, day):
             changes = {row.field.locate(entry): remove_step(row.field, day, office, entry)}
             if new := check_changes(request, form, changes):
-                back = f"{PATH}/payments" if row.field is BILLING else PRICES
+                back = f"{PATH}/payments" if row.field in billing else PRICES
                 return begin_saving(request, new, back)
     problems = [problem for problem in form.problems if isinstance(problem, Problem)]
     message = Message("This change is already invoiced, or has been withdrawn.")

@@ -1,0 +1,106 @@
+"""The life of a period's facts: recorded at its close, corrected by a replacement, made final."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.period_facts import save_period_facts
+from gridpact.community.findings import Finding, Level
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import command_line
+from gridpact.community.periods.differences import adopt_settings, compare_prices, split_differences
+from gridpact.community.periods.facts import BillingFacts
+from gridpact.community.periods.office_rows import OfficeRows
+from gridpact.community.periods.series import Series
+from gridpact.core.text.translation import Message, join_messages
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from datetime import date
+
+    from gridpact.community.office import Office
+
+
+def plan_facts(office: Office, period: str) -> BillingFacts:
+    """Return the facts for closing a period. Their `changed` ones are stored with its bills."""
+    facts = get_mode(office).read_facts()
+    if period not in facts.closed:
+        facts.changed[period] = facts.get_present(period)
+    elif facts.get(period).cancelled:
+        adopted, _ = split_differences(facts, period)
+        corrected = adopt_settings(facts, period, [item.fact for item in adopted])
+        facts.changed[period] = replace(corrected, cancelled=None)
+    facts.list_unfinished()  # This infers the facts that an earlier release has not stored.
+    return facts
+
+
+def store_inferred_facts(office: Office) -> None:
+    """Store the facts of periods that an earlier release has closed, before any member changes."""
+    facts = get_mode(office).read_facts()
+    facts.list_unfinished()
+    if facts.changed:
+        with write_database(office.folder) as db:
+            save_period_facts(db, facts.changed)
+
+
+def finalize_fees(office: Office, before: date) -> None:
+    """Stop correcting the fees of periods that ended before a day and have no correction due."""
+    facts = get_mode(office).read_facts()
+    rows = OfficeRows(facts)
+    final = {
+        period: replace(facts.get(period), are_fees_final=True)
+        for period in facts.list_unfinished()
+        if office.settings.days_of(period)[1] < before
+        and period not in facts.open_periods
+        and not any(rows.correct_fees(Series(member, "invoice"), period) for member in facts.people)
+    }
+    if final:
+        with write_database(office.folder) as db:
+            save_period_facts(db, final)
+
+
+def check_facts(office: Office, period: str) -> Iterator[Finding]:
+    """Yield the settings that differ from those with which a period is about to be billed."""
+    facts = get_mode(office).read_facts()
+    is_closed = period in facts.closed
+    adopted, kept = (
+        split_differences(facts, period)
+        if is_closed
+        else ([], list(compare_prices(office, period)))
+    )
+    for item in adopted:
+        text = Message(
+            "{subject}: {billed} on the cancelled document, and {present} now. The replacement "
+            "uses {present}, and other documents that this affects are corrected on the next ones.",
+            subject=item.subject,
+            billed=item.billed,
+            present=item.present,
+        )
+        yield Finding("setting_adopted", Level.CONFIRM, text)
+    for item in kept:
+        text = Message(
+            "{subject}: {billed} when this period was settled or invoiced, and {present} now. "
+            "The documents use {billed}.",
+            subject=item.subject,
+            billed=item.billed,
+            present=item.present,
+        )
+        remedy = Message(
+            "If that was a mistake, run `{command}` first.",
+            command=command_line("correct", office.folder, period, item.fact),
+        ).in_browser(
+            Message("If that was a mistake, first choose “Corrections” on the Billing page.")
+        )
+        yield Finding("setting_differs", Level.CONFIRM, join_messages(" ", text, remedy))
+    for name in facts.list_unfinished():
+        if accepted := sorted(facts.get(name).accepted & facts.people.keys()):
+            text = Message(
+                "The fees that an earlier version invoiced for {period} do not fit the member "
+                "table, and stay as they are: {names}.",
+                period=name,
+                names=", ".join(facts.people[member].member.name for member in accepted),
+            )
+            yield Finding("fees_accepted", Level.NOTE, text)

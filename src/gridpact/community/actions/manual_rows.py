@@ -1,0 +1,133 @@
+"""Actions on rows that the office adds to a member's next document by hand."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from gridpact.community.actions.types import Action, Outcome, Plan, Session
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.manual_rows import ManualRow, delete_manual_rows, insert_manual_row
+from gridpact.community.membership.directory import person_named, read_people
+from gridpact.community.modes.lookup import get_mode
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.office import Office
+
+TEXT_MAX = 100
+CENTS_MAX = 10**8
+
+
+@dataclass(frozen=True)
+class AddManualRow(Action[ManualRow, int]):
+    """Add a row to a member's next invoice or credit note. The result is its number."""
+
+    member: str
+    cents: int
+    """The net amount by which the document's total rises; a negative one lowers it."""
+    text: str
+    """The reason, which the member reads on the document."""
+    period: str = ""
+    """The invoiced period that the row corrects. The row then has that period's dates and VAT."""
+    on_credit_note: bool = False
+    has_vat: bool = True
+    name = "add-row"
+    title = Message("Adding a manual row")
+
+    def plan(self, office: Office, today: date) -> Plan[ManualRow]:
+        """Check the member, the amount and the text."""
+        mode, text = get_mode(office), " ".join(self.text.split())
+        facts, problems = mode.read_facts(), []
+        member = person_named(read_people(office.folder), self.member, "member").id
+        if not 0 < abs(self.cents) <= CENTS_MAX:
+            limit = Money(CENTS_MAX * NANO_PER_CENT, office.settings.currency)
+            problems.append(
+                Problem(
+                    "amount",
+                    Message("Enter an amount other than zero, up to {limit}.", limit=limit),
+                )
+            )
+        if not (0 < len(text) <= TEXT_MAX and text.isprintable()):
+            problems.append(
+                Problem(
+                    "text",
+                    Message(
+                        "Give the reason in 1 to {limit} printable characters.", limit=TEXT_MAX
+                    ),
+                )
+            )
+        if self.period and self.period not in facts.closed:
+            problems.append(
+                Problem(
+                    "period",
+                    Message(
+                        "{period} is not an invoiced period. Name one, or none.", period=self.period
+                    ),
+                )
+            )
+        if self.on_credit_note and mode.issuer == "seller":
+            problems.append(
+                Problem(
+                    "kind",
+                    Message("An organiser issues no credit notes. Add the row to its invoice."),
+                )
+            )
+        row = ManualRow(
+            0,
+            member,
+            "self_billed" if self.on_credit_note else "invoice",
+            text,
+            self.cents,
+            self.period,
+            self.has_vat,
+        )
+        if row in (other._replace(id=0) for other in facts.manual_rows):
+            problems.append(
+                Problem(
+                    "text",
+                    Message("The same row is waiting already. Give a second one another text."),
+                )
+            )
+        if problems:
+            raise InputError(problems)
+        return Plan(row, member=member, needs_key=False)
+
+    def apply(self, session: Session, preview: ManualRow) -> Outcome[int]:
+        """Store the row."""
+        with write_database(session.office.folder) as db:
+            number = insert_manual_row(db, preview)
+        return Outcome(
+            number,
+            Message("Row {number} will be on the member's next document.", number=str(number)),
+        )
+
+
+@dataclass(frozen=True)
+class WithdrawManualRow(Action[ManualRow, None]):
+    """Delete a manual row that is on no valid document."""
+
+    number: int
+    name = "withdraw-row"
+    title = Message("Withdrawing a manual row")
+
+    def plan(self, office: Office, today: date) -> Plan[ManualRow]:
+        """Find the row."""
+        for row in get_mode(office).read_facts().manual_rows:
+            if row.id == self.number:
+                return Plan(row, member=row.member, needs_key=False)
+        text = Message(
+            "No such row is waiting. If it is invoiced, add one with the opposite amount, or "
+            "cancel its document first."
+        )
+        raise InputError([Problem(str(self.number), text)])
+
+    def apply(self, session: Session, preview: ManualRow) -> Outcome[None]:
+        """Delete the row."""
+        with write_database(session.office.folder) as db:
+            delete_manual_rows(db, preview.member, preview.id)
+        return Outcome(None, Message("Row {number} is withdrawn.", number=str(preview.id)))

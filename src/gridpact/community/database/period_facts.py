@@ -1,0 +1,80 @@
+"""The fees and VAT statuses with which each period was invoiced.
+
+Documents are corrected towards these facts, so a later edit of the settings leaves the past alone.
+Prices need no such record, because the ledger has them for each day.
+"""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.community.database.cache import cache_query
+from gridpact.community.tariffs.fees import Fee
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from sqlite3 import Connection
+
+PRICES, FEES, VAT = "prices", "fees", "vat"
+"""The names of facts. A member's VAT status is `vat:` followed by its id."""
+_SCHEMA = """
+CREATE TABLE IF NOT EXISTS period_facts (
+    period TEXT PRIMARY KEY,
+    content BLOB NOT NULL           -- PeriodFacts as JSON
+) STRICT
+"""
+
+
+class FeeSchedule(msgspec.Struct, frozen=True):
+    """The fees of the settings."""
+
+    label: str
+    """The text of `per_month` on invoices."""
+    per_month: float | dict[date, float]
+    others: dict[str, Fee]
+
+
+class Cancelled(msgspec.Struct, frozen=True):
+    """The state of a period when a document was cancelled. Later edits are corrections."""
+
+    earlier_edits: dict[str, str]
+    """The value of each setting that already differed from the invoiced one, by fact."""
+    prices: str
+    """The prices that had been invoiced."""
+
+
+class PeriodFacts(msgspec.Struct, frozen=True):
+    """The facts of an invoiced period."""
+
+    first_day: date
+    """The first billed day, which is later than the period's if a market began in it."""
+    fees: FeeSchedule
+    statuses: dict[str, str | dict[date, str]]
+    """The VAT status of the community under "", and those of members by id if they are known."""
+    corrected_sellers: frozenset[str] = frozenset()
+    """The keys of `statuses` that replace the VAT on the period's documents."""
+    accepted: frozenset[str] = frozenset()
+    """Members whose fees differed from these facts at an upgrade, and stay as invoiced."""
+    are_fees_final: bool = False
+    """Whether fees have stopped following the member table, as the period's energy has."""
+    cancelled: Cancelled | None = None
+    """Set from a cancellation until its replacement."""
+
+
+@cache_query
+def read_period_facts(db: Connection) -> dict[str, PeriodFacts]:
+    """Return the stored facts by period. Version 0.2 closed periods without storing any."""
+    if not db.execute("SELECT 1 FROM sqlite_schema WHERE name = 'period_facts'").fetchone():
+        return {}
+    rows = db.execute("SELECT period, content FROM period_facts")
+    return {period: msgspec.json.decode(content, type=PeriodFacts) for period, content in rows}
+
+
+def save_period_facts(db: Connection, facts: Mapping[str, PeriodFacts]) -> None:
+    """Store or replace the facts of some periods."""
+    db.execute(_SCHEMA)
+    rows = ((name, msgspec.json.encode(item)) for name, item in facts.items())
+    db.executemany("INSERT OR REPLACE INTO period_facts VALUES (?, ?)", rows)

@@ -1,0 +1,246 @@
+"""The facts by which each period is billed, and the documents that have billed it so far."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from contextlib import suppress
+from dataclasses import astuple
+from datetime import date
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.manual_rows import ManualRow, read_manual_rows
+from gridpact.community.database.period_facts import FeeSchedule, PeriodFacts, read_period_facts
+from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.membership.directory import read_people
+from gridpact.community.periods.fee_rows import infer_schedule, list_fee_differences
+from gridpact.community.periods.issue_log import list_unreplaced, plans
+from gridpact.community.periods.series import BilledLine, Series, classify_vat
+from gridpact.community.settings import get_status_on
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Translator
+from gridpact.energy.tables.calendar import days_between
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.community.invoicing import Vat
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+    from gridpact.core.text.translation import Message
+
+
+class BillingFacts:
+    """The recorded facts of invoiced periods, and the present settings for all others.
+
+    Args:
+        fee_label: the mode's text for `fee_per_month`.
+        first_day: the first day that the mode bills.
+    """
+
+    def __init__(self, office: Office, fee_label: Message, first_day: date) -> None:
+        self.office, self._fee_label, self._first_day = office, fee_label, first_day
+        self.closed = plans(office)
+        self.stored = read_period_facts(office.folder)
+        self.changed: dict[str, PeriodFacts] = {}
+        """Facts that replace the stored ones in a plan, or are inferred because none are stored."""
+
+    @cached_property
+    def people(self) -> dict[str, Person]:
+        """The members that are not erased, by id."""
+        return {item.id: item for item in read_people(self.office.folder) if not item.is_forgotten}
+
+    @cached_property
+    def _statuses(self) -> dict[str, str | dict[date, str]]:
+        return {member: person.member.vat for member, person in self.people.items()}
+
+    @cached_property
+    def lines(self) -> dict[Series, list[BilledLine]]:
+        """The lines of all invoices and credit notes but penalties, ordered by period."""
+        lines: dict[Series, list[BilledLine]] = defaultdict(list)
+        for period, bills in self.closed.items():
+            issued = [(bill.member, document) for bill in bills for document in bill.documents]
+            cancelled = {document.cancels for _, document in issued}
+            for member, document in issued:
+                if not document.cancels and document.purpose != "penalties":
+                    issuer = parse_issuer(document.number) if document.organiser else ""
+                    lines[Series(member, document.kind, issuer)] += (
+                        BilledLine(
+                            line,
+                            line.first_day or document.first_day,
+                            line.last_day or document.last_day,
+                            *(period, document, document.number not in cancelled),
+                        )
+                        for line in document.lines
+                    )
+        return dict(lines)
+
+    @cached_property
+    def unreplaced(self) -> set[tuple[Series, str]]:
+        """Each series and period with a cancelled document that waits for its replacement."""
+        return {
+            (Series(bill.member, document.kind, bill.seller), period)
+            for period in self.closed
+            for bill, document in list_unreplaced(self.closed, period)
+            if document.purpose != "penalties"
+        }
+
+    @cached_property
+    def manual_rows(self) -> list[ManualRow]:
+        """The manual rows that are on no valid document."""
+        return [
+            row
+            for row in read_manual_rows(self.office.folder)
+            if not any(
+                item.is_valid
+                and (adjustment := item.line.adjustment)
+                and (adjustment.kind, adjustment.key) == ("manual", str(row.id))
+                for item in self.lines.get(Series(row.member, row.kind), ())
+            )
+        ]
+
+    @cached_property
+    def open_periods(self) -> set[str]:
+        """The periods with a day that the ledger can still settle again."""
+        return set(map(self.office.settings.period, self.office.open_days()))
+
+    def get(self, period: str) -> PeriodFacts:
+        """Return the facts by which a period is billed."""
+        if facts := self.changed.get(period) or self.stored.get(period):
+            return facts
+        if period not in self.closed:
+            return self.get_present(period)
+        self.changed[period] = self._infer(period)
+        return self.changed[period]
+
+    def get_present(self, period: str) -> PeriodFacts:
+        """Return the facts that the settings give for a period."""
+        settings = self.office.settings
+        first_day, last_day = settings.days_of(period)
+        label = Translator(settings.language).render(self._fee_label)
+        return PeriodFacts(
+            self._first_day if first_day < self._first_day <= last_day else first_day,
+            FeeSchedule(label, settings.prices.fee_per_month, settings.fees),
+            {"": settings.vat} | self._statuses,
+        )
+
+    def has_parties(self, series: Series) -> bool:
+        """Return whether no party to a series is erased."""
+        return all(party in self.people for party in series.parties if party)
+
+    def list_days(self, period: str) -> list[date]:
+        """Return a period's billed days."""
+        return list(
+            days_between(self.get(period).first_day, self.office.settings.days_of(period)[1])
+        )
+
+    def list_unfinished(self) -> list[str]:
+        """Return the closed periods whose fees still follow the member table."""
+        return [
+            period
+            for period in self.closed
+            # Inferring facts takes a while, and without open days they would be final.
+            if (period in self.open_periods or period in self.stored or period in self.changed)
+            and not self.get(period).are_fees_final
+        ]
+
+    def select_fees(
+        self, member: str, period: str, *, is_valid: bool = True
+    ) -> Iterator[BilledLine]:
+        """Yield the fees of a period on a member's valid or cancelled invoices."""
+        for item in self.lines.get(Series(member, "invoice"), ()):
+            adjustment = item.line.adjustment
+            owner = adjustment.period if adjustment else item.period
+            if item.line.is_fee and (owner, item.is_valid) == (period, is_valid):
+                yield item
+
+    def get_vat(self, series: Series, day: date) -> Vat:
+        """Return the VAT on a day's delivery: as it was invoiced, unless that has been corrected.
+
+        Raises:
+            InputError: the tax profile has no such rate.
+        """
+        period = self.office.settings.period(day)
+        if period not in self.closed:
+            return self.get_present_vat(series, day)
+        facts = self.get(period)
+        vat = self._apply_statuses(series, day, facts.statuses)
+        if series.parties[0] in facts.corrected_sellers:
+            return vat
+        first_day, last_day = self.office.settings.days_of(period)
+        lines = [
+            item
+            for item in reversed(self.lines.get(series, ()))
+            if first_day <= item.first_day <= last_day and item.is_taxed_as_sale
+        ]
+        if not lines:
+            return vat
+        nearest = min(
+            lines,
+            key=lambda item: (
+                max(item.first_day - day, day - item.last_day, day - day),
+                item.period,
+            ),
+        )
+        # A line of other days tells nothing if the rate or the status has changed in between.
+        other_day = max(nearest.first_day, min(day, nearest.last_day))
+        if self._apply_statuses(series, other_day, facts.statuses) != vat:
+            return vat
+        return vat if classify_vat(vat) == classify_vat(nearest.line.vat) else nearest.line.vat
+
+    def get_present_vat(self, series: Series, day: date) -> Vat:
+        """Return the VAT that the settings and the member table give for a day's delivery."""
+        return self._apply_statuses(series, day, {"": self.office.settings.vat})
+
+    def _apply_statuses(
+        self, series: Series, day: date, statuses: dict[str, str | dict[date, str]]
+    ) -> Vat:
+        seller, buyer = (
+            get_status_on(statuses.get(party) or self.people[party].member.vat, day)
+            for party in series.parties
+        )
+        settings = self.office.settings
+        return settings.tax.get_vat(seller, buyer, day, settings.language)
+
+    def _infer(self, period: str) -> PeriodFacts:
+        """Return the facts that the documents of a period show, which version 0.2 has closed."""
+        present, settings = self.get_present(period), self.office.settings
+        fees = {
+            member: list(self.select_fees(member, period))
+            or list(self.select_fees(member, period, is_valid=False))
+            for member in self.people
+        }
+        shown = [item for items in fees.values() for item in items]
+        languages = {item.document.language for item in shown}
+        labels = {Translator(language).render(self._fee_label) for language in languages}
+        schedule = infer_schedule(present.fees, labels, shown)
+        days = list(days_between(present.first_day, settings.days_of(period)[1]))
+        accepted = frozenset(
+            member
+            for member, items in fees.items()
+            if shown and list_fee_differences(self.people[member].member, schedule, days, items)
+        )
+        return PeriodFacts(
+            *(present.first_day, schedule, {"": self._infer_status(period)}),
+            accepted=accepted,
+            are_fees_final=period not in self.open_periods,
+        )
+
+    def _infer_status(self, period: str) -> str | dict[date, str]:
+        """Return the community's VAT status that explains a period's first invoice."""
+        settings = self.office.settings
+        lines = (
+            (series, item)
+            for series, items in self.lines.items()
+            if not series.parties[0] and series.member in self.people
+            for item in items
+            if settings.period(item.first_day) == item.period == period and item.is_taxed_as_sale
+        )
+        if first := next(lines, None):
+            series, item = first
+            for status in (settings.vat, *settings.tax.vat):
+                with suppress(InputError):  # A status may have no rate on that day.
+                    vat = self._apply_statuses(series, item.first_day, {"": status})
+                    if (vat.category, vat.rate_permille) == astuple(item.line.vat)[:2]:
+                        return status
+        return settings.vat

@@ -1,0 +1,123 @@
+"""A member's fees of a period, and their difference from those that were invoiced."""
+
+from __future__ import annotations
+
+from collections import Counter
+from datetime import date
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from gridpact.community.database.period_facts import FeeSchedule
+from gridpact.community.periods.billing import NO_VAT, Row, fee_rows
+from gridpact.community.tariffs.fees import charge_fees, charge_whole_months
+from gridpact.community.tariffs.prices import get_fee_micro
+from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable, Sequence
+
+    from gridpact.community.invoicing import Vat
+    from gridpact.community.member_types import Member
+    from gridpact.community.periods.series import BilledLine
+    from gridpact.community.tariffs.fees import FeeCharge
+
+
+def list_charges(
+    member: Member, schedule: FeeSchedule, days: Sequence[date], billed: Collection[str]
+) -> list[FeeCharge]:
+    """Return a member's fees for a period's days, without the one-off fees that are `billed`."""
+    return [
+        *charge_whole_months(member, schedule.per_month, schedule.label, days),
+        *charge_fees(member, schedule.others, days, billed),
+    ]
+
+
+def list_one_off_fees(lines: Iterable[BilledLine]) -> set[str]:
+    """Return the keys of the one-off fees that some lines charge and do not take back."""
+    counts: Counter[str] = Counter()
+    for item in lines:
+        if item.line.one_off_fee:
+            counts[item.line.one_off_fee] += item.line.quantity_milli
+    return set(+counts)
+
+
+def list_fee_differences(
+    member: Member,
+    schedule: FeeSchedule,
+    days: Sequence[date],
+    billed: Sequence[BilledLine],
+    get_vat: Callable[[date], Vat] = lambda _: NO_VAT,
+) -> list[Row]:
+    """Return the rows that turn a period's `billed` fees into those that are due.
+
+    A one-off fee counts only if this period has billed it. Any other goes on the next invoice.
+    """
+    keys = list_one_off_fees(billed)
+    one_off = {key: fee for key, fee in schedule.others.items() if key in keys}
+    charges = [
+        *list_charges(member, schedule, days, schedule.others),
+        # A joining fee stays due if the day of joining moves to a later period.
+        *(charge for charge in charge_fees(member, one_off, [date.max], ()) if charge.one_off_fee),
+    ]
+    rows = fee_rows(charges, (days[0], days[-1]), get_vat)
+    due = [
+        row._replace(first_day=row.first_day or days[0], last_day=row.last_day or days[-1])
+        for row in rows
+    ]
+    return subtract_fees(due, billed, get_vat)
+
+
+def subtract_fees(
+    due: Sequence[Row], billed: Sequence[BilledLine], get_vat: Callable[[date], Vat]
+) -> list[Row]:
+    """Return the rows that reverse `billed` and charge `due`; none if the amounts are equal."""
+    reversals = [
+        Row(
+            line.adjustment.key if line.adjustment else line.what,
+            *(-line.quantity_milli, line.price_micro, first_day, last_day, line.unit),
+            *(get_vat(first_day), line.one_off_fee),
+        )
+        for line, first_day, last_day, *_ in billed
+    ]
+    rows = [*reversals, *due]
+    if 2 * abs(sum(row.amount_nano for row in rows)) < NANO_PER_CENT:
+        return []
+    quantities: Counter[Row] = Counter()
+    for row in rows:
+        quantities[row._replace(quantity_milli=0)] += row.quantity_milli
+    return [row._replace(quantity_milli=milli) for row, milli in quantities.items() if milli]
+
+
+def infer_schedule(
+    present: FeeSchedule, labels: Collection[str], lines: Sequence[BilledLine]
+) -> FeeSchedule:
+    """Return the fees that a period's lines show, with the present definitions where they fit.
+
+    Args:
+        labels: the texts of `fee_per_month` in the languages of the documents.
+    """
+
+    def fit(amount: float | dict[date, float], own: list[BilledLine]) -> float | dict[date, float]:
+        if own and all(get_fee_micro(amount, i.first_day) == i.line.price_micro for i in own):
+            return amount
+        return {item.first_day: item.line.price_micro / MICRO_PER_CURRENCY for item in own} or 0.0
+
+    others = {}
+    for key, fee in present.others.items():
+        own = [
+            item
+            for item in lines
+            if item.line.one_off_fee == key
+            or (
+                not item.line.one_off_fee
+                and fee.text in (item.line.what, item.line.what.rpartition(", ")[0])
+            )
+        ]
+        if isinstance(amount := fit(fee.amount, own), dict):
+            others[key] = replace(fee, amount=amount)
+    monthly = [item for item in lines if item.line.what in labels and not item.line.one_off_fee]
+    if any(fee.text in labels for fee in others.values()) and not present.per_month:
+        monthly = []  # A fee of `[fees]` has the same text.
+    label = monthly[0].line.what if monthly else present.label
+    return FeeSchedule(label, fit(present.per_month, monthly), others)

@@ -1,0 +1,166 @@
+"""The rows of a document that no ledger line backs: fees, manual rows and corrections of VAT.
+
+A correction is the difference between the rows that a period's facts give and those on valid
+documents. It therefore needs no record of its own, and returns if its document is cancelled.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import cache, partial
+from typing import TYPE_CHECKING
+
+from gridpact.community.invoicing.types import Adjustment, Vat
+from gridpact.community.periods.billing import Row, fee_rows
+from gridpact.community.periods.fee_rows import (
+    list_charges,
+    list_fee_differences,
+    list_one_off_fees,
+    subtract_fees,
+)
+from gridpact.community.periods.series import classify_vat
+from gridpact.core.text.translation import Message, Translator
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from datetime import date
+
+    from gridpact.community.periods.facts import BillingFacts
+    from gridpact.community.periods.series import BilledLine, Series
+
+UNTAXED = Message("No VAT on rows that are not payment for a supply.")
+
+
+class OfficeRows:
+    """Lists the office's own rows for the next document of any series."""
+
+    def __init__(self, facts: BillingFacts) -> None:
+        self.facts, self._settings = facts, facts.office.settings
+        self._translator = Translator(self._settings.language, self._settings.country)
+        self._unfinished = facts.list_unfinished()
+        self._list_days = cache(facts.list_days)
+
+    def list_rows(self, series: Series, period: str) -> list[Row]:
+        """Return the rows for a series' document of a period, which may be a replacement."""
+        has_fees = series.kind == "invoice" and not series.issuer
+        return [
+            *(self._list_own_fees(series, period) if has_fees else ()),
+            *self.list_adjustments(series, period),
+        ]
+
+    def list_adjustments(self, series: Series, period: str = "") -> list[Row]:
+        """Return the corrections and manual rows for a period's document, or for any later one."""
+        facts, rows = self.facts, []
+
+        def is_due(name: str) -> bool:
+            if period and self._settings.days_of(name) > self._settings.days_of(period):
+                return False
+            # A replacement bills the whole period, so no other document may bill a part of it.
+            return name == period or (series, name) not in facts.unreplaced
+
+        if series.kind == "invoice" and not series.issuer:
+            # The corrections on a cancelled invoice return, even if their periods are final by now.
+            returned = (
+                item.line.adjustment.period
+                for item in facts.lines.get(series, ())
+                if item.line.adjustment and item.line.is_fee and item.period == period
+            )
+            for name in filter(is_due, sorted({*self._unfinished, *returned} - {period})):
+                rows += self.correct_fees(series, name)
+        for name, recorded in sorted((facts.stored | facts.changed).items()):
+            if series.parties[0] in recorded.corrected_sellers and is_due(name):
+                rows += self._correct_vat(series, name)
+        for row in facts.manual_rows:
+            if (row.member, row.kind, "") == series and (not row.period or is_due(row.period)):
+                span = self._settings.days_of(row.period) if row.period else (None, None)
+                day = span[1] or (self._list_days(period)[-1] if period else None)
+                untaxed = Vat("O", 0, self._translator.render(UNTAXED))
+                vat = facts.get_vat(series, day) if row.has_vat and day else untaxed
+                adjustment = Adjustment("manual", str(row.id), row.period, not row.has_vat)
+                rows.append(_build_lump_sum(row.text, row.cents, span, vat, adjustment))
+        return rows
+
+    def correct_fees(self, series: Series, period: str) -> list[Row]:
+        """Return the difference between a closed period's fees and those invoiced for it."""
+        recorded, member = self.facts.get(period), series.member
+        if member in recorded.accepted:
+            return []
+        rows = list_fee_differences(
+            *(self.facts.people[member].member, recorded.fees, self._list_days(period)),
+            list(self.facts.select_fees(member, period)),
+            partial(self.facts.get_vat, series),
+        )
+        return self._label(rows, period)
+
+    def list_unsplittable(self, series: Series, period: str) -> Iterator[BilledLine]:
+        """Yield the lines of a period in whose days the VAT changes, so that no sum corrects it."""
+        for item in self._select_taxed(series, period):
+            first, last = (self.facts.get_vat(series, day) for day in item[1:3])
+            if classify_vat(first) != classify_vat(last):
+                yield item
+
+    def _list_own_fees(self, series: Series, period: str) -> list[Row]:
+        facts, member, days = self.facts, series.member, self._list_days(period)
+        get_vat = cache(partial(facts.get_vat, series))
+        if member in facts.get(period).accepted:
+            cancelled = list(facts.select_fees(member, period, is_valid=False))
+            latest = [item for item in cancelled if item.document is cancelled[-1].document]
+            rows = subtract_fees([], latest, get_vat)
+            return [row._replace(quantity_milli=-row.quantity_milli) for row in rows]
+        # Only a replacement has these: corrections of its fees on later invoices.
+        corrections = list(facts.select_fees(member, period))
+        billed = list_one_off_fees(
+            item
+            for item in facts.lines.get(series, ())
+            if item.is_valid and item not in corrections
+        )
+        charges = list_charges(facts.people[member].member, facts.get(period).fees, days, billed)
+        return [
+            *fee_rows(charges, self._settings.days_of(period), get_vat),
+            *self._label(subtract_fees([], corrections, get_vat), period),
+        ]
+
+    def _label(self, rows: list[Row], period: str) -> list[Row]:
+        return [
+            row._replace(
+                what=self._translator.gettext("Correction: {description}", description=row.what),
+                adjustment=Adjustment("fee", row.what, period),
+            )
+            for row in rows
+        ]
+
+    def _select_taxed(self, series: Series, period: str) -> Iterator[BilledLine]:
+        first_day, last_day = self._settings.days_of(period)
+        for item in self.facts.lines.get(series, ()):
+            if item.is_valid and item.is_taxed_as_sale and first_day <= item.first_day <= last_day:
+                yield item
+
+    def _correct_vat(self, series: Series, period: str) -> Iterator[Row]:
+        """Take back the net amounts that have the wrong VAT, and bill them with the right one."""
+        sums: Counter[tuple[date, date, bool, tuple[str, int]]] = Counter()
+        invoiced: dict[tuple[str, int], Vat] = {}
+        unsplittable = list(self.list_unsplittable(series, period))
+        for item in self._select_taxed(series, period):
+            if item not in unsplittable:
+                key = classify_vat(item.line.vat)
+                invoiced.setdefault(key, item.line.vat)
+                sums[item.first_day, item.last_day, item.line.is_supply, key] += item.line.net_cents
+        for (first_day, last_day, is_supply, key), cents in sums.items():
+            vat = self.facts.get_vat(series, first_day)
+            if cents and key != classify_vat(vat):
+                span, translator = (first_day, last_day), self._translator
+                adjustment = Adjustment("vat", "supply" if is_supply else "other", period)
+                old_text = translator.gettext("Correction of VAT: net amount as invoiced")
+                new_text = translator.gettext("Correction of VAT: net amount with the right VAT")
+                yield _build_lump_sum(old_text, -cents, span, invoiced[key], adjustment)
+                yield _build_lump_sum(new_text, cents, span, vat, adjustment)
+
+
+def _build_lump_sum(
+    text: str, cents: int, span: tuple[date | None, date | None], vat: Vat, adjustment: Adjustment
+) -> Row:
+    # The row has neither kWh nor an item, since checkers would look for it on the ledger.
+    price_micro = abs(cents) * NANO_PER_CENT // 1000
+    count_milli = 1000 if cents > 0 else -1000
+    return Row(text, count_milli, price_micro, *span, "piece", vat, adjustment=adjustment)

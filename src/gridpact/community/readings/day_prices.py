@@ -1,0 +1,120 @@
+"""The common prices at which a day is settled: those of the settings, or those that it has."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from itertools import groupby
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.database.period_facts import PRICES, read_period_facts
+from gridpact.community.ledger_days import settled_day, settled_windows
+from gridpact.community.tariffs.prices import cents_text
+from gridpact.community.tariffs.time_of_day import plan_windows
+from gridpact.core.model import FeePayer
+from gridpact.core.units import floor_divide
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, days_between
+from gridpact.ledger.days.types import TimedPrices
+from gridpact.ledger.settlement.network_fees import price_limits
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
+    from gridpact.community.office import Office
+
+
+class DayPrices(NamedTuple):
+    """A day's prices for consumers and for producers, in millionths per kWh."""
+
+    shared: int
+    delivered: int
+    timed: TimedPrices | None
+
+    def __str__(self) -> str:
+        windows = (
+            f"{item.name} {item.start_s / 3600:g}-{item.end_s / 3600:g} h "
+            f"{cents_text(item.price_micro_per_kwh)}/{cents_text(item.paid_micro_per_kwh)}"
+            for item in (self.timed.windows if self.timed else ())
+        )
+        return ", ".join([f"{cents_text(self.shared)}/{cents_text(self.delivered)}", *windows])
+
+
+def first_unbilled_day(office: Office) -> date:
+    """Return the day after the last closed period, or the earliest date if none is closed."""
+    ends = [office.settings.days_of(period)[1] for period in office.issued_periods()]
+    return max(ends) + timedelta(days=1) if ends else FIRST_DATE
+
+
+def get_settled_prices(office: Office, day: date) -> DayPrices | None:
+    """Return the prices at which a day is settled, if it is."""
+    if (known := settled_day(office, day)) is None:
+        return None
+    return DayPrices(
+        known.price_micro_per_kwh, known.paid_micro_per_kwh, settled_windows(office, day)
+    )
+
+
+def get_present_prices(office: Office, day: date) -> DayPrices:
+    """Return the prices that the settings give for a day."""
+    settings = office.settings
+    if settings.has_own_prices(day):
+        timed = plan_windows(settings.time_of_day, day, settings.zone)
+        return DayPrices(*settings.prices.on(day), timed)
+    # The middle of the band, at which the market also shares a slot without trades.
+    tariff = office.terms.terms[0].build_tariff(day.isoformat())
+    middle = floor_divide(sum(price_limits(FeePayer.BUYER, tariff)), 2)
+    return DayPrices(middle, middle, None)
+
+
+def describe_by_day(values: Iterable[tuple[date, object]]) -> str:
+    """Write a value that may change from day to day, with the first days if it does.
+
+    >>> describe_by_day([(date(2026, 11, 1), 5), (date(2026, 11, 2), 5), (date(2026, 11, 3), 6)])
+    '2026-11-01: 5; 2026-11-03: 6'
+    """
+    runs = [next(run) for _, run in groupby(values, lambda pair: str(pair[1]))]
+    return "; ".join(f"{day}: {value}" if len(runs) > 1 else str(value) for day, value in runs)
+
+
+def describe_present_prices(office: Office, period: str) -> str:
+    """Write the settings' prices for a period, so that a later edit can be noticed."""
+    days = filter(office.settings.has_own_prices, days_between(*office.settings.days_of(period)))
+    return describe_by_day((day, get_present_prices(office, day)) for day in days)
+
+
+class PriceRule:
+    """Decides whether a settled day keeps its prices.
+
+    Args:
+        corrected: periods whose days get the settings' prices, even if they are invoiced.
+    """
+
+    def __init__(self, office: Office, corrected: Collection[str] = ()) -> None:
+        self._office, self._unbilled = office, first_unbilled_day(office)
+        # A price that is edited between a cancellation and its replacement is a correction.
+        self._corrected = {*corrected} | {
+            period
+            for period, facts in read_period_facts(office.folder).items()
+            if facts.cancelled
+            and facts.cancelled.earlier_edits.get(PRICES) != describe_present_prices(office, period)
+        }
+
+    def choose(self, day: date) -> DayPrices:
+        """Return the prices at which to settle a day."""
+        office, first_day = self._office, self._office.settings.prices.first_day
+        settled = get_settled_prices(office, day)
+        is_corrected = office.settings.period(
+            day
+        ) in self._corrected and office.settings.has_own_prices(day)
+        if settled is not None and day < self._unbilled and not is_corrected:
+            return settled
+        present = get_present_prices(office, day)
+        # A plain number is for days that are settled later, and so is a first price before its day.
+        if settled is None or day >= first_day or (is_corrected and first_day == LAST_DATE):
+            return present
+        return settled._replace(timed=present.timed)
+
+    def list_repriced_days(self) -> list[date]:
+        """Return the days that would get other prices if they were settled again."""
+        office = self._office
+        days = filter(office.settings.has_own_prices, office.open_days())
+        return [day for day in days if self.choose(day) != get_settled_prices(office, day)]

@@ -1,0 +1,68 @@
+"""Corrections and manual rows that wait for a member's next document."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.database.year_lock import read_locked_year
+from gridpact.community.invoicing.types import round_to_cents
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.periods import differences
+from gridpact.community.periods.facts import BillingFacts
+from gridpact.community.periods.office_rows import OfficeRows
+from gridpact.community.periods.series import Series
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.community.office import Office
+    from gridpact.community.periods.billing import Kind, Row
+
+__all__ = ["WaitingRow", "list_differences", "list_waiting_rows", "read_locked_year"]
+
+
+class WaitingRow(NamedTuple):
+    """A row for a member's next invoice or credit note. Energy waits on the ledger instead."""
+
+    member: str
+    name: str
+    kind: Kind
+    seller: str
+    """The id of the member in whose name the invoice is, if any."""
+    text: str
+    period: str
+    """The period that the row corrects, if any."""
+    net_cents: int
+    """The amount by which the document's net total rises."""
+    id: int | None
+    """The number of a manual row."""
+
+
+def list_differences(office: Office, period: str) -> list[differences.Difference]:
+    """Return the settings that differ from those with which a period was settled or invoiced."""
+    office.settings.days_of(period)  # This rejects an invalid name.
+    return differences.list_differences(get_mode(office).read_facts(), period)
+
+
+def iterate_adjustments(facts: BillingFacts, party: str = "") -> Iterator[tuple[Series, Row]]:
+    """Yield the waiting rows of all members, or those in which one is the buyer or the seller."""
+    rows = OfficeRows(facts)
+    own = [Series(member, kind) for member in facts.people for kind in ("invoice", "self_billed")]
+    for series in dict.fromkeys([*own, *facts.lines]):
+        parties = {series.member, series.issuer} - {""}
+        if parties <= facts.people.keys() and party in ("", *parties):
+            yield from ((series, row) for row in rows.list_adjustments(series))
+
+
+def list_waiting_rows(office: Office, party: str = "") -> list[WaitingRow]:
+    """Return the rows of `iterate_adjustments` with their members' names."""
+    facts = get_mode(office).read_facts()
+    return [
+        WaitingRow(
+            *(series.member, facts.people[series.member].member.name, series.kind, series.issuer),
+            *(row.what, adjustment.period, round_to_cents([row.amount_nano])[0]),
+            int(adjustment.key) if adjustment.kind == "manual" else None,
+        )
+        for series, row in iterate_adjustments(facts, party)
+        if (adjustment := row.adjustment)
+    ]
