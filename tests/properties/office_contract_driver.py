@@ -4,6 +4,7 @@
 """
 
 from collections import Counter
+from dataclasses import replace
 from datetime import date
 
 from tests.properties import office_contract_model as model
@@ -52,10 +53,11 @@ class MarketSequence(Sequence):
     """One organiser's market, its model, and members who also try what they may not do."""
 
     steps = 40
+    statuses = tuple(sorted(model.VAT))
 
     def set_up(self):
         rng, self.today = self.rng, DAYS[0] - 33 * DAY
-        statuses = ["privat", *rng.sample(sorted(model.VAT), 4)]
+        statuses = ["privat", *rng.sample(self.statuses, 4)]
         self.community = model.Market(
             members=[
                 model.Trader(number, name, rng.random() < 0.6, status)
@@ -73,13 +75,12 @@ class MarketSequence(Sequence):
         create(self.folder, self.write_settings(), SharingKey.CONTRACTS, None)
         self.key = unlock(self.folder / KEY)
         self.send_table()
-        people = {person.member.party.email: person for person in read_people(self.folder)}
-        self.people = {member.number: people[member.email] for member in self.community.members}
         self.sales_references = {
             n: make_sales_reference(self.people[n].id) for n in PLANTS.values()
         }
         self.paid_directly = Counter()
         """Cents that buyers paid to sellers, by reference."""
+        self.offer_twice()
         while sum(bool(contract.point) for contract in self.community.contracts) < 3:
             self.offer_and_accept()
 
@@ -87,6 +88,11 @@ class MarketSequence(Sequence):
 
     def write_settings(self):
         return SETTINGS_TEXT.format(vat=self.vat, fee=self.fee_cents / 100)
+
+    def send_table(self):
+        super().send_table()
+        people = {person.member.party.email: person for person in read_people(self.folder)}
+        self.people = {member.number: people[member.email] for member in self.community.members}
 
     def send_all_readings(self):
         if days := [day for day in DAYS if day < self.today]:
@@ -152,6 +158,19 @@ class MarketSequence(Sequence):
             buyer=buyer,
             through_organiser=rng.random() < 0.6,
         )
+        return self.send_offer(offer)
+
+    def offer_twice(self):
+        """Offer more than half of a plant twice, so that the second offer must be refused."""
+        plant = self.rng.choice(list(PLANTS))
+        offer = model.Contract(
+            self.today, plant, 60, {date.min: 9}, DAYS[0], date.max, 0, None, False
+        )
+        self.send_offer(offer)
+        self.send_offer(replace(offer))
+
+    def send_offer(self, offer):
+        buyer = offer.buyer
         if not self.sign(
             self.community.allows_offer(offer),
             actions.offer,
@@ -178,11 +197,11 @@ class MarketSequence(Sequence):
         ):
             self.community.contracts.remove(offer)
 
-    def accept(self, offer=None):
+    def accept(self, offer=None, member=None, first_day=None):
         offer = offer or self.draw_contract(is_accepted=False)
-        member = self.draw_member(*([offer.buyer] if offer.buyer else CONSUMERS.values()))
+        member = member or self.draw_member(*([offer.buyer] if offer.buyer else CONSUMERS.values()))
         point = next((point for point, holder in CONSUMERS.items() if holder == member), "")
-        first_day = self.draw_day(offer.find_earliest_start(self.today))
+        first_day = first_day or self.draw_day(offer.find_earliest_start(self.today))
         is_allowed = point and first_day <= DAYS[-1]
         is_allowed = is_allowed and offer.allows_acceptance(member, first_day, self.today)
         if self.sign(is_allowed, actions.accept, member, offer.id, first_day=first_day):
@@ -272,16 +291,14 @@ class MarketSequence(Sequence):
 
     def get_vat(self, document):
         seller = self.find_seller(document)
-        return model.VAT[seller.status] if seller else ORGANISER_VAT[self.vat]
+        if seller is None:
+            return ORGANISER_VAT[self.vat]
+        statuses = seller.status, self.find_member(document).status
+        return ("S", 100) if statuses == ("Landwirt", "privat") else model.VAT[seller.status]
 
     def list_booked(self):
         documents = self.documents.values()
         return [doc for doc in documents if not self.find_seller(doc) or "through_organiser" in doc]
-
-    def sum_owed(self, document):
-        net_cents = sum(line["net_cents"] for line in document["lines"])
-        total_cents = net_cents + (net_cents * self.get_vat(document)[1] + 500) // 1000
-        return -total_cents if document["cancels"] else total_cents
 
     def sum_invoiced(self, documents):
         """Return the invoiced cents by seller's number and reference."""

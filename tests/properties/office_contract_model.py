@@ -9,6 +9,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from fractions import Fraction
+from itertools import groupby
 from math import ceil, floor
 
 from tests.properties.office_model import Member
@@ -111,6 +112,10 @@ class Market:
     """Readings by metering point, day and hour. Feed-in is a multiple of 100 Wh, so that every
     share of it is whole."""
     contracts: list[Contract] = field(default_factory=list)
+    holders: dict[tuple[str, date], int] = field(
+        default_factory=lambda: {(p, day): n for p, n in HOLDERS.items() for day in DAYS}
+    )
+    """The number of the member who holds a metering point on a day."""
 
     def sum_percent(self, plant, day):
         offers = (offer for offer in self.contracts if offer.plant == plant)
@@ -150,10 +155,10 @@ class Market:
 
     def write_table(self, with_numbers, rng):
         rows = []
-        for point, number in HOLDERS.items():
-            member = self.members[number - 1]
+        for (point, number), run in groupby(self.holders, lambda key: (key[0], self.holders[key])):
+            member, days = self.members[number - 1], [day for _, day in run]
             direction = "Erzeugung" if point in PLANTS else "Verbrauch"
-            cells = [member.name, point, direction, DAYS[0], DAYS[-1], member.email, member.iban]
+            cells = [member.name, point, direction, days[0], days[-1], member.email, member.iban]
             cells += ["2026-01-01" if member.has_mandate else "", member.status]
             cells += [f"12 345/678{number}", f"Feldweg {number}", "4020", "Linz"]
             rows.append(";".join(map(str, [number, *cells] if with_numbers else cells)))

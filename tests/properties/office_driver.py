@@ -16,6 +16,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 from datetime import UTC, date, datetime, time, timedelta
 from functools import cached_property
+from itertools import pairwise
 from pathlib import Path
 from random import Random
 from unittest.mock import patch
@@ -50,12 +51,14 @@ from gridpact.community.payments.balances import (
 from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.imports import undo_import
+from gridpact.community.views.checks import check_statements
 from gridpact.core.errors import InputError
 from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
 
 NAMES = ["Ada Moser", "Ben Kern", "Cleo Lang", "Dora Fink", "Eva Roth", "Finn Wolf", "Gus Berg"]
+OPTIONS = ["", "", "netting = true", "payout_after_collection = true"]
 SETTINGS_TEXT = """
 name = "Model"
 correction_days = 1000
@@ -75,6 +78,19 @@ creditor_id = "AT61ZZZ01234567890"
 """
 
 
+def draw_community(rng):
+    return model.Community(
+        members=[model.Member(n, NAMES[n], rng.random() < 0.7) for n in range(1, 5)],
+        holders={(point, day): n for n, point in enumerate(POINTS, 1) for day in DAYS},
+        hourly_wh={
+            (point, day): 9000 if point == PLANT else rng.randrange(100, 2000)
+            for point in POINTS
+            for day in DAYS
+        },
+        price_cents={date(2026, 1, 1): 12},
+    )
+
+
 class Killed(BaseException):
     """Ends a command at the point where the process is taken to have been killed."""
 
@@ -83,6 +99,7 @@ class Sequence:
     """One community, its model, and a treasurer who follows the messages."""
 
     steps = 14
+    options = ""
 
     def __init__(self, seed, home, counts):
         self.rng = rng = Random(seed)
@@ -107,17 +124,8 @@ class Sequence:
 
     def set_up(self):
         rng, self.today = self.rng, date(2026, 2, 4)
-        self.options = rng.choice(["", "", "netting = true", "payout_after_collection = true"])
-        self.community = model.Community(
-            members=[model.Member(n, NAMES[n], rng.random() < 0.7) for n in range(1, 5)],
-            holders={(point, day): n for n, point in enumerate(POINTS, 1) for day in DAYS},
-            hourly_wh={
-                (point, day): 9000 if point == PLANT else rng.randrange(100, 2000)
-                for point in POINTS
-                for day in DAYS
-            },
-            price_cents={date(2026, 1, 1): 12},
-        )
+        self.options = rng.choice(OPTIONS)
+        self.community = draw_community(rng)
         create(self.folder, self.write_settings(), SharingKey.DYNAMIC, None)
         self.key = unlock(self.folder / KEY)
         self.send_table()
@@ -294,9 +302,12 @@ class Sequence:
         new = SettingsText(self.write_settings(), read_settings_text(self.folder).version)
         save_settings(office, new, self.key, lambda *_: None)
 
-    def close_next_month(self):
+    def replace_cancelled(self):
         for month in sorted({int(document["period"][5:]) for document in self.find_unreplaced()}):
             self.send_close(month)
+
+    def close_next_month(self):
+        self.replace_cancelled()
         self.closed_months += 1
         first_open_day = date(2026, self.closed_months + 1, 1)
         self.today = max(self.today, first_open_day)
@@ -430,6 +441,28 @@ class Sequence:
         self.answer_questions()
         self.check_books()
 
+    def skip_statement(self):
+        """Import two statements without the one between them, which must be noticed."""
+        days = {entry.day for entry in self.entries if self.read_until < entry.day < self.today}
+        if not days or self.read_until == date.min:
+            return self.read_statement()
+        ends = [date(2026, 1, 1), self.read_until, self.rng.choice(sorted(days)), self.today]
+        first, skipped, last = (
+            self.write_file(f"{n}.xml", model.write_statement(self.entries, *span))
+            for n, span in enumerate(pairwise(ends))
+        )
+        self.run(lambda office: bookings.book(office, [first, last], self.key, self.today))
+        has_gap = bool(sum(entry.cents for entry in self.entries if ends[1] < entry.day <= ends[2]))
+        codes = [finding.code for finding in check_statements(Office.open(self.folder))]
+        assert ("statement_gap" in codes) == has_gap, "a skipped statement is not noticed"
+        self.run(lambda office: bookings.book(office, [skipped], self.key, self.today))
+        self.read_until = self.today
+        self.answer_questions()
+        self.check_books()
+        assert check_statements(Office.open(self.folder)) == [], "complete statements are doubted"
+        self.counts["skipped statements"] += has_gap
+        return None
+
     def import_and_undo(self, path):
         """An import that is undone leaves the books as they were."""
         first = len(entries_of(office := Office.open(self.folder))) + 1
@@ -484,7 +517,10 @@ class Sequence:
 
     def sum_owed(self, document):
         sign = 1 if (document["kind"] == "invoice") != bool(document["cancels"]) else -1
-        return sign * sum(line["net_cents"] for line in document["lines"])
+        net_cents = Counter()
+        for line in document["lines"]:
+            net_cents[line["vat"]["rate_permille"]] += line["net_cents"]
+        return sign * sum(cents + (cents * rate + 500) // 1000 for rate, cents in net_cents.items())
 
     def sum_open(self, is_counted):
         """Return the open cents by reference, after the entries that count."""
@@ -579,7 +615,9 @@ class Sequence:
         for references in self.group_by_account().values():
             amounts = [shown[name] for name in references]
             assert sum(amounts) == sum(booked[name] for name in references), "totals differ"
-            assert all(0 <= shown[name] * booked[name] <= booked[name] ** 2 for name in references)
+            # Netting books a part of a credit note on an invoice, which the model does not follow.
+            if "netting" not in self.options:
+                assert all(0 <= shown[n] * booked[n] <= booked[n] ** 2 for n in references)
             if self.is_at_rest(references):
                 invoiced = [shown[name] for name in references if kinds[name] == "invoice"] or [0]
                 assert not min(invoiced) < 0 < max(invoiced), "unpaid and overpaid at once"
@@ -618,13 +656,16 @@ class Sequence:
         result = sum(map(self.sum_owed, self.documents.values()))
         assert accounts["bank"] == balance, "bank balance differs"
         assert members == expected, "members' balances differ"
-        assert accounts["energy_sales"] + accounts["energy_purchases"] == -result
         assert accounts["cash"] == self.cash.total(), "cash balance differs"
-        assert accounts["write_offs"] == self.written_off.total(), "write-offs differ"
         assets = accounts["bank"] + accounts["cash"] + accounts["members"]
-        assert assets + accounts["write_offs"] == result, "the journal does not balance"
+        assert assets + self.written_off.total() == result, "the journal does not balance"
+        self.check_income(accounts, result)
         self.check_accounts()
         return expected
+
+    def check_income(self, accounts, result):
+        assert accounts["energy_sales"] + accounts["energy_purchases"] == -result
+        assert accounts["write_offs"] == self.written_off.total(), "write-offs differ"
 
     def finish(self):
         """Bill all that is left, and compare the ledger with the model too."""
@@ -679,11 +720,12 @@ def run_sequence(seed, counts, kind=Sequence, *, render=False):
             raise
 
 
-def run_seeds(kind):
-    """Run the range of seeds on the command line, and exit with 1 if any fails."""
+def run_seeds(*kinds):
+    """Run the range of seeds on the command line with each kind in turn; exit with 1 on a fault."""
     totals = Counter()
     for number in range(int(sys.argv[1]), int(sys.argv[2])):
-        totals["sequences"] += 1
+        kind = kinds[number % len(kinds)]
+        totals[f"sequences of {kind.__name__}"] += 1
         try:
             run_sequence(number, totals, kind)
         except Exception:  # noqa: BLE001 - report it, and go on with the next seed

@@ -136,11 +136,25 @@ def write_csv(entries, itemised):
     return "\n".join(rows) + "\n"
 
 
-def write_camt(entries, itemised):
-    def write_amount(cents):
-        mark = "CRDT" if cents > 0 else "DBIT"
-        return f'<Amt Ccy="EUR">{abs(cents) / 100:.2f}</Amt><CdtDbtInd>{mark}</CdtDbtInd>'
+def write_statement(entries, after, until):
+    """Return the account's statement for the days after one and until another, with balances."""
+    balances = ""
+    for code, day, last in (("OPBD", after + timedelta(days=1), after), ("CLBD", until, until)):
+        cents = 10**6 + sum(entry.cents for entry in entries if entry.day <= last)
+        balances += (
+            f"<Bal><Tp><CdOrPrtry><Cd>{code}</Cd></CdOrPrtry></Tp>{write_amount(cents)}"
+            f"<Dt><Dt>{day}</Dt></Dt></Bal>"
+        )
+    own = sorted((entry for entry in entries if after < entry.day <= until), key=lambda e: e.day)
+    return write_camt(own, itemised=True, balances=balances)
 
+
+def write_amount(cents):
+    mark = "CRDT" if cents > 0 else "DBIT"
+    return f'<Amt Ccy="EUR">{abs(cents) / 100:.2f}</Amt><CdtDbtInd>{mark}</CdtDbtInd>'
+
+
+def write_camt(entries, itemised, balances=""):
     def write_details(item):
         # A returned debit names the parties as the debit did.
         role = "Dbtr" if item.cents > 0 or item.reason else "Cdtr"
@@ -163,6 +177,6 @@ def write_camt(entries, itemised):
         )
     return (
         '<Document xmlns="urn:iso:std:iso:20022:tech:xsd:camt.053.001.08"><BkToCstmrStmt><Stmt>\n'
-        + "\n".join(lines)
+        + "\n".join([balances, *lines])
         + "\n</Stmt></BkToCstmrStmt></Document>\n"
     )

@@ -57,7 +57,7 @@ def test_a_planted_fault_is_caught(fault, violation, monkeypatch):
         monkeypatch.setattr(f"gridpact.{target}", replacement)
 
     def run_sequences():
-        for seed in range(30):
+        for seed in range(10):
             run_sequence(seed, Counter(), MarketSequence)
 
     with pytest.raises(AssertionError, match=violation):

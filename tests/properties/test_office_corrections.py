@@ -1,0 +1,35 @@
+"""Random mistakes in prices, fees, VAT and membership, and two faults that they must expose."""
+
+from collections import Counter
+
+import pytest
+from tests.properties.office_correction_driver import KINDS, SharingMistakes
+from tests.properties.office_driver import run_sequence
+from tests.support.searches import seeds
+
+from gridpact.community.periods.facts import BillingFacts
+from gridpact.community.periods.office_rows import OfficeRows
+
+
+@seeds(2, 12)
+@pytest.mark.parametrize("kind", KINDS)
+def test_invoiced_totals_follow_the_final_facts(kind, seed):
+    run_sequence(seed, Counter(), kind)
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [
+        pytest.param((OfficeRows, "correct_fees", lambda *_: []), id="fees stay as invoiced"),
+        pytest.param((BillingFacts, "get_vat", BillingFacts.get_present_vat), id="today's VAT"),
+    ],
+)
+def test_a_fault_that_is_put_back_is_caught(fault, monkeypatch):
+    monkeypatch.setattr(*fault)
+
+    def run_sequences():
+        for seed in range(12):
+            run_sequence(seed, Counter(), SharingMistakes)
+
+    with pytest.raises(AssertionError, match="invoiced total differs"):
+        run_sequences()
