@@ -162,8 +162,9 @@ def run_story(
 
     server.today = date(2026, 7, 3)
     sign_in(office, "office", address)
-    # 372 x 15 + 186 x 9 + 124 x 27 ct, and with VAT Rosa's 65.10 less 682 x 8 ct from the grid
-    assert "Members saved €118.67" in office.read()
+    # 372 x 15 + 186 x 9 + 124 x 27 ct, and with VAT Rosa's 65.10 less 682 x 8 ct from the grid,
+    # less four fees of 1.50
+    assert "Members saved €112.67" in office.read()
     correction = write_readings(server.home / "correction.csv", MAY, 5, ada_kw=1)
     import_readings(office, correction, "Ada Moser Receives €2.00 plus VAT")
     import_readings(office, write_readings(server.home / "june.csv", JUNE, 30))

@@ -35,6 +35,7 @@ from gridpact.community.actions import (
     reminders,
     returns,
     settings,
+    supplier_prices,
     terms,
 )
 from gridpact.community.actions.account_tables import SaveAccountTable
@@ -64,6 +65,7 @@ from gridpact.community.readings.inbox import INBOX, list_held
 from gridpact.community.views.books.entries import Category
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.corrections import list_waiting_rows
+from gridpact.community.views.summary.service import MoneyView
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 
@@ -377,7 +379,7 @@ def manage_readings(user, correction):
 
 
 def manage_members(user):
-    """Reject one applicant, admit another, and replace a key."""
+    """Reject one applicant, admit another, enter a supplier's price, and replace a key."""
     folder, path = user.folder, "/office/members/applications"
     user.do(
         members.SwitchApplicationForm(is_on=True), page=lambda pages: pages.post(path, is_on="on")
@@ -398,7 +400,12 @@ def manage_members(user):
         page=lambda pages: pages.submit(*[f"{path}/{second.number}"] * 2, step="confirm"),
     )
     ada = find_ada(folder)
-    keys = f"/office/members/{ada.id}/keys"
+    keys, supplier = (f"/office/members/{ada.id}/{name}" for name in ("keys", "supplier"))
+    user.do(
+        supplier_prices.SetSupplierPrices(ada.id, 285_000),
+        ["supplier", ada.id, "--retail", 28.5, "--json"],
+        lambda pages: pages.submit(supplier, supplier, retail="28,5"),
+    )
     user.do(
         member_devices.ReplaceMemberKey(ada),
         ["key", "--member", ada.id],
@@ -495,6 +502,7 @@ def read_state(folder):
         "batches": [(batch.day, batch.items) for batch in batches_of(office)],
         "direct invoices": [item.open_cents for item in read_direct_items(office).values()],
         "members": [person.member for person in people],
+        "money": [MoneyView(office).summarize(person.id) for person in people],
         "instructions": [read_instructions(office, person) for person in people],
         "contracts": [item.terms for item in list_contracts(office)],
         "bills": {key: bill.total_nano for key, bill in office.entries.bills.items()},

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from dataclasses import dataclass
+from datetime import date
 from functools import cached_property
 from pathlib import Path
 from secrets import token_hex
@@ -24,6 +25,7 @@ from gridpact.community.views.books.records import read_records
 from gridpact.community.views.history import LoggedRequest, list_requests
 from gridpact.community.views.members import read_people
 from gridpact.community.views.readings import hash_file
+from gridpact.community.views.summary.service import MoneyView
 from gridpact.node.signer.keyfile import SigningKey, unlock, unlock_with
 
 if TYPE_CHECKING:
@@ -31,6 +33,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.findings import Finding
     from gridpact.community.member_types import Person
+    from gridpact.community.views.summary.types import MoneySummary
 
 
 @dataclass(frozen=True)
@@ -119,6 +122,17 @@ class Community:
         """Return the documents in the books with their payment state, in the order of issue."""
         office = Office.open(self.folder, cache=self._cache)
         return list_invoices(office, read_records(office), clock.today(office))
+
+    def summarize_money(
+        self, member: str, first: date = date.min, last: date = date.max
+    ) -> MoneySummary:
+        """Return what a member owes today, and has paid and saved after fees in a range of days.
+
+        Raises:
+            InputError: no member or several members have this name, number or id.
+        """
+        office = Office.open(self.folder, cache=self._cache)
+        return MoneyView(office).summarize(read_records(office).find_member(member), first, last)
 
     def list_unmatched(self) -> list[Question]:
         """Return the bank entries that wait for a decision, with their suggestions."""

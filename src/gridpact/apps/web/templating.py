@@ -13,6 +13,7 @@ from gridpact.apps.web.assets import asset_address
 from gridpact.apps.web.reasons import reason
 from gridpact.apps.web.words import LANGUAGES, Words
 from gridpact.core.errors import Problem
+from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import (
     DayRange,
     Energy,
@@ -64,11 +65,6 @@ def build_environment(words: Words) -> Environment:
     for name in MACROS:
         environment.globals[name] = environment.get_template(f"components/{name}.html").module
     return environment
-
-
-def get_price_unit(currency: str) -> str:
-    """Return the unit of energy prices, which pages give in hundredths of the currency."""
-    return {"EUR": "ct/kWh", "CHF": "Rp./kWh", "GBP": "p/kWh"}.get(currency, f"{currency}/100 kWh")
 
 
 def _finalize(words: Words, value: Any) -> Any:

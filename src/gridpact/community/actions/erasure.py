@@ -10,6 +10,7 @@ from gridpact.community.database.manual_rows import delete_manual_rows
 from gridpact.community.database.members import erase_member
 from gridpact.community.database.migration import erase_archived_member
 from gridpact.community.database.requests import erase_findings
+from gridpact.community.database.supplier_prices import SupplierPrices, save_supplier_prices
 from gridpact.community.findings import build_stop
 from gridpact.community.membership.applications import erase_applications
 from gridpact.community.membership.directory import find_person, read_people
@@ -79,6 +80,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
         erase_archived_member(office.folder, person.id)
         erase_member(db, person.id)
         delete_manual_rows(db, person.id)
+        save_supplier_prices(db, person.id, SupplierPrices())
     compact_database(office.folder)
     documents = list_own_documents(office, person.id)
     paths = [

@@ -27,7 +27,15 @@ class FolderOwner(Protocol):
 Owner = TypeVar("Owner", bound=FolderOwner)
 Result = TypeVar("Result")
 _NO_ACCOUNTS = frozenset(
-    ("office", "members", "metering_points", "mandates", "sellers", "sqlite_master")
+    (
+        "office",
+        "members",
+        "metering_points",
+        "mandates",
+        "sellers",
+        "supplier_prices",
+        "sqlite_master",
+    )
 )
 """The tables that a change of members or a write to the ledger changes.
 

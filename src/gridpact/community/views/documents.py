@@ -10,7 +10,7 @@ from gridpact.community.invoicing.pdf import (
     page_of,
 )
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.periods.billing import ComparedEnergy, Prices, price_elsewhere
+from gridpact.community.periods.billing import Prices
 from gridpact.community.periods.design import Design, build_sample, read_design, read_logo
 from gridpact.community.periods.issue_log import (
     DOCUMENTS,
@@ -25,7 +25,6 @@ __all__ = [
     "BYTES_MAX",
     "DOCUMENTS",
     "SENT",
-    "ComparedEnergy",
     "Design",
     "Letter",
     "MemberDocument",
@@ -46,7 +45,6 @@ __all__ = [
     "name_set_off",
     "page_of",
     "parse_issuer",
-    "price_elsewhere",
     "read_design",
     "read_logo",
     "repair_bics",

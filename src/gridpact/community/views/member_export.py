@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 
 from gridpact.community.database.manual_rows import read_manual_rows
+from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_approved
 from gridpact.community.membership.predecessors import export_from_predecessors
@@ -50,6 +51,8 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         row._asdict() for row in read_manual_rows(office.folder) if row.member == person.id
     ]:
         records["manual_rows"] = rows
+    if prices := read_supplier_prices(office.folder).get(person.id):
+        records["supplier_prices"] = prices._asdict()
     records |= get_mode(office).export_records(person)
     if earlier := export_from_predecessors(office, person.id):
         records["earlier_ledgers"] = earlier

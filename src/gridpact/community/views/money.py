@@ -3,8 +3,8 @@
 from gridpact.community.banking.readers.amounts import cents_of
 from gridpact.community.banking.readers.options import CHOICES
 from gridpact.community.database.journal import Account
-from gridpact.community.database.opening_balances import make_opening_reference
 from gridpact.community.database.reminders import Reminder
+from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_prices
 from gridpact.community.payments.balances import (
     FOLDER,
     Due,
@@ -28,6 +28,7 @@ __all__ = [
     "DirectItem",
     "Due",
     "Reminder",
+    "SupplierPrices",
     "account_items",
     "batches_of",
     "booked_until",
@@ -35,8 +36,8 @@ __all__ = [
     "dues",
     "entries_of",
     "find_batches",
-    "make_opening_reference",
     "open_lines",
     "read_direct_items",
+    "read_supplier_prices",
     "unconfirmed_refunds",
 ]

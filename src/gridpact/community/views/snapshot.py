@@ -32,6 +32,7 @@ from gridpact.community.periods.issue_log import DOCUMENTS, plans, read_member_b
 from gridpact.community.readings.amounts import sum_ledger
 from gridpact.community.views.energy.totals import OfficeTerms
 from gridpact.community.views.proof_comparison import Comparison
+from gridpact.community.views.summary.service import MoneyView
 from gridpact.community.views.verification import verify_document
 from gridpact.core.codec import sha256
 from gridpact.operations.view import read_ledger
@@ -72,6 +73,11 @@ class Snapshot:
         """The settings and VAT statuses from which members' savings are computed."""
         vat = {person.id: person.member.vat for person in self.members}
         return OfficeTerms(self.office.settings, vat)
+
+    @cached_property
+    def money(self) -> MoneyView:
+        """The amounts that members owe, have paid and have saved."""
+        return MoneyView(self.office)
 
     @cached_property
     def plans(self) -> dict[str, list[ClosedBill]]:
@@ -127,6 +133,7 @@ class Snapshot:
 _OFFICE_PROPERTIES = (
     "members",
     "terms",
+    "money",
     "plans",
     "dues",
     "entries_by_reference",

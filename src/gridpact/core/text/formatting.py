@@ -201,3 +201,8 @@ def _load_locale(language: str, country: str = "") -> Locale:
         return Locale("en", "GB")  # The day before the month, and a 24-hour clock.
     regional = f"{language}_{country}"
     return Locale.parse(regional if country and localedata.exists(regional) else language)
+
+
+def get_price_unit(currency: str) -> str:
+    """Return the unit of energy prices, which pages give in hundredths of the currency."""
+    return {"EUR": "ct/kWh", "CHF": "Rp./kWh", "GBP": "p/kWh"}.get(currency, f"{currency}/100 kWh")

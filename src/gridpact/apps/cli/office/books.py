@@ -79,12 +79,13 @@ def account(
     from gridpact.community.views.books.pdf import write_pdf
     from gridpact.community.views.books.records import read_records
     from gridpact.community.views.books.statements import compute_account_statements
+    from gridpact.community.views.summary.service import MoneyView
     from gridpact.core.files import OWNER_ONLY, write_atomically
 
     office = open_office(folder)
     records = read_records(office)
     statement = compute_account_statements(records, year)[records.find_member(member)]
-    letter = compose_account_statement(records, statement, clock.today(office))
+    letter = compose_account_statement(records, MoneyView(office), statement, clock.today(office))
     if pdf:
         write_atomically(pdf, write_pdf(office, letter), OWNER_ONLY)
     if as_json:

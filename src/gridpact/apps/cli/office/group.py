@@ -28,6 +28,7 @@ from gridpact.apps.cli.office.invite import invite
 from gridpact.apps.cli.office.keys import approve, key
 from gridpact.apps.cli.office.members import forget, members
 from gridpact.apps.cli.office.meters import meter
+from gridpact.apps.cli.office.money import money, supplier
 from gridpact.apps.cli.office.move import move
 from gridpact.apps.cli.office.opening import opening
 from gridpact.apps.cli.office.pay import pay
@@ -75,6 +76,8 @@ community.command()(history)
 community.command()(invoices)
 community.command()(remind)
 community.command()(account)
+community.command()(money)
+community.command()(supplier)
 community.command()(sales)
 community.command()(books)
 community.add_typer(accountant)

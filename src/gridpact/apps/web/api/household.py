@@ -10,7 +10,7 @@ from litestar.exceptions import NotAuthorizedException
 
 from gridpact.apps.web.api.problems import describe_rejection
 from gridpact.apps.web.data.forecast import ForecastHour, forecast
-from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.site import Part
 from gridpact.community.views.energy.types import Totals
 
@@ -28,7 +28,7 @@ class DayEnergy(msgspec.Struct):
     share_percent: float | None
     """Part of the import that came from neighbours; null without import."""
     saved: float
-    """Money saved compared with the retail price and the feed-in tariff, in currency units."""
+    """Saving before fees against the retail price and the feed-in tariff, in currency units."""
 
 
 class Rate(msgspec.Struct):
@@ -93,13 +93,16 @@ def read_household(request: WebRequest) -> Household:
         share_percent=rates[0].share_percent if rates else None,
         best_start=best[0].start if best else None,
         best_end=best[-1].end if best else None,
-        today=_build_day(now.date(), today) if today else None,
-        latest=_build_day(*days.popitem()) if days else None,
+        today=_build_day(context, account.member, now.date(), today) if today else None,
+        latest=_build_day(context, account.member, *days.popitem()) if days else None,
         forecast=rates,
     )
 
 
-def _build_day(day: date, totals: Totals) -> DayEnergy:
+def _build_day(context: RequestContext, member: str, day: date, totals: Totals) -> DayEnergy:
+    saved = totals.saved_nano / 1e9
+    if community := context.folder.community:
+        saved = community.read().money.estimate_saving(member, {day: totals}).cents / 100
     share = totals.bought_wh / totals.import_wh if totals.import_wh else None
     return DayEnergy(
         day,
@@ -108,7 +111,7 @@ def _build_day(day: date, totals: Totals) -> DayEnergy:
         totals.export_wh / 1000,
         totals.sold_wh / 1000,
         None if share is None else round(100 * share, 1),
-        round(totals.saved_nano / 1e9, 2),
+        round(saved, 2),
     )
 
 

@@ -14,8 +14,8 @@ from gridpact.apps.web.market.grid import GridSlot, compute_power_w
 from gridpact.apps.web.market.map.drawing import Drawing, draw_slot, format_loading, format_power
 from gridpact.apps.web.market.reader import MarketState
 from gridpact.apps.web.request_context import RequestContext
-from gridpact.apps.web.templating import get_price_unit
 from gridpact.community.views.energy.types import Slot
+from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Translator
 from gridpact.core.units import MICRO_PER_CENT
 

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.data.forecast import AGE_DAYS_MAX, ForecastHour, forecast
 from gridpact.apps.web.request_context import RequestContext
-from gridpact.apps.web.templating import get_price_unit
+from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import MICRO_PER_CENT, money_nano
 

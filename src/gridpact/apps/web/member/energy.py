@@ -12,6 +12,7 @@ from gridpact.apps.web.member.periods import Length, Period
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.office import INTERVAL_S
 from gridpact.community.views.energy.types import Slot, SlotQuality, Totals, add_totals
+from gridpact.community.views.summary.types import Saving
 from gridpact.core.units import SECONDS_PER_HOUR
 
 _UG_PER_MG = 1000
@@ -60,6 +61,10 @@ class PeriodView(NamedTuple):
     """Whether the key figures describe the member's feed-in rather than the consumption."""
     grid_co2_ug: int
     """CO2 that the energy sold or bought would have caused from the grid; 0 if unknown."""
+    saving: Saving | None
+    """The saving after fees if the period has invoices, or else before; None without an office."""
+    uninvoiced: Saving | None
+    """The saving before fees on the days that a saving after fees leaves out, if there are any."""
 
 
 class EnergyReader:
@@ -127,9 +132,27 @@ class EnergyReader:
             totals.import_wh or totals.own_solar_wh
         )
         co2_ug = self._compute_grid_co2_ug(totals.sold_wh) if is_seller else totals.grid_co2_ug
+        savings = self._read_savings(period, days)
         return PeriodView(
-            period, totals, plot, earlier, later, is_divided, estimated, is_seller, co2_ug
+            period, totals, plot, earlier, later, is_divided, estimated, is_seller, co2_ug, *savings
         )
+
+    def _read_savings(
+        self, period: Period, days: dict[date, Totals]
+    ) -> tuple[Saving | None, Saving | None]:
+        if (community := self._context.folder.community) is None:
+            return None, None
+        money = community.read().money
+        invoiced = money.sum_saving(self._member, period.first, period.last)
+        others = {
+            day: totals
+            for day, totals in days.items()
+            if not any(first <= day <= last for first, last in invoiced.periods)
+        }
+        estimate = money.estimate_saving(self._member, others)
+        if not invoiced.periods:
+            return estimate, None
+        return invoiced, estimate if estimate.cents else None
 
     def _compute_grid_co2_ug(self, energy_wh: int) -> int:
         community = self._context.folder.community

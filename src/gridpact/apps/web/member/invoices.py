@@ -14,7 +14,7 @@ from stdnum import iban
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.checker import checker_page
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
-from gridpact.apps.web.member.payment_state import PaymentState, describe_payment, sum_open
+from gridpact.apps.web.member.payment_state import PaymentState, describe_payment
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.database.invoices import ClosedBill
@@ -64,16 +64,14 @@ class Transfer(NamedTuple):
 
 @get("/me/invoices", guards=MEMBERS_ONLY, sync_to_thread=True)
 def list_invoices(request: WebRequest) -> Response[str]:
-    """List the member's documents, with the amounts that are open in each direction."""
+    """List the member's documents, below its money summary."""
     context = get_context(request)
     rows, snapshot = list_rows(context), context.community.read()
-    owed_cents, credit_cents = sum_open(snapshot, require_person(context).id)
     return render(
         request,
         "member/invoices.html",
         rows=rows,
-        owed_cents=owed_cents,
-        credit_cents=credit_cents,
+        summary=snapshot.money.summarize(require_person(context).id),
         booked_until=snapshot.booked_until,
     )
 

@@ -5,13 +5,19 @@ from __future__ import annotations
 from datetime import date
 from typing import Any
 
-from litestar import Response, get, post
+from litestar import Response, get, post, route
 from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromQuery
 
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.member.access import MEMBERS_ONLY, call_market, find_last_day, find_person
+from gridpact.apps.web.member.access import (
+    MEMBERS_ONLY,
+    call_market,
+    find_last_day,
+    find_person,
+    require_person,
+)
 from gridpact.apps.web.member.best_time import find_best_time
 from gridpact.apps.web.member.daily_bills import list_daily_bills
 from gridpact.apps.web.member.energy import EnergyReader
@@ -21,6 +27,7 @@ from gridpact.apps.web.member.periods import Length
 from gridpact.apps.web.member.supply.signing import open_reader
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.supplier_form import handle_supplier_form
 from gridpact.community.views.energy.types import Totals
 from gridpact.core.text.translation import Message
 
@@ -51,6 +58,12 @@ async def set_limits(request: WebRequest) -> Response[Any]:
     return redirect(request, "/me#limits", Message("Your price limits are saved."))
 
 
+@route("/me/supplier", http_method=["GET", "POST"], guards=MEMBERS_ONLY, sync_to_thread=True)
+def edit_supplier_prices(request: WebRequest) -> Response[Any]:
+    """Show or save the prices with which the member's savings are compared."""
+    return handle_supplier_form(request, require_person(get_context(request)), "/me")
+
+
 def _render_page(
     request: WebRequest, length: Length, day: date | None, rejected: Form | None
 ) -> Response[str]:
@@ -64,6 +77,7 @@ def _render_page(
     # A refresh replaces only the live cards, so the check of the invoices would be wasted.
     has_bills = "x-refresh" not in request.headers
     supply = open_reader(context) if context.folder.has_contracts else None
+    summary = context.community.read().money.summarize(person.id) if person and has_bills else None
     return render(
         request,
         "member/overview.html",
@@ -80,6 +94,7 @@ def _render_page(
         form=rejected or (limits and build_form(context, limits)),
         gauges=limits and build_gauges(limits, view.totals if view else Totals()),
         invoices=_read_latest_invoices(context) if person and has_bills else [],
+        owed_cents=summary.owed_cents if summary else 0,
         bills=list_daily_bills(context)[:1] if has_bills and not person else [],
     )
 

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from gridpact.community.database.bank import State
 from gridpact.community.invoicing import Document
 from gridpact.community.views.documents import name_set_off
-from gridpact.community.views.money import DirectItem, Due, make_opening_reference
+from gridpact.community.views.money import DirectItem, Due
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -49,15 +49,6 @@ def describe_payment(snapshot: Snapshot, member: str, document: Document) -> Pay
     return PaymentState(label, tone, details, sum(state.transfer_cents for state in states))
 
 
-def sum_open(snapshot: Snapshot, member: str) -> tuple[int, int]:
-    """Return the open cents that a member owes and is owed, including invoices paid to sellers."""
-    own = {doc.reference for _, bill in snapshot.list_bills(member) for doc in bill.documents}
-    own.add(make_opening_reference(member))
-    amounts = [due.cents for due in snapshot.dues if due.item.reference in own]
-    amounts += [item.open_cents for name, item in snapshot.direct_items.items() if name in own]
-    return sum(max(cents, 0) for cents in amounts), sum(max(-cents, 0) for cents in amounts)
-
-
 def _describe_direct(item: DirectItem, document: Document) -> PaymentState:
     """Describe an invoice whose payment only the seller knows. It is never called overdue."""
     cents = item.open_cents if item.document.number == document.number else 0
@@ -89,13 +80,19 @@ def _describe_settled(snapshot: Snapshot, document: Document) -> PaymentState:
     if written_off:
         amount = _to_money(abs(sum(written_off)), document)
         return PaymentState(_SETTLED, "ok", [Message("{amount} was written off", amount=amount)])
-    if not days:
+    # Set-offs and amounts that were brought forward make the payment differ from the total.
+    paid_cents = sum(cents for entry, cents in entries if entry.state is State.BOOKED)
+    if not paid_cents:
         return PaymentState(_SETTLED, "ok", [name_set_off(document) or _SET_OFF])
-    if document.kind == "invoice":
-        detail = Message("Paid on {day}", day=max(days))
-        return PaymentState(Message("Paid", context="payment state"), "ok", [detail])
-    detail = Message("Paid to you on {day}", day=max(days))
-    return PaymentState(Message("Paid out", context="payment state"), "ok", [detail])
+    amount, day = _to_money(abs(paid_cents), document), max(days)
+    label = Message("Paid", context="payment state")
+    details = [Message("Paid on {day}: {amount}", day=day, amount=amount)]
+    if paid_cents < 0:
+        label = Message("Paid out", context="payment state")
+        details = [Message("Paid to you on {day}: {amount}", day=day, amount=amount)]
+    if abs(paid_cents) < abs(document.total_cents):
+        details.append(Message("The rest was set off against other amounts on your account"))
+    return PaymentState(label, "ok", details)
 
 
 def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due) -> PaymentState:

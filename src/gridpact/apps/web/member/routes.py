@@ -61,6 +61,7 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers += [contracts.show_contracts, contracts.save_instructions]
     if folder.community is not None:
         handlers += [invoices.list_invoices, invoices.show_invoice, invoices.send_document]
+        handlers.append(overview.edit_supplier_prices)
     else:
         handlers += [daily_bills.show_daily_bills, daily_bills.send_proof]
     errors: ExceptionHandlersMap = {NoMemberError: explain_missing_member}

@@ -18,6 +18,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.views.books.cash_flow import shift_month
 from gridpact.community.views.energy.types import Totals, sum_by_month
+from gridpact.community.views.summary.types import Saving
 
 _MEMBER_ROWS = 7
 _URGENCY = {"bad": 0, "ok": 1, "wait": 2}
@@ -43,6 +44,10 @@ def build_overview_route(board: TaskBoard) -> HTTPRouteHandler:
         sections = list(board.list_tasks(context.site.now_s()).values()) if is_ready else []
         shown_months = (first, last + timedelta(1)) if last < today else (previous, first)
         member_rows = list_rows(context, first, last)
+        money = snapshot.money
+        savings = money.sum_savings(first, last) or money.estimate_savings(
+            history.sum_members, first, last
+        )
         return render(
             request,
             "office/overview.html",
@@ -51,6 +56,8 @@ def build_overview_route(board: TaskBoard) -> HTTPRouteHandler:
             previous_month=previous,
             totals=totals.get(first, Totals()),
             previous=totals.get(previous, Totals()),
+            saving=sum(savings.values(), Saving()),
+            saver_count=len(savings),
             member_count=len(snapshot.members),
             member_rows=member_rows[:_MEMBER_ROWS],
             member_tabs=list_tabs(member_rows, {"month": f"{first:%Y-%m}"}),

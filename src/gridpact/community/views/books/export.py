@@ -23,6 +23,7 @@ from gridpact.community.views.books.statements import (
     compute_producer_statements,
 )
 from gridpact.community.views.books.tables import Table, mark_rehearsal, write_csv, write_workbook
+from gridpact.community.views.summary.service import MoneyView
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically, written_aside
 from gridpact.core.text.translation import Message, Translator
@@ -98,12 +99,13 @@ def list_files(
         "journal.csv": lambda: write_csv(list_sheets()[0], translator),
         "invoices.csv": lambda: write_csv(list_sheets()[1], translator),
     }
+    money = MoneyView(office)
     for account in accounts:
-        letter = compose_account_statement(records, account, today)
+        letter = compose_account_statement(records, money, account, today)
         name = name_file(year, account.member, account.name)
         files[f"accounts/{name}"] = partial(write_pdf, office, letter)
     for producer in compute_producer_statements(records, year):
-        letter = compose_producer_statement(records, producer, today)
+        letter = compose_producer_statement(records, money, producer, today)
         name = name_file(year, producer.member, producer.name)
         files[f"producers/{name}"] = partial(write_pdf, office, letter)
     for sales in compute_sales_statements(office, str(year)):

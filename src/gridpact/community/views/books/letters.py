@@ -8,16 +8,59 @@ from typing import TYPE_CHECKING
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.pdf import Letter, Transfer
 from gridpact.community.views.books.tables import Cell, Cents, Table
-from gridpact.core.text.translation import Energy, Message, Money, Translator
+from gridpact.core.text.formatting import get_price_unit
+from gridpact.core.text.translation import Energy, Message, Money, Translator, join_messages
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from gridpact.community.database.reminders import Reminder
     from gridpact.community.views.books.records import Records
     from gridpact.community.views.books.statements import AccountStatement, ProducerStatement
+    from gridpact.community.views.summary.service import MoneyView
+    from gridpact.community.views.summary.types import MoneySummary
 
 
-def compose_account_statement(records: Records, statement: AccountStatement, today: date) -> Letter:
+def describe_money(summary: MoneySummary, currency: str) -> list[Table | Message]:
+    """Return a member's money summary, followed by the prices that its saving assumes."""
+    saving, paid_cents = summary.saving, summary.paid_cents
+    rows: list[list[Cell]] = [
+        [Message("You owe today"), Cents(summary.owed_cents)],
+        [Message("You are owed today"), Cents(summary.credit_cents)],
+        [
+            Message("You received") if paid_cents < 0 else Message("You paid"),
+            Cents(abs(paid_cents)),
+        ],
+    ]
+    header = (labels.DESCRIPTION, labels.AMOUNT)
+    payments = Table(Message("Owed and paid"), header, rows)
+    if not saving.periods:
+        return [
+            payments,
+            Message("No invoiced period lies within these days, so there is no saving after fees."),
+        ]
+    rows = [
+        [Message("Saved on energy"), Cents(saving.energy_cents)],
+        [Message("Fees and other items"), Cents(-saving.fees_cents)],
+    ]
+    total = (Message("Saved after fees"), Cents(saving.cents))
+    return [
+        payments,
+        Table(Message("Your saving"), header, rows, total),
+        join_messages(" ", *saving.describe(get_price_unit(currency))),
+    ]
+
+
+def _describe_year(
+    records: Records, money: MoneyView, member: str, year: int
+) -> list[Table | Message]:
+    return describe_money(
+        money.summarize(member, date(year, 1, 1), date(year, 12, 31)), records.settings.currency
+    )
+
+
+def compose_account_statement(
+    records: Records, money: MoneyView, statement: AccountStatement, today: date
+) -> Letter:
     """Return a member's account statement with a running balance."""
     balance_cents, year = statement.opening_cents, statement.year
     rows: list[list[Cell]] = [[date(year, 1, 1), "", labels.OPENING, "", Cents(balance_cents)]]
@@ -37,11 +80,16 @@ def compose_account_statement(records: Records, statement: AccountStatement, tod
         summary = Message("On {day}, your account was settled.", day=end)
     title = Message("Account statement {year}", year=str(year))
     table = Table(Message("Documents and payments"), header, rows, total)
-    return Letter(title, today, records.parties[statement.member], [table, summary])
+    parts: list[Table | Message] = [
+        table,
+        summary,
+        *_describe_year(records, money, statement.member, year),
+    ]
+    return Letter(title, today, records.parties[statement.member], parts)
 
 
 def compose_producer_statement(
-    records: Records, statement: ProducerStatement, today: date
+    records: Records, money: MoneyView, statement: ProducerStatement, today: date
 ) -> Letter:
     """Return a producer's annual statement."""
     translator = Translator(records.settings.language, records.settings.country)
@@ -77,6 +125,7 @@ def compose_producer_statement(
             "Credit notes count in the year of their date, and payouts in the year in which the "
             "bank booked them. Cancellations are negative. This statement is not an invoice."
         ),
+        *_describe_year(records, money, statement.member, statement.year),
     ]
     title = Message("Annual statement of your feed-in {year}", year=str(statement.year))
     return Letter(title, today, records.parties[statement.member], parts)

@@ -1,4 +1,4 @@
-"""A member's savings from the energy that it exchanges in the community."""
+"""A member's saving on the energy that it exchanges in the community, before any fees."""
 
 from __future__ import annotations
 
@@ -12,9 +12,17 @@ from gridpact.ledger.supply.bills import parse_contract
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
+    from datetime import date
 
     from gridpact.community.settings import Settings
     from gridpact.core.model import BillLine
+
+
+def get_sales_rate(settings: Settings, member_vat: str, day: date) -> int:
+    """Return the VAT on a member's sales in permille, or raise InputError if there is no rate."""
+    # A seller's line does not name the buyer of a contract, who is usually a household.
+    buyer = DEFAULT_STATUS if settings.has_contracts else get_status_on(settings.vat, day)
+    return settings.general_profile.get_vat(member_vat, buyer, day, settings.language).rate_permille
 
 
 def gain_nano(
@@ -23,7 +31,9 @@ def gain_nano(
     member_vat: str,
     sellers_vat: Mapping[str, str] | None = None,
 ) -> int:
-    """Return a member's gain from the community in lower costs or higher revenue, with VAT.
+    """Return a member's gain by the community's present comparison prices and VAT statuses.
+
+    `MoneyView.estimate_saving` applies a member's own prices and the invoiced VAT to it.
 
     Args:
         sellers_vat: VAT status by member, for purchases by contract.
@@ -35,24 +45,18 @@ def gain_nano(
     gain = 0
     for line in lines:
         purpose, item = classify_line(line) or (None, None)
-        if item in {None, "grid-energy", "network-fee"}:  # the comparison prices include these
+        if item != "energy":
             continue
         day, sold = get_day(line), purpose == "self_billed"
-        rate_permille = elsewhere_nano = 0
-        if item != "penalty":
-            other = get_status_on(settings.vat, day)
-            if seller := parse_contract(line).partition(".")[0]:
-                # A seller's line does not name the buyer, who is usually a household.
-                other = DEFAULT_STATUS if sold else (sellers_vat or {})[seller]
-            statuses = (member_vat, other) if sold else (other, member_vat)
-            vat = settings.general_profile.get_vat(*statuses, day, settings.language)
-            rate_permille = vat.rate_permille
-        if item == "energy":
-            price = settings.get_comparison(day).get_price(delivered=sold)
-            elsewhere_nano = money_nano(price, get_energy_wh(line))
+        price = settings.get_comparison(day).get_price(delivered=sold)
+        elsewhere_nano = money_nano(price, get_energy_wh(line))
         # The feed-in tariff is without VAT like the ledger's amounts; retail prices include it.
-        net_nano = line.amount_nano - elsewhere_nano if sold else line.amount_nano
-        gain += floor_divide(net_nano * (1000 + rate_permille), 1000)
-        if not sold:
-            gain += elsewhere_nano
+        if sold:
+            rate_permille = get_sales_rate(settings, member_vat, day)
+            gain += floor_divide((line.amount_nano - elsewhere_nano) * (1000 + rate_permille), 1000)
+            continue
+        seller = parse_contract(line).partition(".")[0]
+        status = (sellers_vat or {})[seller] if seller else get_status_on(settings.vat, day)
+        vat = settings.general_profile.get_vat(status, member_vat, day, settings.language)
+        gain += elsewhere_nano + floor_divide(line.amount_nano * (1000 + vat.rate_permille), 1000)
     return gain

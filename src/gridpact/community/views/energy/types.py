@@ -31,7 +31,7 @@ class Totals(Struct, frozen=True, gc=False):
     fees_nano: int = 0
     """Network and handling fees, penalties and premiums; + = the member pays."""
     saved_nano: int = 0
-    """Gain against the retail price and the feed-in tariff; with VAT if there is an office."""
+    """Gain against the retail price and the feed-in tariff. An office's pages use `MoneyView`."""
     grid_co2_ug: int = 0
     """CO2 that `bought_wh` would have caused if drawn from the grid; 0 if the factor is unknown."""
     traced_wh: int = 0

@@ -36,7 +36,7 @@ def client(folder, tmp_path_factory):
 def test_the_last_day_has_its_split_savings_and_carbon(client):
     text = words_of(client.get("/me"))
     assert "You used on 1 December 2026 24.0 kWh 33% local" in text
-    assert "You saved €1.20 From neighbours 33% CO₂ if from grid 1.6 kg" in text
+    assert "You saved €1.20 before fees From neighbours 33% CO₂ if from grid 1.6 kg" in text
     assert "Neighbours 8.0 kWh Grid 16.0 kWh" in text
     assert "a comparison, not a saving" in text
     assert "Your price limits" not in text
@@ -51,9 +51,15 @@ def test_the_best_time_is_when_neighbours_have_power(client):
 @pytest.mark.parametrize(
     ("query", "heading", "saved", "earlier", "later"),
     [
-        ("day=2026-11-03", "3 November 2026", "€1.20", "day&amp;day=2026-11-02", "2026-11-04"),
-        ("period=month&day=2026-11-03", "November 2026", "€36.00", None, "2026-12-01"),
-        ("period=year", "2026", "€37.20", None, None),
+        (
+            "day=2026-11-03",
+            "3 November 2026",
+            "€1.20 before",
+            "day&amp;day=2026-11-02",
+            "2026-11-04",
+        ),
+        ("period=month&day=2026-11-03", "November 2026", "€36.00 after", None, "2026-12-01"),
+        ("period=year", "2026", "€36.00 after", None, None),
     ],
 )
 def test_a_period_sums_its_days_and_links_to_its_neighbours(
@@ -85,7 +91,7 @@ def test_a_producer_sees_its_feed_in_and_no_other_member(client):
     switch_member(client, "m2")
     page = client.get("/me")
     switch_member(client, "m1")
-    assert "You saved €0.16 To neighbours 50% CO₂ if from grid 1.6 kg" in words_of(page)
+    assert "You saved €0.16 before fees To neighbours 50% CO₂ if from grid 1.6 kg" in words_of(page)
     assert "Best time" not in page.text
     assert "Ada" not in page.text
 

@@ -114,7 +114,7 @@ def test_a_replacement_asks_only_for_the_rest(office):
 
 def test_a_smaller_replacement_of_a_paid_credit_note_asks_for_the_difference(office):
     pay(office, "2026-0002", "-24,00")
-    assert describe(office, 2, "m2") == "Paid out: Paid to you on 10 December 2026"
+    assert describe(office, 2, "m2") == "Paid out: Paid to you on 10 December 2026: €24.00"
     reissue(office, "2026-0002", "5")
     assert describe(office, 4, "m2") == "Open: €12.00 due on 17 December 2026"
 

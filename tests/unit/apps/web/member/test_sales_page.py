@@ -10,12 +10,11 @@ from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.office.reports.gains import sum_gains
 from gridpact.community.actions import contract_steps as actions
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.office import KEY
 from gridpact.community.payments.cash import record_cash_payment
-from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.summary.service import MoneyView
 from gridpact.node.signer.keyfile import unlock
 
 __all__ = ["market"]
@@ -100,5 +99,5 @@ def test_the_office_sees_the_money_that_it_holds(market):
 
 def test_a_sellers_gain_compares_its_invoices_with_the_feed_in_price(market):
     price_micro = market.settings.get_comparison(TODAY).get_price(delivered=True)
-    gains = sum_gains(issued_documents(market), market.settings)["2026-11"]
-    assert gains["m1"] == 144 - 24 * price_micro // 10_000
+    summary = MoneyView(market).summarize("m1")
+    assert (summary.saved_cents, summary.credit_cents) == (144 - 24 * price_micro // 10_000, 144)

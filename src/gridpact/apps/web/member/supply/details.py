@@ -28,6 +28,7 @@ from gridpact.community.views.contracts.queries import (
     render_contract,
 )
 from gridpact.community.views.contracts.savings import DAYS_MIN
+from gridpact.community.views.money import read_supplier_prices
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT, QUANTITY_MAX
 from gridpact.ledger.supply.terms import compute_earliest_end, compute_earliest_price_change
@@ -215,7 +216,9 @@ def _render_page(request: WebRequest, contract_id: str, form: Form) -> Response[
         ],
         estimates=list_estimates(reader, row) if contract in reader.offers else [],
         days_min=DAYS_MIN,
-        comparison=reader.office.settings.get_comparison(max(row.first_day, reader.today)),
+        comparison=read_supplier_prices(reader.office.folder)[get_context(request).member].apply(
+            reader.office.settings.get_comparison(max(row.first_day, reader.today))
+        ),
         clauses=list_clauses(terms.clauses),
         has_pdf=_has_pdf(reader, contract),
         can_mail=_can_mail(reader, contract),

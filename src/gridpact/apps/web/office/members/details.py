@@ -8,17 +8,18 @@ from datetime import date
 from functools import partial
 from typing import Any
 
-from litestar import Response, get
+from litestar import Response, get, route
 from litestar.params import FromPath
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.office.members.access import can_mail
 from gridpact.apps.web.office.members.instructions import fill_instructions, has_agents
 from gridpact.apps.web.office.members.labels import describe_value
-from gridpact.apps.web.office.members.lookup import find_member
+from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.members.rows import read_standings
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.supplier_form import handle_supplier_form
 from gridpact.community.membership.applications import find_approved
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.labels import KINDS, STATES
@@ -71,6 +72,7 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
         years=years,
         months=months,
         total=add_totals(months.values()),
+        summary=snapshot.money.summarize(member_id, date(year, 1, 1), date(year, 12, 31)),
         chart=_draw_months(context.translator, year, months) if months else None,
         statement=compute_account_statements(own_records, year).get(member_id),
         kinds=_KINDS,
@@ -85,6 +87,12 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
         can_mail=can_mail(context, member.party),
         limits=describe(fill_instructions(office, person).values) if has_agents(office) else None,
     )
+
+
+@route("/members/{member_id:str}/supplier", http_method=["GET", "POST"], sync_to_thread=True)
+def edit_supplier_prices(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
+    """Show or save the prices with which a member's savings are compared."""
+    return handle_supplier_form(request, find_member(request, member_id)[1], f"{PATH}/{member_id}")
 
 
 def _describe_fields(fields: Mapping[str, str], currency: str) -> dict[str, object]:

@@ -12,7 +12,7 @@ from gridpact.apps.web.office.members import (
     personal_data,
     table_upload,
 )
-from gridpact.apps.web.office.members.details import show_member
+from gridpact.apps.web.office.members.details import edit_supplier_prices, show_member
 from gridpact.apps.web.office.members.listing import list_members
 from gridpact.apps.web.site import Part
 
@@ -22,4 +22,4 @@ _MODULES = (access, applications, editing, instructions, keys, personal_data, ta
 def build_part(_: Community) -> Part:
     """Return the section's routes, relative to `/office`."""
     handlers = (handler for module in _MODULES for handler in module.HANDLERS)
-    return Part([list_members, show_member, *handlers])
+    return Part([list_members, show_member, edit_supplier_prices, *handlers])

@@ -56,7 +56,8 @@ def download_account(
     if year not in YEARS or member not in finances.records.parties:
         raise NotFoundException
     statement = compute_account_statements(finances.records, year)[member]
-    letter = compose_account_statement(finances.records, statement, finances.today)
+    money = get_context(request).community.read().money
+    letter = compose_account_statement(finances.records, money, statement, finances.today)
     pdf = write_pdf(finances.office, letter)
     return download(pdf, name_file(year, member, statement.name), _MEDIA_TYPES[".pdf"])
 

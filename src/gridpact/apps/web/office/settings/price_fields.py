@@ -11,9 +11,9 @@ from typing import get_args
 from gridpact.apps.web.office.settings.community_fields import DAYS
 from gridpact.apps.web.office.settings.controls import Choice, Choices, Day, Number, Text
 from gridpact.apps.web.office.settings.fields import Dating, Field, Group
-from gridpact.apps.web.templating import get_price_unit
 from gridpact.community.invoicing.tax_profile import TaxProfile
 from gridpact.community.views.market import Weekday
+from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message, Translator
 from gridpact.ledger.supply.types import NOTICE_DAYS_MAX
 

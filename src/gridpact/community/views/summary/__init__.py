@@ -1,0 +1,1 @@
+"""A member's money in one summary: owed, paid and saved."""

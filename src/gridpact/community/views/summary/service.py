@@ -1,0 +1,245 @@
+"""The one source of what members owe, have paid and have saved."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+from datetime import date
+from fractions import Fraction
+from functools import cache, cached_property, partial
+from itertools import groupby
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.bank import State
+from gridpact.community.database.supplier_prices import read_supplier_prices
+from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.membership.directory import read_people
+from gridpact.community.payments.balances import dues, entries_of, read_owners
+from gridpact.community.payments.direct import DirectItem, read_direct_items
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.energy.savings import get_sales_rate
+from gridpact.community.views.summary.documents import (
+    Comparer,
+    Supply,
+    round_cents,
+    sum_corrected_vat_cents,
+)
+from gridpact.community.views.summary.types import MoneySummary, Saving
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+from gridpact.core.units import PERMILLE
+from gridpact.energy.tables.calendar import days_between
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping
+
+    from gridpact.community.invoicing.types import Document
+    from gridpact.community.office import Office
+    from gridpact.community.tariffs.prices import Comparison
+    from gridpact.community.views.energy.types import Totals
+
+
+class MoneyView:
+    """Summarizes the members' money at one moment, and computes each part only once.
+
+    A saving after fees comes from the valid documents, so a correction counts in the period of the
+    document that bills it. Ranges include both ends.
+    """
+
+    def __init__(self, office: Office) -> None:
+        self._office = office
+        self.supplier_prices = read_supplier_prices(office.folder)
+        self._compared: dict[tuple[str, str], tuple[Saving, list[Supply]]] = {}
+        self._list_prices = cache(self._find_prices)
+        self.sum_savings = cache(self._sum_savings)
+        """Returns the saving after fees of each member that has a document within a range."""
+
+    def summarize(self, member: str, first: date = date.min, last: date = date.max) -> MoneySummary:
+        """Return a member's summary of a range of days; raise InputError if it is reversed."""
+        if last < first:
+            text = Message("The last day is before the first, {day}. Swap them.", day=first)
+            raise InputError([Problem(str(last), text)])
+        open_cents, payments = (amounts.get(member, ()) for amounts in (self._open, self._payments))
+        return MoneySummary(
+            member,
+            owed_cents=sum(cents for _, cents in open_cents if cents > 0),
+            credit_cents=-sum(cents for _, cents in open_cents if cents < 0),
+            paid_cents=sum(cents for day, cents in payments if first <= day <= last),
+            saving=self.sum_saving(member, first, last),
+        )
+
+    def sum_saving(self, member: str, first: date, last: date) -> Saving:
+        """Return a member's saving after fees in the invoiced periods within a range."""
+        savings = (
+            self._compare(member, document, is_sale)[0]
+            for document, is_sale in self._documents.get(member, ())
+            if first <= document.first_day and document.last_day <= last
+        )
+        return sum(savings, Saving())
+
+    def estimate_saving(self, member: str, days: Mapping[date, Totals]) -> Saving:
+        """Return a member's saving before fees on any days, with their VAT as it was invoiced."""
+        invoiced = [
+            supply
+            for document, is_sale in self._documents.get(member, ())
+            if document.last_day >= min(days, default=date.max)  # Later ones may correct the days.
+            for supply in self._compare(member, document, is_sale)[1]
+        ]
+        saved_nano: Fraction | int = 0
+        retail, feed_in = set(), set()
+        for day, totals in days.items():
+            supplies = [row for row in invoiced if row.first_day <= day <= row.last_day]
+            day_nano, bought, sold = self._compare_day(member, day, totals, supplies)
+            saved_nano += day_nano
+            if totals.bought_wh:
+                retail.add(bought.retail)
+            if totals.sold_wh:
+                feed_in.add(sold.feed_in)
+        return Saving(round_cents(saved_nano), 0, frozenset(), *map(frozenset, (retail, feed_in)))
+
+    def estimate_savings(
+        self, sum_members: Callable[[date, date], dict[str, Totals]], first: date, last: date
+    ) -> dict[str, Saving]:
+        """Return the saving before fees of each member that has energy within a month.
+
+        Args:
+            sum_members: the method of that name of the history.
+        """
+        parts: dict[str, dict[date, Totals]] = defaultdict(dict)
+        for start, end, _ in self._list_prices(first, last):
+            for member, totals in sum_members(start, end).items():
+                parts[member][start] = totals
+        return {member: self.estimate_saving(member, days) for member, days in parts.items()}
+
+    @cached_property
+    def periods(self) -> list[tuple[date, date]]:
+        """The first and last day of each period that has a valid document, the latest first."""
+        documents = (document for own in self._documents.values() for document, _ in own)
+        return sorted({(item.first_day, item.last_day) for item in documents}, reverse=True)
+
+    def _sum_savings(self, first: date, last: date) -> dict[str, Saving]:
+        savings = ((member, self.sum_saving(member, first, last)) for member in self._documents)
+        return {member: saving for member, saving in savings if saving.periods}
+
+    def _compare(
+        self, member: str, document: Document, is_sale: bool
+    ) -> tuple[Saving, list[Supply]]:
+        if known := self._compared.get((member, document.number)):
+            return known
+        comparer = Comparer(
+            self._list_prices, self.supplier_prices[member], partial(self._get_sales_rate, member)
+        )
+        saving, supplies = comparer.compare(document, is_sale=is_sale)
+        if is_sale and any(line.type == "vat-correction" for line in document.lines):
+            earlier = [
+                supply
+                for other, is_sold in self._documents[member]
+                if is_sold and other.last_day < document.first_day
+                if other.buyer.id == document.buyer.id
+                for supply in self._compare(member, other, is_sold)[1]
+            ]
+            rows = [supply for supply in supplies if not supply.energy_wh]
+            fees_cents = saving.fees_cents + sum_corrected_vat_cents(rows, earlier)
+            saving = replace(saving, fees_cents=fees_cents)
+        self._compared[member, document.number] = saving, supplies
+        return saving, supplies
+
+    def _compare_day(
+        self, member: str, day: date, totals: Totals, supplies: list[Supply]
+    ) -> tuple[Fraction | int, Comparison, Comparison]:
+        """Return a day's saving before fees, and the prices for its purchases and its sales."""
+        ((_, _, common),) = self._list_prices(day, day)
+        own = self.supplier_prices[member].apply(common)
+        if not supplies:  # The history has compared the day with the community's prices.
+            saved_nano = totals.saved_nano + totals.bought_wh * (own.retail - common.retail)
+            if lost_nano := totals.sold_wh * (own.feed_in - common.feed_in):
+                saved_nano -= lost_nano * (PERMILLE + self._get_sales_rate(member, day)) // PERMILLE
+            return saved_nano, own, own
+        (bought, buyer_vat), (sold, seller_vat) = (
+            _average([row for row in supplies if row.is_sale == is_sale], own)
+            for is_sale in (False, True)
+        )
+        elsewhere_nano = totals.bought_wh * bought.get_price(delivered=False)
+        sales_nano = totals.earned_nano - totals.sold_wh * sold.feed_in
+        return elsewhere_nano - totals.paid_nano * buyer_vat + sales_nano * seller_vat, bought, sold
+
+    def _get_sales_rate(self, member: str, day: date) -> int:
+        try:
+            return get_sales_rate(self._office.settings, self._statuses[member], day)
+        except InputError:  # `close` reports the missing tax rate.
+            return 0
+
+    def _find_prices(self, first: date, last: date) -> list[tuple[date, date, Comparison]]:
+        settings, runs = self._office.settings, []
+
+        def get_prices(day: date) -> Comparison:
+            try:
+                return settings.get_comparison(day)
+            except InputError:  # `close` reports the missing tax rate.
+                return settings.prices.get_comparison(day)
+
+        for prices, group in groupby(days_between(first, last), get_prices):
+            days = list(group)
+            runs.append((days[0], days[-1], prices))
+        return runs
+
+    @cached_property
+    def _statuses(self) -> dict[str, str]:
+        return {person.id: person.member.vat for person in read_people(self._office.folder)}
+
+    @cached_property
+    def _documents(self) -> dict[str, list[tuple[Document, bool]]]:
+        """The valid documents by member, each with whether that member is its seller."""
+        issued, documents = issued_documents(self._office), defaultdict(list)
+        cancelled = {document.cancels for _, _, document in issued}
+        for _, member, document in issued:
+            if not document.cancels and document.number not in cancelled:
+                documents[member].append((document, document.kind == "self_billed"))
+                if document.organiser:
+                    documents[parse_issuer(document.number)].append((document, True))
+        return dict(documents)
+
+    @cached_property
+    def _open(self) -> dict[str, list[tuple[date, int]]]:
+        """The open cents by member, with their due dates."""
+        own = ((due.item.reference, due.item.due, due.cents) for due in dues(self._office))
+        direct = ((item, item.document.due, item.open_cents) for item in self._direct_items)
+        return self._group(own, direct)
+
+    @cached_property
+    def _payments(self) -> dict[str, list[tuple[date, int]]]:
+        """The paid cents by member, with their days."""
+        entries = (item for item in entries_of(self._office).values() if item.state is State.BOOKED)
+        own = (
+            (name, item.row.day, cents) for item in entries for name, cents in item.payment.parts
+        )
+        direct = (
+            (item, item.marked, item.paid_cents) for item in self._direct_items if item.marked
+        )
+        return self._group(own, direct)
+
+    @cached_property
+    def _direct_items(self) -> list[DirectItem]:
+        return list(read_direct_items(self._office).values())
+
+    def _group(
+        self, own: Iterator[tuple[str, date, int]], direct: Iterator[tuple[DirectItem, date, int]]
+    ) -> dict[str, list[tuple[date, int]]]:
+        """Sort amounts by member. A direct invoice also counts for its seller, in reverse."""
+        owners, amounts = read_owners(self._office), defaultdict(list)
+        for reference, day, cents in own:
+            amounts[owners[reference]].append((day, cents))
+        for item, day, cents in direct:
+            amounts[owners[item.document.reference]].append((day, cents))
+            amounts[parse_issuer(item.document.number)].append((day, -cents))
+        return dict(amounts)
+
+
+def _average(supplies: list[Supply], default: Comparison) -> tuple[Comparison, Fraction]:
+    """Return the prices of a day's invoiced supplies, and their mean ratio of gross to net."""
+    if not supplies:
+        return default, Fraction(1)
+    net_cents = sum(row.net_cents for row in supplies)
+    vat = sum(row.net_cents * row.rate_permille for row in supplies)
+    rate = Fraction(vat, net_cents) if net_cents else Fraction(supplies[0].rate_permille)
+    return supplies[0].prices, 1 + rate / PERMILLE

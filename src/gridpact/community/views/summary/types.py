@@ -1,0 +1,91 @@
+"""The figures of a money summary, and the sentences that name their comparison prices."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import TYPE_CHECKING
+
+from gridpact.community.tariffs.prices import cents_text
+from gridpact.core.text.translation import Message, join_messages
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+    from datetime import date
+
+
+@dataclass(frozen=True, slots=True)
+class Saving:
+    """A gain against buying and selling the same energy without the community, with VAT."""
+
+    energy_cents: int = 0
+    """The gain on the energy alone; negative for a loss."""
+    fees_cents: int = 0
+    """Fees and all other items that exist only in the community; positive if the member pays."""
+    periods: frozenset[tuple[date, date]] = frozenset()
+    """First and last day of each invoiced period. Without any, the fees are not known."""
+    retail_micro_per_kwh: frozenset[int] = frozenset()
+    """The prices that the bought energy was compared with."""
+    feed_in_micro_per_kwh: frozenset[int] = frozenset()
+
+    @property
+    def cents(self) -> int:
+        """The saving after all known fees."""
+        return self.energy_cents - self.fees_cents
+
+    @property
+    def basis(self) -> Message:
+        """The words that belong beside the amount."""
+        return Message("after fees") if self.periods else Message("before fees")
+
+    def __add__(self, other: Saving) -> Saving:
+        return Saving(
+            self.energy_cents + other.energy_cents,
+            self.fees_cents + other.fees_cents,
+            self.periods | other.periods,
+            self.retail_micro_per_kwh | other.retail_micro_per_kwh,
+            self.feed_in_micro_per_kwh | other.feed_in_micro_per_kwh,
+        )
+
+    def describe(self, unit: str) -> list[Message]:
+        """Name the invoiced days and the comparison prices, in a unit such as `ct/kWh`."""
+        notes = []
+        if self.periods:
+            first, last = min(self.periods)[0], max(self.periods)[1]
+            notes.append(Message("Invoiced for {first} to {last}.", first=first, last=last))
+        if prices := self.retail_micro_per_kwh:
+            price = _name_prices(prices, unit)
+            notes.append(
+                Message("Compared with {price} from a supplier, with all charges.", price=price)
+            )
+        if prices := self.feed_in_micro_per_kwh:
+            price = _name_prices(prices, unit)
+            notes.append(Message("Compared with {price} for feed-in, without VAT.", price=price))
+        return notes
+
+
+@dataclass(frozen=True, slots=True)
+class MoneySummary:
+    """A member's money in a range of days. Invoices between members count like all others."""
+
+    member: str
+    owed_cents: int
+    """The open amounts that the member owes today, whatever the range is."""
+    credit_cents: int
+    """The open amounts that the member is owed today."""
+    paid_cents: int
+    """Payments booked in the range, less payouts, refunds and returned debits."""
+    saving: Saving
+    """The saving in the invoiced periods that lie wholly within the range."""
+
+    @property
+    def saved_cents(self) -> int:
+        """The saving after fees."""
+        return self.saving.cents
+
+
+def _name_prices(prices: Collection[int], unit: str) -> Message:
+    low, high = (Decimal(cents_text(price)) for price in (min(prices), max(prices)))
+    if low == high:
+        return join_messages(" ", low, unit)
+    return Message("{low} to {high} {unit}", low=low, high=high, unit=unit)
