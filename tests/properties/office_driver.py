@@ -99,7 +99,6 @@ class Sequence:
     """One community, its model, and a treasurer who follows the messages."""
 
     steps = 14
-    options = ""
 
     def __init__(self, seed, home, counts):
         self.rng = rng = Random(seed)
@@ -527,6 +526,10 @@ class Sequence:
         amounts = Counter()
         for document in self.list_booked():
             amounts[document["reference"]] += self.sum_owed(document)
+            # Netting moves an amount between two references, and a replacement keeps that.
+            if document.get("set_off") and not (document["cancels"] or document["replaces"]):
+                sign = 1 if document["kind"] == "invoice" else -1
+                amounts[document["reference"]] -= sign * document["set_off"]["cents"]
         for entry in filter(is_counted, self.entries):
             for transaction in entry.transactions:
                 amounts.subtract(transaction.parts)
@@ -615,9 +618,7 @@ class Sequence:
         for references in self.group_by_account().values():
             amounts = [shown[name] for name in references]
             assert sum(amounts) == sum(booked[name] for name in references), "totals differ"
-            # Netting books a part of a credit note on an invoice, which the model does not follow.
-            if "netting" not in self.options:
-                assert all(0 <= shown[n] * booked[n] <= booked[n] ** 2 for n in references)
+            assert all(0 <= shown[name] * booked[name] <= booked[name] ** 2 for name in references)
             if self.is_at_rest(references):
                 invoiced = [shown[name] for name in references if kinds[name] == "invoice"] or [0]
                 assert not min(invoiced) < 0 < max(invoiced), "unpaid and overpaid at once"

@@ -3,7 +3,7 @@
 from collections import Counter
 
 import pytest
-from tests.properties.office_correction_driver import KINDS, SharingMistakes
+from tests.properties.office_correction_driver import KINDS, SharingMistakes, TradingMistakes
 from tests.properties.office_driver import run_sequence
 from tests.support.searches import seeds
 
@@ -15,6 +15,11 @@ from gridpact.community.periods.office_rows import OfficeRows
 @pytest.mark.parametrize("kind", KINDS)
 def test_invoiced_totals_follow_the_final_facts(kind, seed):
     run_sequence(seed, Counter(), kind)
+
+
+def test_a_handover_in_a_market_is_completed_after_a_kill():
+    """Seed 259 kills the command between the new memberships and the move of the readings."""
+    run_sequence(259, Counter(), TradingMistakes)
 
 
 @pytest.mark.parametrize(

@@ -41,16 +41,21 @@ def find_stale_days(
     office: Office, people: Sequence[Person], last_day: date = date.max
 ) -> dict[date, list[str]]:
     """Return the stale days up to `last_day`, each with the members whose readings it lacks."""
-    # A market's changed days are billed again before closing.
-    days = [day for day in office.open_days() if day <= last_day and office.is_shared(day)]
+    days = [day for day in office.open_days() if day <= last_day]
     if not days:
         return {}
     # Closing asks for its preview and again for the issue, and each time would take as long as
     # settling all open days did.
     inputs, latest = (days, list(people), office.settings), office.entries.results.get("stale")
     if latest is None or latest[0] != inputs:
-        tasks, stale = settling(office, people, days, {})
-        _, changed_days = simulate(office, [*plan_enrolment(office, people), *tasks])
+        tasks, waiting = settling(office, people, days, {})
+        # A market's changed days are billed again before closing, but only with the readings that
+        # are stored under their holders. An interrupted handover leaves them with the former one.
+        moved = (task.body.day for task in tasks if isinstance(task.body, ReportDay))
+        changed_days = {day for day in map(date.fromisoformat, moved) if not office.is_shared(day)}
+        if any(map(office.is_shared, days)):
+            changed_days |= simulate(office, [*plan_enrolment(office, people), *tasks])[1]
+        stale = {day: names for day, names in waiting.items() if office.is_shared(day)}
         latest = office.entries.results["stale"] = inputs, {day: [] for day in changed_days} | stale
     return dict(latest[1])
 
