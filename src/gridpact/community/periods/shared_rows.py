@@ -56,12 +56,16 @@ def sum_shared_rows(
     prices = Counter((first, window, points) for first, _, _, window, points in groups)
     rows = []
     for (first, last, price_micro, window, points), parts in sorted(groups.items(), reverse=True):
-        names = (translator.render(ENERGY_LINES[kind]), labels.get(window, window), points)
-        text = ", ".join(filter(None, names))
+        span, days_text = (first, last), ""
+        if prices[first, window, points] > 1:  # The price has changed, so each row names its days.
+            span = min(parts), max(parts)
+            days_text = translator.format_period(*span) if first in spans else ""
+        label = labels.get(window, window)
+        text = ", ".join(
+            filter(None, (translator.render(ENERGY_LINES[kind]), label, days_text, points))
+        )
         if first not in spans:
             text = translator.gettext("Correction: {description}", description=text)
-        # If the price has changed, each row names the days on which it applied.
-        span = (min(parts), max(parts)) if prices[first, window, points] > 1 else (first, last)
         if energy_wh := sum(parts.values()):
             rows.append(Row(text, energy_wh, price_micro, *span, vat=get_vat(first)))
     return rows

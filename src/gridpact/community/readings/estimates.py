@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.contract_parties import restrict_to_contracts
+from gridpact.community.membership.contract_parties import list_contracts, restrict_to_contracts
 from gridpact.community.membership.terms import point_id
 from gridpact.energy.metering.substitutes import mend
 from gridpact.energy.tables.calendar import day_bounds, parse_zone, slots_of_days, wall_clock
@@ -61,7 +61,7 @@ def with_estimates(
     slots = list(_list_day_slots(available, days, zone))
     span = _Span(days, wall_clock(slots, zone), [0, *accumulate(map(len, slots))])
     filled = dict(energies)
-    parties = restrict_to_contracts(office, people) if office.settings.has_contracts else ()
+    parties = restrict_to_contracts(office, people) if list_contracts(office) else ()
     contracted = {person.id: person.member.holdings for person in parties}
     for person in people:
         readings = {
