@@ -363,7 +363,8 @@ def send_bad_request(server, route, rng):
         values.update(dict.fromkeys(values if chance < 0.3 else [name], value))
     user, url = rng.choice(server.list_users(route)), f"{'/'.join(segments)}?{urlencode(query)}"
     headers = {"accept-language": rng.choice(["de", "en"])}
-    server.send(user, route.method, url, headers, data=fields or None)
+    # A long value in every field would exceed the longest address that the client sends.
+    server.send(user, route.method, url[:60_000], headers, data=fields or None)
 
 
 def check_denied_requests(server):
