@@ -551,6 +551,9 @@ class Sequence:
         assert list(by_number) == sorted(numbers), "numbers have a gap"
         assert {number: by_number[number] for number in self.documents} == self.documents
         assert {path.stem for path in self.folder.glob("documents/*/*.pdf")} == set(by_number)
+        for number in by_number.keys() - self.documents.keys():
+            if by_number[number]["cancels"]:  # A cancellation undoes a write-off.
+                self.written_off.pop(by_number[number]["reference"], None)
         self.documents = by_number
 
     def check_energy(self, last_day):

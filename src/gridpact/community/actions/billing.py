@@ -6,7 +6,11 @@ from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.actions.issuance.cancellation import cancel, find_document
+from gridpact.community.actions.issuance.cancellation import (
+    cancel,
+    find_document,
+    list_write_off_labels,
+)
 from gridpact.community.actions.issuance.close import close, preview
 from gridpact.community.actions.issuance.period_facts import check_facts
 from gridpact.community.actions.types import (
@@ -152,7 +156,14 @@ class CancelDocument(Action[None, Cancellation]):
             for amount in (Money(abs(due.cents) * NANO_PER_CENT, document.currency),)
             for file in (due.file or "FILE",)
         )
-        return Plan(None, list_findings("in_bank_file", Level.WARNING, texts), member=bill.member)
+        findings = list_findings("in_bank_file", Level.WARNING, texts)
+        if list_write_off_labels(office, document.reference):
+            text = Message(
+                "Cancelling undoes the write-off on this document. If the replacement will not be "
+                "paid either, write that off."
+            )
+            findings.append(Finding("write_off_undone", Level.WARNING, text))
+        return Plan(None, findings, member=bill.member)
 
     def apply(self, session: Session, preview: None) -> Outcome[Cancellation]:
         """Issue the cancellation."""

@@ -19,7 +19,10 @@ from tests.support.sepa_office import (
 
 from gridpact import Community
 from gridpact.community.actions import bookings
+from gridpact.community.actions.billing import CancelDocument
 from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.opening_balances import SetOpeningBalances
 from gridpact.community.actions.payments import CreateBankFiles, WriteOff
 from gridpact.community.actions.reminders import Remind
@@ -200,6 +203,34 @@ def test_a_write_off_takes_back_its_vat_until_it_is_undone(close_june):
     undone = compute_result(records := read_records(office), 2026)
     assert (undone.vat, undone.result_cents) == (before.vat, before.result_cents)
     assert list_bookings(records, LATE, LATE) == []
+
+
+def test_a_cancellation_undoes_a_write_off(close_june):
+    office = close_june(vat='"standard"', fee_per_month=9.04)
+    invoice, before = list_documents(office, BEN)[0], compute_result(read_records(office), 2026)
+    write_off(office, invoice)
+    findings = CancelDocument(invoice.number).plan(office, LATE).findings
+    assert [finding.code for finding in findings] == ["write_off_undone"]
+    cancel(office, invoice.number, key := unlock(office.folder / KEY), LATE)
+    assert not any(list_open(office, BEN))
+    close(office, "2026-06", key, LATE)
+    after = compute_result(read_records(office), 2026)
+    assert (list_open(office, BEN), after.vat) == ([1200], before.vat)
+
+
+def test_a_row_without_vat_is_no_exempt_sale(close_june):
+    office = close_june(vat='"standard"')
+    Community(office.folder).apply(AddManualRow(BEN, 350, "Bank fee", has_vat=False))
+    close_month(office := Office.open(office.folder), 7)
+    records = read_records(office)
+    sales = {
+        row.category: row.net_cents
+        for row in compute_result(records, 2026).vat
+        if row.side == "sales"
+    }
+    assert (sales.keys(), sales["O"]) == ({"S", "O"}, 350)
+    amounts = [item.amount for item in list_bookings(records, date(2026, 1, 1), LATE)]
+    assert (-350, 0, "", 0) in amounts
 
 
 def test_a_member_whose_debt_was_written_off_gets_no_refund_for_it(close_june):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 from sqlite3 import Connection
 from typing import TYPE_CHECKING
@@ -12,6 +12,7 @@ from gridpact.community.database.invoices import select_documents, select_owners
 from gridpact.community.database.journal import select_journal
 from gridpact.community.database.other_entries import select_vouchers
 from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.invoicing.types import Vat
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import read_transfers
 from gridpact.community.payments.opening_balances import list_opening_documents
@@ -107,6 +108,18 @@ def read_records(office: Office) -> Records:
         dict(owners),
         read_transfers(office),
     )
+
+
+def separate_untaxed(document: Document) -> Document:
+    """Return a document whose manual rows without VAT are outside its scope, as books need it.
+
+    Beside taxed rows, EN 16931 makes the document itself call them exempt.
+    """
+    lines = tuple(
+        replace(line, vat=Vat("O")) if line.adjustment and line.adjustment.is_untaxed else line
+        for line in document.lines
+    )
+    return document if lines == document.lines else replace(document, lines=lines)
 
 
 def sign_of(document: Document) -> int:

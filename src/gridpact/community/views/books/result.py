@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.database.journal import REVERSAL, Account
-from gridpact.community.views.books.records import charges_vat, sign_of
+from gridpact.community.views.books.records import charges_vat, separate_untaxed, sign_of
 from gridpact.community.views.books.write_offs import list_taxed_write_offs
 from gridpact.core.text.translation import Message
 
@@ -137,7 +137,7 @@ def _sum_vat(records: Records, year: int) -> list[VatRow]:
     side: Side
     for _, _, document in records.documents_of_year(year):
         side = "sales" if document.kind == "invoice" else "purchases"
-        for total in document.vat_totals:
+        for total in separate_untaxed(document).vat_totals:
             sums = totals[side, total.vat.category, total.vat.rate_permille]
             sums[0] += sign_of(document) * total.net_cents
             sums[1] += sign_of(document) * total.vat_cents

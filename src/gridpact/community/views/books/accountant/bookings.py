@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from gridpact.community.database.invoices import find_account
 from gridpact.community.database.journal import Account
 from gridpact.community.findings import build_stop
-from gridpact.community.views.books.records import sign_of
+from gridpact.community.views.books.records import separate_untaxed, sign_of
 from gridpact.community.views.books.result import is_deductible, list_non_deductible
 from gridpact.community.views.books.write_offs import TaxedWriteOff, list_taxed_write_offs
 from gridpact.core.errors import Problem
@@ -166,7 +166,7 @@ def _take_document(
     pairs: dict[Pair, int], document: Document, *, may_deduct: bool
 ) -> Iterator[tuple[Pair, Amount]]:
     """Take a document's amounts out of `pairs`, and yield them by account and VAT rate."""
-    is_sale = document.kind == "invoice"
+    document, is_sale = separate_untaxed(document), document.kind == "invoice"
     sign = sign_of(document) * (-1 if is_sale else 1)
     vat_account = Account.OUTPUT_VAT if is_sale else Account.INPUT_VAT
     for total in document.vat_totals:
