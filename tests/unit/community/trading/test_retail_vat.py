@@ -1,4 +1,4 @@
-"""A trading community that charges VAT is told that its retail price is without it."""
+"""The warning that the retail price of a trading community excludes its VAT."""
 
 import json
 
