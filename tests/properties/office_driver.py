@@ -381,7 +381,7 @@ class Sequence:
                 RecordCashPayment(reference, cents, self.today),
             )
             if self.rng.random() < 0.3:
-                self.run(lambda office: bookings.undo(office, [entry.label], self.key))
+                self.run(lambda office: bookings.undo(office, [entry.label], self.key, self.today))
             else:
                 self.cash[reference] += cents if due.cents > 0 else -cents
             self.counts["cash payments"] += 1
@@ -401,7 +401,7 @@ class Sequence:
             open_cents = self.sum_open(lambda entry: entry.day <= self.read_until)[reference]
             assert 0 < entry.row.cents / open_cents <= 1, "more was written off than is open"
             if self.rng.random() < 0.3:
-                self.run(lambda office: bookings.undo(office, [entry.label], self.key))
+                self.run(lambda office: bookings.undo(office, [entry.label], self.key, self.today))
             else:
                 self.written_off[reference] += entry.row.cents
             self.counts["write-offs"] += 1

@@ -3,7 +3,12 @@
 from collections import Counter
 
 import pytest
-from tests.properties.office_correction_driver import KINDS, SharingMistakes, TradingMistakes
+from tests.properties.office_correction_driver import (
+    KINDS,
+    ContractMistakes,
+    SharingMistakes,
+    TradingMistakes,
+)
 from tests.properties.office_driver import run_sequence
 from tests.support.searches import seeds
 
@@ -20,6 +25,16 @@ def test_invoiced_totals_follow_the_final_facts(kind, seed):
 def test_a_handover_in_a_market_is_completed_after_a_kill():
     """Seed 259 kills the command between the new memberships and the move of the readings."""
     run_sequence(259, Counter(), TradingMistakes)
+
+
+def test_the_communitys_vat_is_corrected_without_that_of_its_members():
+    """In seed 515, a seller's status has changed for later months before that correction."""
+    run_sequence(515, Counter(), ContractMistakes)
+
+
+def test_a_return_waits_for_the_statement_with_its_debit():
+    """In seed 558, the member has also transferred a little less than the debit."""
+    run_sequence(558, Counter(), SharingMistakes)
 
 
 @pytest.mark.parametrize(

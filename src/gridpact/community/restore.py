@@ -40,6 +40,11 @@ RESTORED = "restored.json"
 """Marker file of a confirmed restore, which stays until the next SEPA file is written."""
 LOST_DOCUMENTS = "lost-documents.json"
 """Marker file of a restore that skipped numbers, which stays until cancellations are confirmed."""
+REPEAT_CHANGES = Message(
+    "Before you close a period, repeat all that was done since the backup: changes of settings and "
+    "members, imports, corrections, manual rows and opening balances. Then compare each new "
+    "document's total with the one that was sent."
+)
 
 
 class _Mark(msgspec.Struct, frozen=True):
@@ -99,6 +104,7 @@ def require_confirmed_restore(office: Office) -> None:
             command=command_line("confirm-restore", office.folder),
         ),
     ]
+    texts.append(REPEAT_CHANGES)
     if office.settings.has_contracts:
         texts.append(
             Message("Each seller has its own numbers. Give the highest of each, with commas.")

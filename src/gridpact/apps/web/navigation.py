@@ -39,6 +39,7 @@ _OFFICE = (
     Link("/office/reports", Message("Reports", context="navigation"), "chart"),
 )
 _SECTION_OF = {
+    "/office/corrections": "/office/closing",
     "/office/gains": "/office/reports",
     "/market/trades": "/",
     "/me/offers/new": _SUPPLY.path,
@@ -69,6 +70,6 @@ def find_current(links: list[Link], path: str) -> str:
     >>> find_current(list(_OFFICE), "/office/members/m7"), find_current([_MARKET], "/sign-in")
     ('/office/members', '')
     """
-    path = _SECTION_OF.get(path, path)
+    path = next((to for at, to in _SECTION_OF.items() if f"{path}/".startswith(f"{at}/")), path)
     sections = (link.path for link in links if f"{path}/".startswith(f"{link.path}/"))
     return max(sections, key=len, default="/" if path == "/" else "")

@@ -6,11 +6,7 @@ from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.actions.issuance.cancellation import (
-    cancel,
-    find_document,
-    list_write_off_labels,
-)
+from gridpact.community.actions.issuance.cancellation import cancel, find_document
 from gridpact.community.actions.issuance.close import close, preview
 from gridpact.community.actions.issuance.period_facts import check_facts
 from gridpact.community.actions.types import (
@@ -26,7 +22,7 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, command_line
-from gridpact.community.payments.balances import dues
+from gridpact.community.payments.balances import dues, list_write_off_labels
 from gridpact.community.periods.design import Design, save_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters

@@ -245,13 +245,14 @@ def write_off(office: Office, names: Sequence[str], key: SigningKey, today: date
     return entries
 
 
-def undo(office: Office, labels: Sequence[str], key: SigningKey) -> list[Entry]:
+def undo(office: Office, labels: Sequence[str], key: SigningKey, today: date) -> list[Entry]:
     """Reverse bookings, write-offs and other decisions; return the entries as they were before.
 
-    A bank entry becomes unmatched. Entries that have nothing to undo are skipped.
+    A bank entry becomes unmatched, and a write-off is reversed today. Entries that have nothing to
+    undo are skipped.
 
     Raises:
-        InputError: an id is unknown, or the booking is of a member who was erased.
+        InputError: an id is unknown, or a return would be left without its payment.
     """
     books = Reconciliation(office)
     undone = []
@@ -264,7 +265,7 @@ def undo(office: Office, labels: Sequence[str], key: SigningKey) -> list[Entry]:
         if entry.state not in {*PENDING, State.VOID}:
             books.change(entry.id, State.UNDONE if entry.is_from_bank else State.VOID)
             undone.append(entry)
-    books.commit(key)
+    books.commit(key, today)
     return undone
 
 

@@ -22,7 +22,12 @@ from gridpact.community.banking import OpenItem, SepaFiles
 from gridpact.community.database.bank import PENDING, Entry
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import command_line
-from gridpact.community.payments.balances import REMAINDER_MAX_CENTS, entries_of, read_owners
+from gridpact.community.payments.balances import (
+    REMAINDER_MAX_CENTS,
+    describe_late_payment,
+    entries_of,
+    read_owners,
+)
 from gridpact.community.payments.batches import files_for_bank, prepare, take_back
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
@@ -109,7 +114,7 @@ class UndoBookings(DirectAction[list[Entry]]):
 
     def apply(self, session: Session, preview: None) -> Outcome[list[Entry]]:
         """Reverse the bookings."""
-        undone = bookings.undo(session.office, self.entries, session.key)
+        undone = bookings.undo(session.office, self.entries, session.key, session.today)
         return Outcome(undone, Message("Entry {entry} was undone.", entry=", ".join(self.entries)))
 
 
@@ -214,7 +219,9 @@ class ConfirmRefunds(Action[list[OpenItem], list[OpenItem]]):
 
     def plan(self, office: Office, today: date) -> Plan[list[OpenItem]]:
         """Find the overpaid amounts."""
-        return _plan_items(office, self.invoices, needs_key=False)
+        plan = _plan_items(office, self.invoices, needs_key=False)
+        late = (describe_late_payment(office, item.reference) for item in plan.preview)
+        return replace(plan, findings=list_findings("paid_after_write_off", Level.CONFIRM, late))
 
     def apply(self, session: Session, preview: list[OpenItem]) -> Outcome[list[OpenItem]]:
         """Release the amounts."""

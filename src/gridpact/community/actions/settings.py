@@ -81,6 +81,7 @@ class ConfirmRestore(DirectAction[None]):
         # Confirming a second time would make unmatched bank entries block SEPA files again.
         if self.last_number or is_unconfirmed or not self.no_lost_cancellations:
             restore.confirm_restore(office, self.last_number)
+            findings.append(Finding("repeat_changes", Level.NOTE, restore.REPEAT_CHANGES))
         if self.last_number:
             text = Message(
                 "Periods that were closed after the backup get new documents when you close them "

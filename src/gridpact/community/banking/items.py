@@ -186,6 +186,11 @@ class OpenItem:
         """The amount still to be paid; an overpayment reverses its sign."""
         return self.owed_cents - self.paid_cents
 
+    @property
+    def valid_number(self) -> str:
+        """The latest document that is no cancellation; these alternate with replacements."""
+        return self.documents[::2][-1]
+
     def after(self, cents: int) -> OpenItem:
         """Return a copy of the open item with a further payment added to `paid_cents`."""
         return replace(self, paid_cents=self.paid_cents + cents)

@@ -261,6 +261,9 @@ class Matcher:
             fits = (paid for paid in self._booked[reference] if lowest_cents <= paid <= -cents)
             returned_cents = max(fits, default=returned_cents)
         returned_cents = min(returned_cents, self.sum_returnable(reference))
+        # A direct debit comes back whole. If less is booked, its statement is still missing.
+        if returned_cents < -cents and -cents in self._sent[reference]:
+            return None
         if returned_cents <= 0 or -row.net_cents - returned_cents > RETURN_FEE_MAX_CENTS:
             return None
         return Payment(row, ((reference, -returned_cents),))

@@ -142,11 +142,14 @@ def import_payments(db: Connection, payments: Iterable[Payment]) -> None:
         save_entry(db, None, Entry(entry_id, state, payment), with_vat=False)
 
 
-def save_entry(db: Connection, old: Entry | None, new: Entry, *, with_vat: bool = True) -> None:
+def save_entry(
+    db: Connection, old: Entry | None, new: Entry, *, with_vat: bool = True, today: date = date.min
+) -> None:
     """Insert or update an entry. A changed booking is reversed in the journal and posted anew.
 
     Args:
         with_vat: whether a write-off takes back the VAT that it contains.
+        today: the day on which a write-off is reversed, if that is later than its own.
     """
     day, *values = astuple(new.row)
     header = new.id, new.state, new.payment.batch or None, new.similar_id
@@ -161,6 +164,8 @@ def save_entry(db: Connection, old: Entry | None, new: Entry, *, with_vat: bool 
     db.execute("DELETE FROM categories WHERE entry_id = ?", (new.id,))
     parts = [(new.id, *part) for part in new.payment.parts]
     db.executemany("INSERT INTO bookings VALUES (?, ?, ?)", parts)
+    if old and old.state is State.WRITE_OFF:  # Its month may have been declared or locked since.
+        day = max(day, today)
     _reverse_postings(db, new.id, day)
     for debit, credit, cents, reference in postings:
         post(db, day, debit, credit, cents, reference=reference, source=new.id)

@@ -162,8 +162,8 @@ def describe_locked_year(day: date) -> InputError:
         "This would change the books on {day}, but {year} is locked.", day=day, year=str(day.year)
     )
     remedy = Message(
-        "Use a later date, or unlock the year with `gridpact community lock --undo`."
-    ).in_browser(Message("Use a later date, or unlock the year under Reports."))
+        "If the date is right, unlock the year with `gridpact community lock --undo`."
+    ).in_browser(Message("If the date is right, unlock the year under Reports."))
     return build_stop("year_locked", [Problem("", join_messages(" ", text, remedy))])
 
 

@@ -213,6 +213,9 @@ def _row(line: Line, translator: Translator) -> list[str]:
         months = Message("{count} month", "{count} months", count=count)
         quantity = translator.render(months if line.unit == "month" else count)
         price = translator.format_price(line.price_micro, translator.currency)
+    if line.adjustment and line.adjustment.kind == "vat":  # Its two rows differ only in the rate.
+        rate = Decimal(line.vat.rate_permille).scaleb(-1)
+        price = translator.gettext("{rate}% VAT", rate=rate)
     return [line.what, period, quantity, price, translator.format_cents(line.net_cents)]
 
 

@@ -25,6 +25,7 @@ from gridpact.community.database.sales import make_sales_reference, select_credi
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.member_types import find_shared_names, label_member
 from gridpact.community.membership.directory import read_people
+from gridpact.community.office import command_line
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.payments.opening_balances import list_opening_documents
 from gridpact.community.payments.set_offs import Position, Transfer, set_off, sum_transfers
@@ -34,6 +35,7 @@ from gridpact.community.periods.issue_log import (
     list_unreplaced,
     read_bills,
 )
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -324,6 +326,8 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
                 when = "deducted from the next payouts"
             elif period:
                 when = f"waits for a new document: close {period} again"
+            elif needs_confirmation and sum_write_offs(office).get(item.reference, 0) > 0:
+                when = "paid after a write-off: reverse that with `community pay --undo`"
             elif needs_confirmation:
                 when = "overpaid: confirm the refund with `community pay --refund`"
             elif carried_from:
@@ -343,3 +347,30 @@ def _name_document(numbers: Sequence[str]) -> str:
     if len(numbers) % 2:
         return f"{numbers[-1]}, replaces {numbers[-3]}"
     return f"{numbers[-1]}, cancels {numbers[-2]}"
+
+
+def describe_late_payment(office: Office, reference: str) -> Message | None:
+    """Return the remedy for an overpaid reference if a debt on it was written off."""
+    if sum_write_offs(office).get(reference, 0) <= 0:
+        return None
+    labels = list_write_off_labels(office, reference)
+    options = (part for label in labels for part in ("--undo", label))
+    return Message(
+        "The debt was paid after it had been written off. Undo the write-off: `{command}`.",
+        command=command_line("pay", office.folder, *options),
+    ).in_browser(
+        Message(
+            "The debt was paid after it had been written off. Undo the write-off {entry} under "
+            "All entries, instead of refunding the money.",
+            entry=", ".join(labels),
+        )
+    )
+
+
+def list_write_off_labels(office: Office, reference: str) -> list[str]:
+    """Return the ids of the write-offs on a payment reference."""
+    return [
+        entry.label
+        for entry in entries_of(office).values()
+        if entry.state is State.WRITE_OFF and reference in dict(entry.payment.parts)
+    ]

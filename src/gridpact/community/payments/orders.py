@@ -107,7 +107,7 @@ def plan_files(
 
 def _make_orders(office: Office, debits: DebitHistory) -> tuple[list[Order], list[Problem]]:
     """Give each payable item its member's current account, holder, address and mandate."""
-    members = {person.id: person.member for person in read_people(office.folder)}
+    people = {person.id: person for person in read_people(office.folder)}
     owners, attempts = read_owners(office), debits.attempts
     with read_database(office.folder) as db:
         versions, withdrawn = select_mandate_versions(db), count_withdrawn_items(db)
@@ -121,7 +121,15 @@ def _make_orders(office: Office, debits: DebitHistory) -> tuple[list[Order], lis
     orders, problems, set_offs = [], [], read_set_offs(office)
     for booked in sorted(payable_items(office), key=lambda item: item.due):
         member_id, earlier = owners[booked.reference], attempts.get(booked.reference, [])
-        member = members[member_id]
+        member = people[member_id].member
+        if people[member_id].is_forgotten:
+            text = Message(
+                "The member was erased, so {amount} is in no file. Settle it by hand and book the "
+                "statement, or write it off.",
+                amount=Money(abs(booked.open_cents) * NANO_PER_CENT, office.settings.currency),
+            )
+            problems.append(Problem(locate(booked), text, "member_erased"))
+            continue
         # An invoice that asks for a transfer is never debited: the member was not notified.
         current = replace(booked, member=member.party, mandate=booked.mandate and member.mandate)
         if (item := deduct_underway(current, earlier)) is None:

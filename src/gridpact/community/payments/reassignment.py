@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 from gridpact.community.banking.matching import booking_order
 from gridpact.community.database.bank import PENDING, State
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -61,9 +62,15 @@ def assign(books: Reconciliation, name: str, ids: Sequence[int], targets: Iterab
     allocation = books.matcher.allocate(entry.row, wanted)
     allocation = allocation or books.matcher.allocate_oldest_first(entry.row, wanted)
     if allocation is None:
+        items, currency = books.matcher.items, books.office.settings.currency
+        open_cents = sum(items[target].open_cents for target in wanted if target in items)
         text = Message(
-            "The open amounts of {references} do not add up to this entry's amount.",
+            "The open amounts of {references} add up to {open}, not to this entry's {amount}. "
+            "Book a statement that has the single payments. If a document has a wrong amount, "
+            "cancel and replace it first.",
             references=", ".join(wanted),
+            open=Money(open_cents * NANO_PER_CENT, currency),
+            amount=Money(entry.row.net_cents * NANO_PER_CENT, currency),
         )
         raise _reject(name, text)
     if (allocation := books.matcher.limit_return(allocation)) is None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
+from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.duplicates import Likeness, find_duplicates
@@ -29,10 +30,9 @@ from gridpact.community.payments.ledger_balances import update_ledger_balances
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-from gridpact.ledger.kernel import Account, account_key
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Sequence
 
     from gridpact.community.banking.items import BankRow, Batch
     from gridpact.community.office import Office
@@ -181,12 +181,13 @@ class Reconciliation:
             and (entry.row.reason or paid.intersection(scan(entry.row).references))
         )
 
-    def commit(self, key: SigningKey) -> None:
+    def commit(self, key: SigningKey, today: date = date.min) -> None:
         """Save the changed entries, and then bring the ledger's balances up to date.
 
+        Args:
+            today: the day on which write-offs are undone.
         Raises:
-            InputError: the booking of a member who was erased would change, or a return would be
-                left without its payment.
+            InputError: a return would be left without its payment.
         """
         changes = [
             (old, new)
@@ -194,9 +195,6 @@ class Reconciliation:
             # Rows compare equal without their structured fields, so identity decides.
             if (old := self.stored.get(new.id)) is not new
         ]
-        for old, new in changes:
-            if old and old.payment.parts != new.payment.parts:
-                self._require_accounts(dict(old.payment.parts + new.payment.parts))
         for reference, cents in self._sum_changes().items():
             if cents < 0 and self.matcher.sum_returnable(reference) < 0:
                 text = Message(
@@ -210,7 +208,7 @@ class Reconciliation:
                 for batch in self._adopted:
                     insert_batch(db, batch)
                 for old, new in changes:
-                    save_entry(db, old, new)
+                    save_entry(db, old, new, today=today)
         update_ledger_balances(self.office, key)
 
     def _list_unmatched(self) -> list[Entry]:
@@ -236,9 +234,3 @@ class Reconciliation:
         if additions:
             payment = replace(entry.payment, row=replace(entry.row, **additions))
             self.entries[entry.id] = replace(entry, payment=payment)
-
-    def _require_accounts(self, parts: Mapping[str, int]) -> None:
-        for reference in parts:
-            if self.office.value(account_key(self._owners[reference]), Account) is None:
-                text = Message("The member was erased, so these payments can no longer change.")
-                raise InputError([Problem(reference, text)])

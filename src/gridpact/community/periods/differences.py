@@ -171,15 +171,24 @@ def adopt_settings(facts: BillingFacts, period: str, names: Collection[str]) -> 
     if FEES in names:
         recorded = replace(recorded, fees=present.fees, accepted=frozenset(), are_fees_final=False)
     sellers = {party for party in ("", *facts.people) if name_vat_fact(party) in names}
-    # A rate can depend on the buyer, whose later changes must not reach this period either.
-    buyers = {series.parties[1] for series in facts.lines if series.parties[0] in sellers}
-    # A buyer whose own sales are corrected keeps the status that they are corrected to.
-    parties = sellers | (buyers - recorded.corrected_sellers - {""})
-    statuses = {party: present.statuses[party] for party in parties & present.statuses.keys()}
+    own = {party: present.statuses[party] for party in sellers & present.statuses.keys()}
+    statuses, days = recorded.statuses | own, facts.list_days(period)
+    # A rate can depend on the buyer. Its status also decides the VAT of its own sales, so a change
+    # that was meant for later periods must not reach this one through another seller's correction.
+    for series in filter(facts.has_parties, facts.lines):
+        seller, buyer = series.parties
+        if seller not in sellers or not buyer or buyer in recorded.corrected_sellers:
+            continue
+        if buyer not in statuses or (
+            statuses[buyer] != present.statuses[buyer]
+            and any(
+                facts.apply_statuses(series, day, statuses) != facts.get_present_vat(series, day)
+                for day in days
+            )
+        ):
+            statuses[buyer] = present.statuses[buyer]
     return replace(
-        recorded,
-        statuses=recorded.statuses | statuses,
-        corrected_sellers=recorded.corrected_sellers | sellers,
+        recorded, statuses=statuses, corrected_sellers=recorded.corrected_sellers | sellers
     )
 
 

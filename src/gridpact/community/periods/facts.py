@@ -164,7 +164,7 @@ class BillingFacts:
         if period not in self.closed:
             return self.get_present_vat(series, day)
         facts = self.get(period)
-        vat = self._apply_statuses(series, day, facts.statuses)
+        vat = self.apply_statuses(series, day, facts.statuses)
         if series.parties[0] in facts.corrected_sellers:
             return vat
         first_day, last_day = self.office.settings.days_of(period)
@@ -184,17 +184,18 @@ class BillingFacts:
         )
         # A line of other days tells nothing if the rate or the status has changed in between.
         other_day = max(nearest.first_day, min(day, nearest.last_day))
-        if self._apply_statuses(series, other_day, facts.statuses) != vat:
+        if self.apply_statuses(series, other_day, facts.statuses) != vat:
             return vat
         return vat if classify_vat(vat) == classify_vat(nearest.line.vat) else nearest.line.vat
 
     def get_present_vat(self, series: Series, day: date) -> Vat:
         """Return the VAT that the settings and the member table give for a day's delivery."""
-        return self._apply_statuses(series, day, {"": self.office.settings.vat})
+        return self.apply_statuses(series, day, {"": self.office.settings.vat})
 
-    def _apply_statuses(
+    def apply_statuses(
         self, series: Series, day: date, statuses: dict[str, str | dict[date, str]]
     ) -> Vat:
+        """Return a day's VAT by some parties' statuses, and by the member table for the others."""
         seller, buyer = (
             get_status_on(statuses.get(party) or self.people[party].member.vat, day)
             for party in series.parties
@@ -240,7 +241,7 @@ class BillingFacts:
             series, item = first
             for status in (settings.vat, *settings.tax.vat):
                 with suppress(InputError):  # A status may have no rate on that day.
-                    vat = self._apply_statuses(series, item.first_day, {"": status})
+                    vat = self.apply_statuses(series, item.first_day, {"": status})
                     if (vat.category, vat.rate_permille) == astuple(item.line.vat)[:2]:
                         return status
         return settings.vat

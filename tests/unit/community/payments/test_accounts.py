@@ -20,12 +20,15 @@ from tests.support.sepa_office import (
 from gridpact import Community
 from gridpact.community.actions import bookings
 from gridpact.community.actions.billing import CancelDocument
+from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.opening_balances import SetOpeningBalances
-from gridpact.community.actions.payments import CreateBankFiles, WriteOff
+from gridpact.community.actions.payments import ConfirmRefunds, CreateBankFiles, WriteOff
 from gridpact.community.actions.reminders import Remind
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.year_lock import save_locked_year
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.office import KEY, Office
@@ -106,7 +109,7 @@ def test_a_payment_with_an_old_reference_pays_the_next_invoice(close_june):
     pay(office, BEN, 96, "2026-08-10")
     assert (list_open(office, BEN), unconfirmed_refunds(office)) == ([0, 0], {})
     assert Remind().plan(office, LATE).preview.letters == []
-    bookings.undo(office, ["E2"], unlock(office.folder / KEY))
+    bookings.undo(office, ["E2"], unlock(office.folder / KEY), LATE)
     assert list_open(office, BEN) == [0, 96]
 
 
@@ -199,7 +202,7 @@ def test_a_write_off_takes_back_its_vat_until_it_is_undone(close_june):
     assert [item.amount for item in list_bookings(records, LATE, LATE)] == [
         (750, 150, "sales_20", 200)
     ]
-    bookings.undo(office, [entry.label], unlock(office.folder / KEY))
+    bookings.undo(office, [entry.label], unlock(office.folder / KEY), LATE)
     undone = compute_result(records := read_records(office), 2026)
     assert (undone.vat, undone.result_cents) == (before.vat, before.result_cents)
     assert list_bookings(records, LATE, LATE) == []
@@ -216,6 +219,36 @@ def test_a_cancellation_undoes_a_write_off(close_june):
     close(office, "2026-06", key, LATE)
     after = compute_result(read_records(office), 2026)
     assert (list_open(office, BEN), after.vat) == ([1200], before.vat)
+
+
+def test_a_write_off_of_a_locked_year_is_reversed_in_the_open_year(close_june):
+    office, today = close_june(vat='"standard"', fee_per_month=9.04), date(2027, 1, 20)
+    write_off(office, invoice := list_documents(office, BEN)[0])
+    before = compute_result(read_records(office), 2026)
+    with write_database(office.folder) as db:
+        save_locked_year(db, 2026)
+    cancel(office, invoice.number, unlock(office.folder / KEY), today)
+    records = read_records(office)
+    assert compute_result(records, 2026).vat == before.vat
+    # The reversal and the cancellation have the same VAT, in opposite directions.
+    assert compute_result(records, 2027).vat_payable_cents == 0
+    for day, sign in ((LATE, 1), (today, -1)):
+        amounts = [b.amount for b in list_bookings(records, day, day) if b.account == "write_offs"]
+        assert amounts == [(sign * 1000, sign * 200, "sales_20", 200)]
+
+
+def test_an_erased_member_pays_a_debt_that_was_written_off(close_june):
+    office = close_june(vat='"standard"', fee_per_month=9.04)
+    invoice, before = list_documents(office, BEN)[0], compute_result(read_records(office), 2026)
+    (entry,) = write_off(office, invoice)
+    end_days(office, key := unlock(office.folder / KEY), date(2026, 12, 1))
+    forget(office, BEN, key)
+    pay(office, BEN, 1000, "2026-12-02")
+    findings = ConfirmRefunds([invoice.number]).plan(office, today := date(2026, 12, 3)).findings
+    assert [finding.code for finding in findings] == ["paid_after_write_off"]
+    bookings.undo(office, [entry.label], key, today)
+    assert (list_open(office, BEN), plan(office, BEN, today)) == ([200], ([], ["member_erased"]))
+    assert compute_result(read_records(office), 2026).vat == before.vat
 
 
 def test_a_row_without_vat_is_no_exempt_sale(close_june):

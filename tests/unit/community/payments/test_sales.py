@@ -192,7 +192,8 @@ def test_an_overpayment_goes_back_to_the_buyer_and_a_write_off_is_the_sellers_lo
     cash = pay_cash(market, BEN_TO_SOL, 150)
     (written_off,) = write_off(market, [BEN_TO_SOL], key_of(market), date(2026, 12, 19))
     check_books(market, Ada=-12, Sol=-438)
-    undo(market, [written_off.label, cash.label], key_of(market))
+    assert compute_sales_statements(market, "2026", "m5")[0].written_off == {BEN_TO_SOL: 42}
+    undo(market, [written_off.label, cash.label], key_of(market), LATER)
     check_books(market, Ada=-12, Ben=192, Sol=-288)
     confirm_refunds(market, [ADA_TO_SOL])
     assert sorted(pay_out(market, 20)) == [12, 288]

@@ -116,7 +116,6 @@ def pay(
     """
     from gridpact.apps.cli.office import pay_report as output
     from gridpact.community.actions import payments
-    from gridpact.community.views.money import unconfirmed_refunds
 
     books = bool(files or meant or ignored or duplicates)
     if sum(map(bool, (books, undone, refunds, waived, reason, missing, list_open, list_all))) > 1:
@@ -144,7 +143,7 @@ def pay(
             decisions = paid, ignored or (), duplicates or (), references
             report = runner.run(payments.BookPayments(files or (), *decisions, answers)).result
             printer, data = _make_printer(office), output.encode_report(report)
-            lines = [*printer.format_refunds(unconfirmed_refunds(office))]
+            lines = [*printer.format_refunds(office)]
             lines += printer.format_report(report)
         elif undone:
             entries = runner.run(payments.UndoBookings(undone)).result

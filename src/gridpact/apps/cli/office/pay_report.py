@@ -6,10 +6,12 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.bookings import Outcome
 from gridpact.community.database.bank import State
+from gridpact.community.office import Office
+from gridpact.community.views.money import describe_late_payment, unconfirmed_refunds
 from gridpact.core.text.amounts import counted
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from gridpact.community.actions.bookings import Question, Report
     from gridpact.community.banking import OpenItem
@@ -80,12 +82,15 @@ class Printer:
         if label := next((q.entry.label for q in questions if q.similar), None):
             yield f"If it repeats an earlier entry: {self.command} --duplicate {label}"
 
-    def format_refunds(self, refunds: Mapping[str, int]) -> Iterator[str]:
+    def format_refunds(self, office: Office) -> Iterator[str]:
         """Yield the overpayments that wait for a confirmation."""
-        for reference, cents in refunds.items():
-            amount = self.format_cents(cents)
-            yield f"! {self._name(reference)} is overpaid by {amount}. To refund it:"
-            yield f"  {self.command} --refund {self.items[reference].documents[0]}"
+        for reference, cents in unconfirmed_refunds(office).items():
+            text = f"! {self._name(reference)} is overpaid by {self.format_cents(cents)}."
+            if remedy := describe_late_payment(office, reference):
+                yield f"{text} {remedy}"
+            else:
+                yield f"{text} To refund it:"
+                yield f"  {self.command} --refund {self.items[reference].valid_number}"
 
     def format_confirmations(self, items: Iterable[OpenItem]) -> Iterator[str]:
         """Yield the refunds that were confirmed."""
@@ -125,7 +130,7 @@ class Printer:
 
     def _name(self, reference: str) -> str:
         item = self.items[reference]
-        return _printable(f"{item.documents[0]} of {item.member.name}")
+        return _printable(f"{item.valid_number} of {item.member.name}")
 
 
 def _printable(text: str) -> str:

@@ -9,11 +9,10 @@ from msgspec import UNSET
 
 from gridpact.community.actions.bookings import undo
 from gridpact.community.actions.issuance.issue import issue_bills
-from gridpact.community.database.bank import State
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.payments.balances import entries_of
+from gridpact.community.payments.balances import list_write_off_labels
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.differences import record_cancellation
 from gridpact.community.periods.issue_log import (
@@ -67,7 +66,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
         require_open_year(office.folder, today)
         # The cancellation takes back the debt and its VAT, so a write-off would count as a payment.
         if labels := list_write_off_labels(office, document.reference):
-            undo(office, labels, key)
+            undo(office, labels, key, today)
         numbering = Numbering(office, today, old.seller)
         sequence = numbering.next_sequence
         cancellation = dataclasses.replace(
@@ -95,15 +94,6 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             changed[period] = record_cancellation(get_mode(office).read_facts(), period, series)
     issue_bills(office, period, new_bills, key, facts=changed)
     return office.folder / DOCUMENTS / period / f"{bill.documents[0].number}.pdf", period
-
-
-def list_write_off_labels(office: Office, reference: str) -> list[str]:
-    """Return the ids of the write-offs on a payment reference."""
-    return [
-        entry.label
-        for entry in entries_of(office).values()
-        if entry.state is State.WRITE_OFF and reference in dict(entry.payment.parts)
-    ]
 
 
 def find_document(office: Office, number: str) -> tuple[str, ClosedBill, Document]:

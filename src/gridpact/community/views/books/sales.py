@@ -16,7 +16,7 @@ from gridpact.community.database.sales import (
     select_paid_out,
 )
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.payments.balances import account_items, read_set_offs
+from gridpact.community.payments.balances import account_items, read_set_offs, sum_write_offs
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.records import sign_of
@@ -77,6 +77,8 @@ class SalesStatement:
     """Money that the organiser holds for the seller over all periods; negative if overpaid."""
     reference: str
     """The reference of the seller's payouts."""
+    written_off: dict[str, int]
+    """The cents that will never be collected, by invoice."""
 
     def total(self, field: str) -> int:
         """Return the sum of a field of `Sale`, such as `open_cents`, over all sales."""
@@ -107,7 +109,7 @@ def compute_sales_statements(office: Office, period: str, seller: str = "") -> l
     open_cents = {reference: max(cents, 0) for reference, cents in balances.items()}
     open_cents |= {reference: item.open_cents for reference, item in direct.items()}
     marked_cents = {reference: item.paid_cents for reference, item in direct.items()}
-    statements, set_offs = [], read_set_offs(office)
+    statements, set_offs, write_offs = [], read_set_offs(office), sum_write_offs(office)
     with read_database(office.folder) as db:
         for member in [seller] if seller else sellers:
             collected = select_collected(db, member, set_offs)
@@ -119,7 +121,13 @@ def compute_sales_statements(office: Office, period: str, seller: str = "") -> l
             sales.sort(key=lambda sale: (sale.name.casefold(), sale.buyer))
             held_cents = -balances.get(reference, 0)
             if seller or sales or held_cents:
-                statements.append(SalesStatement(member, period, sales, held_cents, reference))
+                numbers = {d.reference: d.number for _, _, d in documents if not d.cancels}
+                lost = {
+                    n: write_offs[key] for key, n in numbers.items() if write_offs.get(key, 0) > 0
+                }
+                statements.append(
+                    SalesStatement(member, period, sales, held_cents, reference, lost)
+                )
     return statements
 
 

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
+from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.journal import Account
+from gridpact.community.invoicing.types import VatTotal
 from gridpact.community.invoicing.write_offs import split_write_off
 
 if TYPE_CHECKING:
@@ -20,17 +22,23 @@ class TaxedWriteOff(NamedTuple):
     totals: list[VatTotal]
 
 
-def list_taxed_write_offs(records: Records, year: int) -> dict[str, TaxedWriteOff]:
-    """Return by voucher the write-offs of a year that have posted VAT and were not undone."""
+def list_taxed_write_offs(records: Records, year: int) -> dict[tuple[date, str], TaxedWriteOff]:
+    """Return by day and voucher a year's write-offs with VAT; a reversal has negative amounts."""
     latest: dict[str, Document] = {}
-    write_offs, vat_cents = {}, Counter[str]()
+    originals: dict[str, TaxedWriteOff] = {}
+    write_offs, vat_cents = {}, Counter[tuple[date, str]]()
     # In the order of posting, since the document may have been replaced after the write-off.
     for row in sorted(records.journal, key=lambda row: row.id):
         if (issued := records.documents.get(row.voucher)) and not issued.document.cancels:
             latest[issued.document.reference] = issued.document
-        elif row.day.year == year and (cents := row.change_of(Account.WRITE_OFFS)):
-            if document := latest.get(row.reference):
-                write_offs[row.voucher] = TaxedWriteOff(document, split_write_off(document, cents))
-            elif row.change_of(Account.OUTPUT_VAT) or row.change_of(Account.INPUT_VAT):
-                vat_cents[row.voucher] += cents
-    return {voucher: item for voucher, item in write_offs.items() if vat_cents[voucher]}
+        elif cents := row.change_of(Account.WRITE_OFFS):
+            key = row.day, row.voucher
+            if row.change_of(Account.OUTPUT_VAT) or row.change_of(Account.INPUT_VAT):
+                vat_cents[key] += cents
+            elif row.reference and (original := originals.get(row.voucher)):
+                totals = [VatTotal(t.vat, -t.net_cents, -t.vat_cents) for t in original.totals]
+                write_offs[key] = original._replace(totals=totals)
+            elif document := latest.get(row.reference):
+                original = TaxedWriteOff(document, split_write_off(document, cents))
+                write_offs[key] = originals[row.voucher] = original
+    return {key: item for key, item in write_offs.items() if key[0].year == year and vat_cents[key]}

@@ -26,6 +26,7 @@ from gridpact.community.actions.payments import (
     compute_item_digest,
 )
 from gridpact.community.views.books.cash_flow import summarize_month
+from gridpact.community.views.money import describe_late_payment
 from gridpact.community.views.open_amounts import OpenAmount
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
@@ -134,6 +135,7 @@ def _render_item(request: WebRequest, reference: str, form: Form | None = None) 
         amounts=amounts,
         payable=amounts[0] if is_free else None,
         payments=payments,
+        late_payment=describe_late_payment(finances.books.office, reference),
         set_off_cents=item.paid_cents - sum(cents for _, cents in payments),
         preview=compute_item_digest(item),
         form=form or Form({"amount": f"{whole}{point}{rest:02}", "day": str(finances.today)}),

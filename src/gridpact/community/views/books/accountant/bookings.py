@@ -83,7 +83,7 @@ class Booking(NamedTuple):
 
 
 def list_bookings(records: Records, first_day: date, last_day: date) -> list[Booking]:
-    """Return the bookings of some days of one year. A booking that was undone leaves none.
+    """Return the bookings of some days of one year. A bank entry's undone booking leaves none.
 
     Raises:
         InputError: the journal has VAT that belongs to no amount.
@@ -100,7 +100,7 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
         issued, entry = records.documents.get(voucher), records.entries.get(voucher)
         if issued and not issued.document.organiser:
             taxed += _take_document(pairs, issued.document, may_deduct=voucher not in not_deducted)
-        elif lost := write_offs.get(voucher):
+        elif lost := write_offs.get((day, voucher)):
             taxed += _take_write_off(pairs, lost, may_deduct=is_deductible(records, lost.document))
         elif entry:
             taxed += _take_entry(pairs, entry)
