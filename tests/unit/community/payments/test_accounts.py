@@ -239,15 +239,18 @@ def test_a_write_off_of_a_locked_year_is_reversed_in_the_open_year(close_june):
 
 def test_an_erased_member_pays_a_debt_that_was_written_off(close_june):
     office = close_june(vat='"standard"', fee_per_month=9.04)
-    invoice, before = list_documents(office, BEN)[0], compute_result(read_records(office), 2026)
-    (entry,) = write_off(office, invoice)
+    close_month(office, 7)
+    before = compute_result(read_records(office), 2026)
+    entries = [write_off(office, document)[0] for document in list_documents(office, BEN)]
     end_days(office, key := unlock(office.folder / KEY), date(2026, 12, 1))
     forget(office, BEN, key)
-    pay(office, BEN, 1000, "2026-12-02")
-    findings = ConfirmRefunds([invoice.number]).plan(office, today := date(2026, 12, 3)).findings
+    pay(office, BEN, 1000, "2026-09-02")
+    refund, today = ConfirmRefunds([list_documents(office, BEN)[0].number]), date(2026, 12, 3)
+    findings = refund.plan(office, today).findings
     assert [finding.code for finding in findings] == ["paid_after_write_off"]
-    bookings.undo(office, [entry.label], key, today)
-    assert (list_open(office, BEN), plan(office, BEN, today)) == ([200], ([], ["member_erased"]))
+    bookings.undo(office, [entry.label for entry in entries], key, today)
+    assert list_open(office, BEN) == [200, 1200]
+    assert plan(office, BEN, today) == ([], ["member_erased"] * 2)
     assert compute_result(read_records(office), 2026).vat == before.vat
 
 

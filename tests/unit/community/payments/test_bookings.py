@@ -268,7 +268,7 @@ def test_entries_are_assigned_and_moved_by_file_and_line(treasurer):
         ("a.csv --for 2026-0088", "2026-0088: No invoice"),
         ("a.csv --ignore a.csv:9", "a.csv:9: This is neither"),
         ("a.csv --ignore a.csv:2 --for a.csv:2=2026-0001", "more than one decision"),
-        ("a.csv --for a.csv:2=2026-0001 --for a.csv:2=2026-0002", "do not add up"),
+        ("a.csv --for a.csv:2=2026-0001 --for a.csv:2=2026-0002", "add up to"),
         ("a.csv future.csv", "future.csv:2: The booking date 30"),
         ("a.csv --undo E1", "Give either"),
         ("--undo E1", "No entry has this id"),

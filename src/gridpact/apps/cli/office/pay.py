@@ -215,7 +215,7 @@ def _create_files(runner: Runner) -> Output:
 
     written, left_out = runner.run(CreateBankFiles()).result
     refunds = unconfirmed_refunds(runner.office)
-    lines = [*_make_printer(runner.office).format_refunds(refunds)]
+    lines = [*_make_printer(runner.office).format_refunds(runner.office)]
     counts = (item.values["count"] for item in runner.findings if item.code == "unmatched_entries")
     lines += [f"send to the bank: {path}: {summary}" for path, summary in written.items()]
     if not written:
