@@ -157,13 +157,15 @@ def test_repeatedly_killed_meter_reports_each_slot_once(broker, tmp_path):
                 server.wait_for(len(server.readings()) + 1)
         with run_program(tmp_path) as process:
             first_line = process.stdout.readline()
+            # `communicate` would miss a line that `readline` has buffered. And the program may
+            # resend a stored slot before it has read the meter.
+            assert any("first reading: import 1" in line for line in process.stdout)
             server.wait_for(len(server.readings()) + 1)
             process.send_signal(signal.SIGINT)
             out, _ = process.communicate(timeout=HANG_S)
             assert process.returncode == 0, out
         readings = server.readings()
     assert first_line == "connected with Sonnfeld\n"
-    assert "first reading: import 1" in out
     assert out.endswith("Stopped. All readings are stored.\n")
     assert list(readings) == list(range(min(readings), max(readings) + 1))
     store = MeterStore(tmp_path / "meter.sqlite", Limits(900, 100_000))
