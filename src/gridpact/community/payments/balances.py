@@ -25,7 +25,6 @@ from gridpact.community.database.sales import make_sales_reference, select_credi
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.member_types import find_shared_names, label_member
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import command_line
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.payments.opening_balances import list_opening_documents
 from gridpact.community.payments.set_offs import Position, Transfer, set_off, sum_transfers
@@ -354,10 +353,10 @@ def describe_late_payment(office: Office, reference: str) -> Message | None:
     if sum_write_offs(office).get(reference, 0) <= 0:
         return None
     labels = list_write_off_labels(office, reference)
-    options = (part for label in labels for part in ("--undo", label))
+    options = " ".join(f"--undo {label}" for label in labels)
     return Message(
         "The debt was paid after it had been written off. Undo the write-off: `{command}`.",
-        command=command_line("pay", office.folder, *options),
+        command=f"community pay {options}",
     ).in_browser(
         Message(
             "The debt was paid after it had been written off. Undo the write-off {entry} under "
