@@ -59,6 +59,10 @@ def read_member_readings(
     finder = PointFinder(members)
     data = read_meter_files(files, replace(options, meter_of=finder.identify_column))
     notes = [*(file_format.description for file_format in data.formats), *data.notes]
+    if len(data.formats) > 1 and data.formats[0].delivery:
+        notes[: len(data.formats)] = [
+            Message("{number} files with messages of a grid operator", number=len(data.formats))
+        ]
     if report := map_report(data, members, parse_zone(options.time_zone)):
         return MeterFiles(report, data.formats, notes, [])
     readings, warnings = _assign_series(data, members, finder)

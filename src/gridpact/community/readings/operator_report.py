@@ -44,7 +44,7 @@ def map_report(data: MeterData, members: Sequence[Member], zone: tzinfo) -> Read
         for file in data.formats
         if not any(rule.role is Role.ALLOCATED for rule in file.profile.columns)
     ]
-    if not any(series.role is Role.ALLOCATED for series in data.series):
+    if not data.has_allocation:
         return None
     if others:
         message = Message(

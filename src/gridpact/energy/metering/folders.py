@@ -8,6 +8,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.adapters import green_button
 from gridpact.energy.metering.adapters.dispatch import read_head
+from gridpact.energy.metering.messages.files import is_message_file
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -15,6 +16,8 @@ if TYPE_CHECKING:
 
 ENDINGS = {".csv", ".txt", ".tsv", ".xlsx", ".xls", ".ods", ".parquet", ".xml"}
 """Suffixes of the files that are read from a folder."""
+_MESSAGE_ENDINGS = {".edi", ".gz", ".zip"}
+"""Further suffixes, which count only for a grid operator's messages."""
 
 
 def files_in(folder: Path) -> list[Path]:
@@ -25,7 +28,7 @@ def files_in(folder: Path) -> list[Path]:
 def describe_skipped(paths: Sequence[Path]) -> list[Message]:
     """Name the XML files that are skipped in the folders among `paths`."""
     return [
-        Message("{file} is skipped, because it is not a Green Button file", file=file.name)
+        Message("{file} is skipped, because it is not a known kind of meter file", file=file.name)
         for folder in paths
         if folder.is_dir()
         for file in filter(_is_other_xml, _list_candidates(folder))
@@ -33,7 +36,7 @@ def describe_skipped(paths: Sequence[Path]) -> list[Message]:
 
 
 def _is_other_xml(file: Path) -> bool:
-    if file.suffix.lower() != ".xml":
+    if file.suffix.lower() != ".xml" or is_message_file(file):
         return False
     try:
         return not green_button.SIGNATURE.match(read_head(file))
@@ -45,7 +48,11 @@ def _list_candidates(folder: Path) -> list[Path]:
     return sorted(
         file
         for file in folder.iterdir()
-        if file.suffix.lower() in ENDINGS and not file.name.startswith((".", "~"))
+        if not file.name.startswith((".", "~"))
+        and (
+            (suffix := file.suffix.lower()) in ENDINGS
+            or (suffix in _MESSAGE_ENDINGS and is_message_file(file))
+        )
     )
 
 

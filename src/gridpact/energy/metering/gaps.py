@@ -10,7 +10,6 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.settings import read_policy
 from gridpact.energy.metering.substitutes import mend
 from gridpact.energy.metering.types import Flag
@@ -90,7 +89,7 @@ def fill_gaps(data: MeterData, options: ReadOptions) -> MeterData:
         InputError: the setting `gaps` does not allow a gap.
     """
     policy, zone = read_policy(options.settings), parse_zone(options.time_zone)
-    if "gaps" not in options.settings and any(s.role is Role.ALLOCATED for s in data.series):
+    if "gaps" not in options.settings and data.has_allocation:
         return data  # only the grid operator can supply a missing allocation
     clock = None
     notes, problems = [], []

@@ -21,6 +21,8 @@ from gridpact.energy.metering.detection.repetition import join_tables, names_its
 from gridpact.energy.metering.detection.units import contradicts_stated_unit
 from gridpact.energy.metering.gaps import check_span, fill_gaps
 from gridpact.energy.metering.merging import Part, SeriesMerger
+from gridpact.energy.metering.messages.assembly import read_messages
+from gridpact.energy.metering.messages.files import is_message_file
 from gridpact.energy.metering.meter_file import MeterFile
 from gridpact.energy.metering.profile_layout import ProfileLayouts
 from gridpact.energy.metering.settings import (
@@ -100,6 +102,11 @@ def _advise_options(problem: Problem) -> Problem:
 def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
     """Read files as `read_meter_files` does, but flag every gap as missing."""
     policy = read_policy(options.settings)
+    if messages := dict.fromkeys(filter(is_message_file, files)):
+        if others := [path for path in files if path not in messages]:
+            text = Message("is not a message of a grid operator; import it separately from those")
+            raise InputError([Problem(path.name, text) for path in others])
+        return read_messages(list(messages), options)
     delimiter = DELIMITERS.get(options.settings.get("delimiter", ""))
     tables: list[Table] = []
     problems: list[Problem] = []

@@ -10,7 +10,7 @@ from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
     from datetime import date
     from pathlib import Path
 
@@ -57,6 +57,8 @@ class ReadOptions:
     holds whole intervals of every file."""
     fill_whole_days: bool = True
     """Whether a day without any reading is a gap to fill and report, or stays flagged missing."""
+    list_earlier: Callable[[Collection[date]], Sequence[Path]] | None = None
+    """Returns the grid operator's messages that were imported before and cover these days."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -81,6 +83,16 @@ class MeterSeries:
 
 
 @dataclass(frozen=True, slots=True)
+class Delivery:
+    """The extent of a file with grid operators' messages."""
+
+    first_day: date
+    last_day: date
+    communities: frozenset[str]
+    """The ids of the energy communities that the messages name."""
+
+
+@dataclass(frozen=True, slots=True)
 class FileFormat:
     """How one file was read."""
 
@@ -93,6 +105,8 @@ class FileFormat:
     """One line for the user, with the columns that were not used."""
     overrides_unit: bool = False
     """Whether the setting `unit` contradicts a unit that the file states."""
+    delivery: Delivery | None = None
+    """None for a table."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -109,6 +123,11 @@ class MeterData:
     formats: Sequence[FileFormat]
     notes: Sequence[str | Message]
     """Sentences on how the files were combined, and on everything that was repaired or skipped."""
+
+    @property
+    def has_allocation(self) -> bool:
+        """Whether the files state what the grid operator has allocated."""
+        return any(series.role in {"allocated", "surplus"} for series in self.series)
 
 
 @dataclass(frozen=True, slots=True)

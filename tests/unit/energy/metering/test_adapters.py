@@ -148,5 +148,5 @@ def test_other_xml_files_in_a_folder_are_named_and_skipped(tmp_path):
     (tmp_path / "statement.xml").write_text("<Document/>")
     assert [file.name for file in listed([tmp_path])] == ["green-button-xml.xml"]
     assert list(map(str, describe_skipped([tmp_path]))) == [
-        "statement.xml is skipped, because it is not a Green Button file"
+        "statement.xml is skipped, because it is not a known kind of meter file"
     ]

@@ -1,0 +1,1 @@
+"""Messages in which grid operators deliver readings: ConsumptionRecord, SDAT-CH and MSCONS."""

@@ -1,0 +1,120 @@
+"""The common shape of grid operators' messages, and the parsing of their values."""
+
+from __future__ import annotations
+
+import re
+from datetime import datetime
+from decimal import Decimal
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+import numpy as np
+
+from gridpact.core.errors import shown
+from gridpact.core.text.translation import Message
+from gridpact.core.units import QUANTITY_MAX
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from numpy.typing import NDArray
+
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.profile import Role
+    from gridpact.energy.metering.types import Flag
+
+Meaning = TypeVar("Meaning")
+INTERVALS_S = {900, 1800, 3600}
+_NUMBER = re.compile(r"[0-9]{1,12}(\.[0-9]{1,20})?")
+_YEAR_2100_S = 4_102_444_800
+
+TEST = Message("It is a test message, whose values must not be billed. Delete it.")
+CANCELLATION = Message(
+    "It cancels an earlier message. Ask the grid operator for the values that replace it."
+)
+
+
+class MessageError(Exception):
+    """A fault of a message, to which the caller adds the file's name."""
+
+    def __init__(self, text: Message) -> None:
+        super().__init__(text)
+        self.text = text
+
+
+class LoadCurve(NamedTuple):
+    """The N values that one message has for one metering point and product."""
+
+    point: str
+    role: Role
+    created_s: float
+    """Creation of the message in Unix seconds, which orders the versions of a value."""
+    community: str
+    """The grid operator's id of the energy community; empty if the message has none."""
+    interval_s: int
+    starts_s: IntArray
+    wh: IntArray
+    flags: NDArray[np.uint8]
+
+
+def build_curve(
+    point: str,
+    role: Role,
+    created_s: float,
+    community: str,
+    values: Sequence[tuple[float, float, int, Flag]],
+) -> LoadCurve:
+    """Return a curve from the start, end, energy in Wh and quality of each interval."""
+    if not point or not values:
+        raise MessageError(Message("A series lacks its metering point or its values."))
+    starts_s, ends_s, wh, flags = np.array(sorted(values), dtype=np.int64).T
+    interval_s = int(ends_s[0] - starts_s[0])
+    if (
+        interval_s not in INTERVALS_S
+        or (ends_s - starts_s != interval_s).any()
+        or (np.diff(starts_s) < interval_s).any()
+    ):
+        raise MessageError(
+            Message(
+                "The intervals of {point} overlap, or are not all 15, 30 or 60 minutes long. Ask "
+                "the grid operator for quarter-hour values.",
+                point=shown(point),
+            )
+        )
+    arrays = starts_s.copy(), wh.copy(), flags.astype(np.uint8)
+    return LoadCurve(point, role, created_s, community, interval_s, *arrays)
+
+
+def reject_value(field: str, text: str) -> MessageError:
+    """Return the error for a value that is invalid, or whose meaning is unknown."""
+    return MessageError(
+        Message(
+            "{field} has the invalid or unknown value {value}. Ask the grid operator about it.",
+            field=field,
+            value=shown(text),
+        )
+    )
+
+
+def look_up(field: str, code: str, meanings: Mapping[str, Meaning]) -> Meaning:
+    """Return the meaning of a code, and reject an unknown one."""
+    if code not in meanings:
+        raise reject_value(field, code)
+    return meanings[code]
+
+
+def parse_kwh(field: str, text: str) -> int:
+    """Convert kWh to Wh, rounding half to even."""
+    if not _NUMBER.fullmatch(text) or (wh := round(Decimal(text) * 1000)) > QUANTITY_MAX:
+        raise reject_value(field, text)
+    return wh
+
+
+def parse_time(field: str, text: str) -> float:
+    """Convert an ISO 8601 time with a UTC offset to Unix seconds."""
+    try:
+        time = datetime.fromisoformat(text)
+    except ValueError:
+        raise reject_value(field, text) from None
+    if time.tzinfo is None or not 0 < (time_s := time.timestamp()) < _YEAR_2100_S:
+        raise reject_value(field, text)
+    return time_s
