@@ -72,8 +72,14 @@ def _describe_participation(holding: Holding, day: date) -> Message:
     return Message("to {day}", context="member table", day=Plain(holding.last_day))
 
 
-def contradictions(reported: OperatorPoints, members: Sequence[Member]) -> Iterator[Message]:
-    """Describe each difference between a report and the member table."""
+def contradictions(
+    reported: OperatorPoints, members: Sequence[Member], *, is_partial: bool = False
+) -> Iterator[Message]:
+    """Describe each difference between a report and the member table.
+
+    Args:
+        is_partial: whether the other points may follow, and a point without energy measured zero.
+    """
     energy = {key_of(point): days for point, days in reported.energy.items()}
     rows: defaultdict[str, list[tuple[str, Holding]]] = defaultdict(list)
     for member in members:
@@ -107,7 +113,7 @@ def contradictions(reported: OperatorPoints, members: Sequence[Member]) -> Itera
                     entry=_describe_participation(holding, day),
                 )
                 break
-    if silent:
+    if silent and not is_partial:
         first, last = Plain(reported.first_day), Plain(reported.last_day)
         span = Message("{first} to {last}", context="period", first=first, last=last)
         yield Message(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import replace
 from datetime import date, timedelta
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.corrections import Correction, corrections
@@ -24,6 +25,11 @@ from gridpact.community.readings.amounts import (
     compare_amounts,
     sum_ledger,
     sum_updates,
+)
+from gridpact.community.readings.deliveries import (
+    archive_messages,
+    describe_other_communities,
+    list_archived,
 )
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.formats import load_formats, remember_formats
@@ -169,15 +175,18 @@ def import_of(
     digests = [hash_file(path) for path in files if path.is_file()]
     confirmed = [*mapped, *load_formats(office.folder).values()]
     options = ReadOptions(office.settings.time_zone, form, confirmed, fill_whole_days=False)
+    options = replace(options, list_earlier=partial(list_archived, office.folder))
     readings, formats, about_files, skipped = read_member_readings(files, members, options)
     # Only chosen and detected profiles are remembered.
     formats = [replace(f, basis="chosen") if f.profile in mapped else f for f in formats]
     warnings: list[str | Message] = [*skipped_files, *skipped]
+    warnings += describe_other_communities(office.folder, formats)
+    is_partial = any(file_format.delivery for file_format in formats)
     differing: list[Difference] = []
     reported = None
     if readings.stated:
         reported = points_of(readings)
-        warnings.extend(contradictions(reported, members))
+        warnings.extend(contradictions(reported, members, is_partial=is_partial))
         differing = mode.compare_allocation(readings, members)
     energies, ignored = find_updates(office, people, readings, estimates=estimates)
     ended = {day for day in {day for _, day in energies} if has_ended(office, day)}
@@ -238,7 +247,7 @@ def import_of(
         gross_values=list(warn_of_gross_values(readings, members)),
         differences=differing,
         tasks=tasks,
-        operator_points=reported,
+        operator_points=None if is_partial else reported,
         changes=list(corrections(office, people, tasks)),
         comparison=comparison,
         totals=sum_updates(office, new),
@@ -269,6 +278,7 @@ def differences_file(office: Office, plan: Import) -> Path:
 
 def keep_findings(office: Office, plan: Import) -> list[Path]:
     """Save an import's allocation differences, points, digests and formats; return new formats."""
+    archive_messages(office.folder, plan.formats)
     if plan.differences:
         path = differences_file(office, plan)
         make_folder(path.parent)

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from datetime import date
 from pathlib import Path
 from typing import NamedTuple
 
 from gridpact.community import clock
+from gridpact.community.actions.imports import importer
 from gridpact.community.actions.imports.checks import check_import
 from gridpact.community.actions.imports.importer import Import
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import Office
+from gridpact.community.readings.deliveries import is_community_unclear
 from gridpact.community.readings.import_log import hash_file, read_imported
 from gridpact.community.readings.inbox import (
     HELD,
@@ -28,14 +30,17 @@ from gridpact.community.readings.inbox import (
 )
 from gridpact.core.errors import InputError
 from gridpact.core.files import make_folder
+from gridpact.energy.metering.messages.files import is_message_file, read_message_file
+from gridpact.energy.metering.types import AmbiguousFormatError
 from gridpact.node.signer.keyfile import SigningKey
+from gridpact.node.storage.errors import store_errors
 
 
 class InboxReport(NamedTuple):
     """The result of one pass over the inbox."""
 
     imported: dict[str, Import]
-    """Imports by file name."""
+    """Imports by file name. Messages that were imported together have a name like `a.xml (+7)`."""
     repeated: list[str]
     """Names of files that had been imported before."""
     held: list[HeldFile]
@@ -55,59 +60,142 @@ def process_inbox(
         InputError: the key cannot be opened, or the ledger rejected a transaction.
         StoreError: the disk failed.
     """
-    from gridpact.community.actions.imports.importer import (
-        keep_findings,  # `status` needs no reader
-    )
-
-    folder, today = office.folder, clock.today(office, now_s)
+    folder = office.folder
     make_folder(folder / INBOX)
-    held_before = read_list(folder / HELD, HeldFile)
-    report = InboxReport({}, [], [], [])
+    inbox_pass = _InboxPass(office, unlock, clock.today(office, now_s))
+    report, held_before = inbox_pass.report, inbox_pass.held_before
+    messages = {}
     for path, state in scan_inbox(folder).items():
         if not is_complete(state, now_s, min_age_s):
             report.arriving.append(path.name)
-            continue
-        outcome = _examine(office, path, today, held_before)
-        if read_file_state(path) != state:
-            report.arriving.append(path.name)
-        elif isinstance(outcome, HeldFile):
-            report.held.append(outcome)
-            if outcome not in held_before:
-                # Recorded before a newer file is imported, so that a crash cannot hide the delay.
-                held_before.append(outcome)
-                write_list(folder / HELD, held_before)
-        elif outcome is None:
-            report.repeated.append(path.name)
-            _archive(folder, path, state)
+        elif is_message_file(path):
+            messages[path] = state
         else:
-            if outcome.tasks:
-                office.write(outcome.tasks, unlock())
-            keep_findings(office, outcome)
-            report.imported[path.name] = outcome
-            _archive(folder, path, state)
+            inbox_pass.import_table(path, state)
+    inbox_pass.import_messages(messages)
     still_held = [*report.held, *(held for held in held_before if held.name in report.arriving)]
     if still_held != held_before:
         write_list(folder / HELD, still_held)
     return report
 
 
-def _examine(
-    office: Office, path: Path, today: date, held_before: list[HeldFile]
-) -> Import | HeldFile | None:
-    """Return a file's import, the reason to hold it, or None if it was imported before."""
-    from gridpact.community.actions.imports.importer import import_of, require_past
-    from gridpact.energy.metering.types import AmbiguousFormatError
+class _Hold(NamedTuple):
+    """The reason why some files wait for a person."""
 
-    digest = ""
+    reason: Reason
+    details: list[str]
+    concerns_all: bool = False
+    """Whether the reason would be overlooked if each metering point were checked alone."""
+
+
+class _InboxPass:
+    """One pass over the inbox, which fills `report`."""
+
+    def __init__(self, office: Office, unlock: Callable[[], SigningKey], today: date) -> None:
+        self._office, self._unlock, self._today = office, unlock, today
+        self._states: dict[Path, FileState] = {}
+        self._digests: dict[Path, str] = {}
+        self.held_before = read_list(office.folder / HELD, HeldFile)
+        self.report = InboxReport({}, [], [], [])
+
+    def import_table(self, path: Path, state: FileState) -> None:
+        """Import or hold a file that is not a grid operator's message."""
+        if self._register(path, state, read_imported(self._office.folder)):
+            outcome = _examine(self._office, [path], self._today)
+            was_held = any(held.sha256 == self._digests[path] for held in self.held_before)
+            if was_held and isinstance(outcome, Import) and outcome.replaces:
+                outcome = _Hold(Reason.OVERTAKEN, [])
+            self._conclude([path], outcome)
+        if self._is_done(path):
+            move_file(path, self._office.folder / INBOX / IMPORTED)
+
+    def import_messages(self, states: Mapping[Path, FileState]) -> None:
+        """Import messages together, and hold only those of the metering points that are unusual."""
+        imported = read_imported(self._office.folder)
+        held = {item.sha256 for item in self.held_before}
+        # Held messages form their own batch, so that new ones neither hide nor share their fault.
+        batches: dict[bool, dict[frozenset[tuple[str, str]], list[Path]]] = {False: {}, True: {}}
+        for path, state in states.items():
+            if self._register(path, state, imported):
+                try:
+                    key = frozenset((c.point, c.community) for c in read_message_file(path))
+                except InputError as error:
+                    self._conclude([path], _Hold(Reason.UNREADABLE, str(error).splitlines()))
+                    continue
+                if key:
+                    batches[self._digests[path] in held].setdefault(key, []).append(path)
+                else:  # It has only series that are not billed, such as reactive energy.
+                    move_file(path, self._office.folder / INBOX / IMPORTED)
+        for groups in filter(None, batches.values()):
+            paths = [path for group in groups.values() for path in group]
+            outcome = _examine(self._office, paths, self._today)
+            ids = {community for key in groups for _, community in key if community}
+            if (
+                isinstance(outcome, Import)
+                or outcome.concerns_all
+                or len(groups) == 1
+                or is_community_unclear(self._office.folder, ids)
+            ):
+                self._conclude(paths, outcome)
+                continue
+            for group in groups.values():
+                self._conclude(group, _examine(self._office, group, self._today))
+        imported = read_imported(self._office.folder)
+        for path, state in states.items():
+            if self._digests[path] in imported and read_file_state(path) == state:
+                with store_errors(path):
+                    path.unlink()  # Its import has copied it to the archive.
+
+    def _register(self, path: Path, state: FileState, imported: set[str]) -> bool:
+        """Note a file's state and digest, and return whether it has to be examined."""
+        self._states[path], self._digests[path] = state, ""
+        try:
+            self._digests[path] = hash_file(path)
+        except InputError as error:
+            self._conclude([path], _Hold(Reason.UNREADABLE, str(error).splitlines()))
+            return False
+        if self._digests[path] not in imported:
+            return True
+        self._conclude([path], None)  # Importing it again could undo a later correction.
+        return False
+
+    def _is_done(self, path: Path) -> bool:
+        """Tell whether a file is imported, and its sender has not changed it meanwhile."""
+        is_imported = path.name in self.report.imported or path.name in self.report.repeated
+        return is_imported and read_file_state(path) == self._states[path]
+
+    def _conclude(self, paths: Sequence[Path], outcome: Import | _Hold | None) -> None:
+        """Import or hold files, or report them as repeated if the outcome is None."""
+        office, report = self._office, self.report
+        if any(read_file_state(path) != self._states[path] for path in paths):
+            report.arriving.extend(path.name for path in paths)
+        elif outcome is None:
+            report.repeated.extend(path.name for path in paths)
+        elif isinstance(outcome, _Hold):
+            files = [
+                HeldFile(p.name, self._digests[p], outcome.reason, outcome.details) for p in paths
+            ]
+            report.held.extend(files)
+            if new := [held for held in files if held not in self.held_before]:
+                # Recorded before a newer file is imported, so that a crash cannot hide the delay.
+                self.held_before += new
+                write_list(office.folder / HELD, self.held_before)
+        else:
+            if outcome.tasks:
+                office.write(outcome.tasks, self._unlock())
+            importer.keep_findings(office, outcome)
+            others = f" (+{len(paths) - 1})" if paths[1:] else ""
+            report.imported[paths[0].name + others] = outcome
+
+
+def _examine(office: Office, paths: Sequence[Path], today: date) -> Import | _Hold:
+    """Return the import of some files, or the reason to hold them."""
     try:
-        digest = hash_file(path)
-        if digest in read_imported(office.folder):
-            return None  # importing it again could undo a later correction
-        result = import_of(office, [path], {}, estimates=False)
-        require_past(result, today, [path])
+        result = importer.import_of(office, paths, {}, estimates=False)
+        importer.require_past(result, today, paths)
     except InputError as error:
         reason = Reason.FORMAT if isinstance(error, AmbiguousFormatError) else Reason.UNREADABLE
-        return HeldFile(path.name, digest, reason, str(error).splitlines())
+        return _Hold(reason, str(error).splitlines())
     unconfirmed = [
         str(file_format.description)
         for file_format in result.formats
@@ -116,6 +204,9 @@ def _examine(
     issued = office.issued_periods()
     invoiced = [day for day in result.days if office.settings.period(day) in issued]
     findings = check_import(office, result)
+    if any(file_format.delivery for file_format in result.formats):
+        # A message cannot be cut off unnoticed, and the archive keeps it until the rest arrives.
+        findings = [finding for finding in findings if finding.code != "incomplete_days"]
 
     def describe(code: str) -> list[str]:
         return [str(finding) for finding in findings if finding.code == code]
@@ -128,13 +219,6 @@ def _examine(
         (Reason.INVOICED, describe("correction") or list(map(str, invoiced))),
     ):
         if details:
-            return HeldFile(path.name, digest, reason, details)
-    if result.replaces and any(held.sha256 == digest for held in held_before):
-        return HeldFile(path.name, digest, Reason.OVERTAKEN, [])
+            is_shifted = any("factor" in item.parameters for item in result.comparison.outliers[:1])
+            return _Hold(reason, details, concerns_all=is_shifted)
     return result
-
-
-def _archive(folder: Path, path: Path, state: FileState) -> None:
-    """Move an imported file to the archive, unless its sender has changed it meanwhile."""
-    if read_file_state(path) == state:
-        move_file(path, folder / INBOX / IMPORTED)

@@ -1,0 +1,82 @@
+"""Grid operators' messages: values, versions, and the files that are rejected."""
+
+from __future__ import annotations
+
+import gzip
+import zipfile
+from datetime import UTC, date, datetime
+
+import pytest
+from tests.support.operator_messages import (
+    STEP,
+    WRITERS,
+    consumption_record,
+    invent_day,
+    mscons,
+    sdat_e66,
+)
+
+from gridpact.core.errors import InputError
+from gridpact.energy.metering.messages.files import MESSAGE_BYTES_MAX
+from gridpact.energy.metering.reader import read_meter_files
+from gridpact.energy.metering.types import Flag, ReadOptions
+
+VALUES, CREATED = invent_day("P1", date(2026, 10, 25)), datetime(2026, 10, 26, tzinfo=UTC)
+
+
+def read(folder, *contents):
+    paths = [folder / f"{index}.dat" for index in range(len(contents))]
+    for path, data in zip(paths, contents, strict=True):
+        path.write_bytes(data)
+    return read_meter_files(paths, ReadOptions("Europe/Vienna")).series
+
+
+@pytest.mark.parametrize("write", WRITERS)
+def test_the_newest_version_of_a_day_of_25_hours_is_read_from_an_archive(tmp_path, write):
+    with zipfile.ZipFile(tmp_path / "a.zip", "w", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr("new", write("P1", VALUES, CREATED, feeds_in=True))
+    old = gzip.compress(write("P1", dict.fromkeys(VALUES, 1), CREATED - STEP, feeds_in=True))
+    (series,) = read(tmp_path, (tmp_path / "a.zip").read_bytes(), old)
+    assert (series.meter, series.role, len(series.flags)) == ("P1", "export", 100)
+    assert series.energy_wh.tolist() == list(VALUES.values())
+
+
+def test_an_allocation_without_its_total_leaves_the_total_missing(tmp_path):
+    series = read(tmp_path, sdat_e66("P1", VALUES, CREATED, product="2404050010123"))
+    flags = {item.role: set(item.flags.tolist()) for item in series}
+    assert flags == {"allocated": {Flag.MEASURED}, "import": {Flag.MISSING}}
+
+
+def test_different_values_of_the_same_age_are_rejected(tmp_path):
+    other = dict.fromkeys(VALUES, 1)
+    with pytest.raises(InputError):
+        read(tmp_path, mscons("P1", VALUES, CREATED), mscons("P1", other, CREATED))
+
+
+@pytest.mark.parametrize(
+    ("write", "old", "new"),
+    [
+        (consumption_record, b"PROD", b"SIMU"),
+        (consumption_record, b"P.01", b"X.99"),
+        (consumption_record, b"KWH", b"MWH"),
+        (consumption_record, b"<BQ>", b"<BQ>-"),
+        (consumption_record, b"<Cons", b'<!DOCTYPE a [<!ENTITY e "x">]><Cons'),
+        (consumption_record, b"<Energy>", b"<a>" * 40 + b"</a>" * 40 + b"<Energy>"),
+        (sdat_e66, b"<Status>9", b"<Status>1"),
+        (sdat_e66, b"8716867000030", b"8716867000031"),
+        (sdat_e66, b"<Sequence>2<", b"<Sequence>1<"),
+        (mscons, b"++TL", b"++TL++++1"),
+        (mscons, b"BGM+7+1+9", b"BGM+7+1+1"),
+        (mscons, b"1.29.0", b"1.8.0"),
+        (mscons, b"UNZ+1+R'", b""),
+    ],
+)
+def test_a_message_that_must_not_be_billed_is_rejected(tmp_path, write, old, new):
+    with pytest.raises(InputError):
+        read(tmp_path, write("P1", VALUES, CREATED).replace(old, new))
+
+
+def test_the_size_is_limited_after_unpacking(tmp_path):
+    data = sdat_e66("P1", VALUES, CREATED) + b" " * MESSAGE_BYTES_MAX
+    with pytest.raises(InputError):
+        read(tmp_path, gzip.compress(data, 1))
