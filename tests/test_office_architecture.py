@@ -20,7 +20,7 @@ LAYERS = (
     # rules
     "membership",
     "agents mail_password readings",
-    "periods trading",
+    "periods trading mailbox",
     "payments contracts governance",
     "modes",
     "views",

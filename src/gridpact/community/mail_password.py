@@ -1,4 +1,4 @@
-"""The password of the community's e-mail account, stored encrypted for the office's key."""
+"""The passwords of the community's e-mail accounts, stored encrypted for the office's key."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from nacl.exceptions import CryptoError
 
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.membership.directory import seal_for_office
-from gridpact.community.settings import Mail
+from gridpact.community.settings import Mail, Mailbox
 from gridpact.node.signer.keyfile import SigningKey
 
-FILE = "mail-password.json"
+FILES = {Mail: "mail-password.json", Mailbox: "mailbox-password.json"}
 
 
 class _Login(msgspec.Struct, frozen=True):
@@ -23,23 +23,36 @@ class _Login(msgspec.Struct, frozen=True):
     sealed_password: str
 
 
-def store_mail_password(folder: Path, mail: Mail, password: str, office_key: bytes) -> None:
+def store_mail_password(
+    folder: Path, mail: Mail | Mailbox, password: str, office_key: bytes
+) -> None:
     """Store the password of a mail account, encrypted for the office's public key."""
     login = _Login(mail.server, mail.user, seal_for_office(password.encode(), office_key))
-    write_list(folder / FILE, [login])
+    write_list(folder / FILES[type(mail)], [login])
 
 
-def read_mail_password(folder: Path, mail: Mail, key: SigningKey) -> str:
+def has_mail_password(folder: Path, mail: Mail | Mailbox) -> bool:
+    """Return whether a password is stored for a mail account."""
+    return bool(_list_logins(folder, mail))
+
+
+def read_mail_password(folder: Path, mail: Mail | Mailbox, key: SigningKey) -> str:
     """Return the stored password of a mail account, or an empty text if there is none."""
-    for login in read_list(folder / FILE, _Login):
-        # Otherwise anybody who can edit the settings could have it sent to a server of their own.
-        if (login.server, login.user) == (mail.server, mail.user):
-            with suppress(CryptoError, ValueError):
-                return key.open(base64.b64decode(login.sealed_password)).decode()
+    for login in _list_logins(folder, mail):
+        with suppress(CryptoError, ValueError):
+            return key.open(base64.b64decode(login.sealed_password)).decode()
     return ""
 
 
-def reseal_mail_password(folder: Path, mail: Mail, old: SigningKey, office_key: bytes) -> None:
+def reseal_mail_password(
+    folder: Path, mail: Mail | Mailbox, old: SigningKey, office_key: bytes
+) -> None:
     """Encrypt the password for a new key of the office, unless that was done already."""
     if password := read_mail_password(folder, mail, old):
         store_mail_password(folder, mail, password, office_key)
+
+
+def _list_logins(folder: Path, mail: Mail | Mailbox) -> list[_Login]:
+    logins = read_list(folder / FILES[type(mail)], _Login)
+    # Otherwise anybody who can edit the settings could have it sent to a server of their own.
+    return [login for login in logins if (login.server, login.user) == (mail.server, mail.user)]

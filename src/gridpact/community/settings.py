@@ -55,6 +55,8 @@ CONTRACTS = "contracts"
 MINIMUM_AMOUNT_MAX = 100
 CO2_MAX = 2000
 """Grams per kWh, more than any power station causes."""
+SENDER_PATTERN = r"^[A-Za-z0-9.!#$%&'+/=?^_{|}~-]*@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)+$"
+"""An e-mail address, or a domain after an @."""
 
 
 class Sender(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
@@ -93,6 +95,21 @@ class Mail(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Login name at the SMTP server; without it, no login is attempted."""
     sender: str = ""
     """Sender address; defaults to the address on the invoices."""
+
+
+class Mailbox(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
+    """Settings of the e-mail account from which meter files are fetched."""
+
+    server: str = ""
+    """Host name of the IMAP server; without it, nothing is fetched."""
+    port: Annotated[int, Meta(ge=1, le=65_535)] = 993
+    """IMAP port with implicit TLS."""
+    user: str = ""
+    """Login name at the IMAP server."""
+    folder: Annotated[str, Meta(min_length=1)] = "INBOX"
+    """The folder on the server that is read."""
+    senders: list[str] = []
+    """From addresses whose attachments are fetched; `@example.org` lists a whole domain."""
 
 
 class ContractSettings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
@@ -157,6 +174,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     sharing_until: date | None = None
     """Last day on which a community that moved to a market shares at its own prices."""
     contracts: ContractSettings = ContractSettings()
+    mailbox: Mailbox = Mailbox()
 
     @property
     def has_contracts(self) -> bool:
@@ -327,7 +345,7 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
         settings.fees,
         settings.general_profile,
     )
-    for key, message in (*_check_profile(settings), *tariff_errors):
+    for key, message in (*_check_profile(settings), *_check_mailbox(settings), *tariff_errors):
         problems.append(Problem(f"{path.name}, {key}" if key else path.name, message))
     if problems:
         raise InputError(problems)
@@ -367,6 +385,20 @@ def _check_contract_keys(table: dict[str, Any]) -> Iterator[tuple[str, Message]]
         )
     if table.get("billing", "month") != "month":
         yield "billing", Message("is always monthly in an organiser's market; remove it")
+
+
+def _check_mailbox(settings: Settings) -> Iterator[tuple[str, Message]]:
+    mailbox = settings.mailbox
+    for key in ("user", "senders"):
+        if mailbox.server and not getattr(mailbox, key):
+            yield f"mailbox.{key}", Message("is empty; fill it in, or remove the server")
+    for sender in mailbox.senders:
+        if not re.match(SENDER_PATTERN, sender):
+            message = Message(
+                "{text} is not an address; write it like data@example.org or @example.org",
+                text=repr(sender),
+            )
+            yield "mailbox.senders", message
 
 
 def _locate_profile(name: object, folder: Path) -> Path:

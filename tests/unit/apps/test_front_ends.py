@@ -14,6 +14,7 @@ from tests.support import community_folder, seller_invoices, trading_invoices
 from tests.support.accountant_books import REVERSE_CHARGE_KEYS, compare_with_books
 from tests.support.front_ends import open_front_end
 from tests.support.mail_server import MailServer
+from tests.support.mailbox_cases import MemoryFolder, build_mail, set_mailbox
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking
@@ -41,6 +42,7 @@ from gridpact.community.actions import (
 from gridpact.community.actions.account_tables import SaveAccountTable
 from gridpact.community.actions.bookings import book as book_statements
 from gridpact.community.actions.contracts import SignContractStep
+from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
 from gridpact.community.actions.settings_file import edit_settings, read_settings_text
 from gridpact.community.actions.types import Action
 from gridpact.community.agents import read_instructions
@@ -350,11 +352,12 @@ def explain_return(user):
 
 
 def manage_readings(user, correction):
-    """Let the inbox import one file and hold another, forget the format, and fill a gap."""
+    """Let the inbox import a file and hold a fetched one, forget the format, and fill a gap."""
     folder = user.folder
-    (inbox := folder / INBOX).mkdir(exist_ok=True)
-    (inbox / "broken.csv").write_text("no readings")
-    (inbox / "again.csv").write_text(correction.read_text("utf-8") + "\n", "utf-8")
+    user.do(
+        FetchMail(), ["inbox", "--json"], lambda pages: pages.post("/office/settings/mailbox/fetch")
+    )
+    (folder / INBOX / "again.csv").write_text(correction.read_text("utf-8") + "\n", "utf-8")
     user.do(
         readings.ProcessInbox(0, 0),
         ["inbox", "--min-age", 0, "--json"],
@@ -553,6 +556,9 @@ def test_all_front_ends_give_equal_findings_and_records(mode, tmp_path, monkeypa
     (original / SETTINGS).write_text(
         edit_settings(read_settings_text(original).text, changes), "utf-8"
     )
+    set_mailbox(original)
+    MemoryFolder(monkeypatch, build_mail(("broken.csv", b"no readings")))
+    monkeypatch.setenv(PASSWORD_VARIABLE, "any")
     read_time = clock.now
     monkeypatch.setattr(clock, "now", lambda office, _=None: read_time(office, NOON_S))
     monkeypatch.setattr("gridpact.community.actions.imports.inbox.is_complete", lambda *_: True)

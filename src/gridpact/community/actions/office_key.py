@@ -84,6 +84,7 @@ def replace_key(office: Office, old: SigningKey, passphrase: bytes) -> str:
         office.write([Task(Kind.ROTATE_KEY, body, None, "the office's new key")], old)
     unlock(folder / NEXT, passphrase)  # the one that was given first, after an interruption
     write_people(folder, sealed_anew(read_people(folder), old, public_key(folder / NEXT)))
-    reseal_mail_password(folder, office.settings.mail, old, public_key(folder / NEXT))
+    for account in (office.settings.mail, office.settings.mailbox):
+        reseal_mail_password(folder, account, old, public_key(folder / NEXT))
     (folder / NEXT).replace(folder / KEY)
     return new_code(folder / KEY, passphrase)

@@ -32,6 +32,7 @@ class SaveSettings(Action[list[str], int]):
 
     settings: SettingsText
     mail_password: str = field(default="", repr=False)
+    mailbox_password: str = field(default="", repr=False)
     name = "settings"
     title = Message("Saving the settings")
 
@@ -46,10 +47,12 @@ class SaveSettings(Action[list[str], int]):
         """Store the settings, and settle the unbilled days that get another price."""
         office = session.office
         days = save_settings(office, self.settings, session.key, session.progress)
-        if self.mail_password:
-            mail = office.settings.mail
-            store_mail_password(office.folder, mail, self.mail_password, session.key.public)
-        keys = [*preview, "mail.password"] if self.mail_password else preview
+        keys = list(preview)
+        for table, password in (("mail", self.mail_password), ("mailbox", self.mailbox_password)):
+            if password:
+                account = getattr(office.settings, table)
+                store_mail_password(office.folder, account, password, session.key.public)
+                keys.append(f"{table}.password")
         summary = Message("Changed: {fields}.", fields=", ".join(keys))
         has_new_vat = any(key.partition(".")[0] == "vat" for key in keys)
         findings = get_mode(office).check_prices() if has_new_vat else []

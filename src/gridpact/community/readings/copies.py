@@ -1,7 +1,8 @@
 """Erasure of a member's readings from the files that the office keeps beside the ledger.
 
-Files that gridpact wrote are edited, and imported meter files of that member alone are deleted. A
-grid operator's file that also has other members is an original, so the office has to decide on it.
+Files that gridpact wrote are edited, and archived meter files of that member alone are deleted.
+Archived XML and EDIFACT messages lose the member's parts. A table that also has other members
+cannot be edited safely, so the office has to decide on it.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ import msgspec
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.member_types import key_of
 from gridpact.community.readings.import_log import hash_file
-from gridpact.community.readings.inbox import IMPORTED, INBOX
+from gridpact.community.readings.inbox import IMPORTED, INBOX, REJECTED
 from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, read_text, write_atomically
 from gridpact.node.storage.errors import store_errors
@@ -64,16 +65,26 @@ def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> No
     points = {key_of(holding.point) for holding in person.member.points}
     if not points:
         return
-    remaining = [item for item in list_remaining(folder) if item.member != person.id]
-    for path, series in _read_inbox(office, [p.member for p in people], points).items():
+    earlier = [item for item in list_remaining(folder) if item.member != person.id]
+    tables, messages = _redact_messages(folder, points - others, points)
+    remaining = [
+        RemainingFile(member, path.relative_to(folder).as_posix(), hash_file(path))
+        for member, path in (
+            *((item.member, folder / item.path) for item in earlier),
+            *((person.id, path) for path in messages),
+        )
+        if path.exists()
+    ]
+    for path, series in _read_tables(office, tables, [p.member for p in people], points).items():
         # A metering point that has changed hands may have the other member's readings in it.
         is_own = all(owners and owners <= points - others for owners in series)
-        if is_own and path.parent == folder / INBOX / IMPORTED:
+        if is_own and _is_archived(folder, path):
             with store_errors(path):
                 path.unlink()
         else:
             name = path.relative_to(folder).as_posix()
             remaining.append(RemainingFile(person.id, name, hash_file(path)))
+    remaining = sorted((i for i in remaining if (folder / i.path).exists()), key=lambda i: i.path)
     if remaining or (folder / REMAINING).exists():
         write_list(folder / REMAINING, remaining)
     _erase_operator_points(folder, points - others)
@@ -86,8 +97,37 @@ def _list_inbox(folder: Path) -> list[Path]:
     return sorted(path for path in (folder / INBOX).rglob("*") if path.is_file())
 
 
-def _read_inbox(
-    office: Office, members: Sequence[Member], points: set[str]
+def _is_archived(folder: Path, path: Path) -> bool:
+    return path.parent in {folder / INBOX / IMPORTED, folder / INBOX / REJECTED}
+
+
+def _redact_messages(
+    folder: Path, erased: set[str], points: set[str]
+) -> tuple[list[Path], list[Path]]:
+    """Edit the archived messages; return the other files, and the messages that keep `points`."""
+    from gridpact.community.readings.redaction import redact
+
+    tables, messages = [], []
+    for path in _list_inbox(folder):
+        with store_errors(path):
+            data = path.read_bytes()
+            result = redact(data, erased if _is_archived(folder, path) else set(), points)
+            if result.data is None:
+                path.unlink()
+                continue
+        if result.data != data:
+            write_atomically(path, result.data, OWNER_ONLY)
+        if result.has_points:
+            messages.append(path)
+        elif not result.is_understood:
+            tables.append(path)
+        elif any(point in key_of(path.name) for point in points):
+            messages.append(path)
+    return tables, messages
+
+
+def _read_tables(
+    office: Office, paths: Sequence[Path], members: Sequence[Member], points: set[str]
 ) -> dict[Path, list[set[str]]]:
     """Return the meter files that may contain `points`, with each series' metering points."""
     # `status` lists the remaining files, and should not load the readers.
@@ -99,7 +139,7 @@ def _read_inbox(
     finder, formats = PointFinder(members), list(load_formats(office.folder).values())
     options = ReadOptions(office.settings.time_zone, {}, formats, meter_of=finder.identify_column)
     files = {}
-    for path in _list_inbox(office.folder):
+    for path in paths:
         try:
             all_series = read_with_gaps([path], options).series
         except InputError:

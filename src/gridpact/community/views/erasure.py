@@ -59,6 +59,13 @@ def describe_erasures(office: Office, member: str = "") -> Iterator[Message]:
                 file=item.path,
                 member=item.member,
             )
+    if member and office.settings.mailbox.server:
+        yield Message(
+            "The mailbox at {server} may still have e-mails with readings of {member}. Delete "
+            "them there.",
+            server=office.settings.mailbox.server,
+            member=member,
+        )
 
 
 def list_obstacles(office: Office, person: Person) -> Iterator[Message]:

@@ -329,6 +329,7 @@ def serve(kind, request, parent, *, is_thorough=False):
         # The forms may store any text as the mail server.
         patch.setattr(mail_server, "SMTP", refuse)
         patch.setattr(mail_server, "SMTP_SSL", refuse)
+        patch.setattr("gridpact.community.mailbox.imap.IMAP4_SSL", refuse)
         if is_thorough and kind != "W":
             crawl_site(server)
         yield server

@@ -2,6 +2,11 @@
 
 from __future__ import annotations
 
+import gzip
+import io
+import zipfile
+from functools import partial
+
 import pytest
 from tests.support.community_folder import ADA, BEN, FIRST, TABLE, day_file, join
 
@@ -11,6 +16,7 @@ from gridpact.community.database.versions import DATABASE
 from gridpact.community.json_lists import write_list
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY
+from gridpact.community.readings.copies import list_remaining
 from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.inbox import reject_file
 from gridpact.community.readings.meter_files import PointFinder
@@ -104,3 +110,61 @@ def read_formats(office, path):
     known = list(load_formats(office.folder).values())
     options = ReadOptions(office.settings.time_zone, {}, known, meter_of=finder.identify_column)
     return read_with_gaps([path], options).formats
+
+
+def write_record(point):
+    return f"<c:Record xmlns:c='c'><c:MeteringPoint>{point}</c:MeteringPoint></c:Record>".encode()
+
+
+def write_sdat(*points):
+    record = "<MeteringData><VSENationalID a='b'>{0}</VSENationalID><V>{0:.33}</V></MeteringData>"
+    return f"<?xml version='1.0'?><E66>{''.join(map(record.format, points))}</E66>".encode()
+
+
+def write_mscons(*messages):
+    """Return an interchange whose messages each have a list of metering points."""
+    text = "UNA:+.? 'UNB+UNOC:3+1+2+261101:0500+R'"
+    for points in messages:
+        groups = "".join(f"\nNAD+DP'LOC+172+{point}'QTY+220:1?'5'" for point in points)
+        text += f"UNH+1+MSCONS'NAD+MS+1'UNS+D'{groups}UNT+{4 + 3 * len(points)}+1'"
+    return f"{text}UNZ+{len(messages)}+R'".encode()
+
+
+def write_zip(**files):
+    with zipfile.ZipFile(buffer := io.BytesIO(), "w") as archive:
+        for name, data in files.items():
+            archive.writestr(zipfile.ZipInfo(name), data, zipfile.ZIP_DEFLATED)
+    return buffer.getvalue()
+
+
+def test_archived_messages_lose_the_members_parts_also_when_compressed(office):
+    join(office, f"{TABLE}Ben Kern;{BEN};Verbrauch;\n")
+    pack, ada, ben = partial(gzip.compress, mtime=0), write_record(ADA), write_record(BEN)
+    unchanged = {
+        "imported/ada.xml.gz": pack(ada),
+        "imported/cut.gz": pack(ben)[:-9],
+        "imported/cut.txt": write_mscons([ADA], [BEN])[:-20],
+        "rejected/entity.xml": b"<!DOCTYPE a [<!ENTITY b 'c'>]>" + ben,
+        "waiting.xml.gz": pack(ben),
+    }
+    deleted = {
+        "imported/ben.xml": ben,
+        "imported/ben.zip": write_zip(a=pack(ben), b=write_mscons([BEN])),
+        "rejected/ben.txt.gz": pack(write_mscons([BEN], [BEN])),
+    }
+    edited = {
+        "imported/all.xml.gz": (pack(write_sdat(BEN, ADA, BEN)), pack(write_sdat(ADA))),
+        "imported/all.txt": (write_mscons([BEN, ADA, BEN], [BEN]), write_mscons([ADA])),
+        "imported/all.zip": (write_zip(a=ada, b=ben), write_zip(a=ada)),
+    }
+    inbox = office.folder / "inbox"
+    for name, data in (
+        unchanged | deleted | {name: old for name, (old, _) in edited.items()}
+    ).items():
+        (inbox / name).parent.mkdir(parents=True, exist_ok=True)
+        (inbox / name).write_bytes(data)
+    forget(office, "Ben Kern", unlock(office.folder / KEY))
+    files = {path.relative_to(inbox).as_posix(): path.read_bytes() for path in inbox.rglob("*.*")}
+    assert files == unchanged | {name: new for name, (_, new) in edited.items()}
+    listed = [item.path.removeprefix("inbox/") for item in list_remaining(office.folder)]
+    assert listed == list(unchanged)[1:]

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import time
+from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.runner import Runner, read_mail_password
 from gridpact.apps.cli.options import Json
 
 
@@ -23,14 +24,23 @@ def inbox(
         ),
     ] = 60,
     passphrase_file: Passphrase = None,
+    password_file: Annotated[
+        Path | None,
+        typer.Option(
+            help="File with the mailbox's password. Default: the one stored in the web app, or "
+            "GRIDPACT_MAILBOX_PASSWORD."
+        ),
+    ] = None,
     as_json: Json = False,
 ) -> None:
     """Import the files in the community's `inbox` folder that need no decision; hold the others.
 
+    If the settings have a `mailbox`, its new attachments are fetched into the folder first.
     It never asks about a file and is silent if the inbox is empty, so cron can run it.
 
     Example: `gridpact community inbox sonnfeld --passphrase-file office.pass`
     """
+    from gridpact.community.actions.mailbox import FetchMail, skip_waiting_time
     from gridpact.community.actions.readings import ProcessInbox
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.views.readings import describe_held
@@ -39,7 +49,14 @@ def inbox(
     output = JsonOutput(command, as_json)
     # There is no progress bar, because it would draw over the prompt for the passphrase.
     runner = Runner(command, folder, passphrase_file, quiet=True)
-    office, report = runner.office, runner.run(ProcessInbox(time.time(), min_age)).result
+    office, fetched = runner.office, []
+    if office.settings.mailbox.server:
+        password = read_mail_password(password_file) if password_file else ""
+        fetched = runner.run(FetchMail(password)).result.files
+        for finding in runner.findings:
+            typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
+    now_s = skip_waiting_time(folder, fetched, time.time(), min_age)
+    report = runner.run(ProcessInbox(now_s, min_age)).result
     for name, result in report.imported.items():
         days = counted(len(result.days), "day")
         progress = get_mode(office).imported_state
@@ -63,6 +80,8 @@ def inbox(
         repeated=report.repeated,
         arriving=report.arriving,
         held=report.held,
+        fetched=fetched,
+        findings=runner.encode_findings(),
     )
 
 

@@ -19,6 +19,7 @@ def status(folder: Folder) -> None:
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.views.checks import check_statements
     from gridpact.community.views.erasure import describe_erasures
+    from gridpact.community.views.mailbox import check_mailbox, read_state
     from gridpact.community.views.members import holds_own_key, read_people
     from gridpact.community.views.money import open_lines
     from gridpact.community.views.readings import (
@@ -45,6 +46,12 @@ def status(folder: Folder) -> None:
     provisional = find_marks(office, people, days).describe_provisional()
     for warning in (*waiting, *provisional, *not_yet_active(members), *describe_erasures(office)):
         typer.echo(f"! {warning}")
+    mailbox = office.settings.mailbox
+    if mailbox.server:
+        fetched = read_state(folder, mailbox).fetched
+        typer.echo(f"mailbox last read: {f'{fetched:%Y-%m-%d %H:%M}' if fetched else 'never'}")
+    for finding in check_mailbox(folder, mailbox):
+        typer.echo(f"! {finding}")
     for line in describe_held(folder, list_held(folder)):
         typer.echo(line)
     if own := [person.member.name for person in members if holds_own_key(office, person)]:

@@ -27,6 +27,7 @@ TABS = {
     "": ("", "/payments"),
     "sender": ("/sender",),
     "mail": ("/mail",),
+    "mailbox": ("/mailbox",),
     "prices": ("/prices",),
     "fees": ("/prices/fees",),
     "time_of_day": ("/prices/time_of_day",),

@@ -1,4 +1,4 @@
-"""Background work that imports the inbox's files and bills a market's final days."""
+"""Background work that fetches and imports the inbox's files, and bills a market's final days."""
 
 from __future__ import annotations
 
@@ -11,9 +11,12 @@ from litestar.concurrency import sync_to_thread
 
 from gridpact.community import clock
 from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.mailbox import FetchMail
 from gridpact.community.actions.readings import ProcessInbox
 from gridpact.community.actions.types import Session
+from gridpact.community.demo_guard import is_demo
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.views.mailbox import read_state
 from gridpact.community.views.readings import is_complete, list_format_files, list_held, scan_inbox
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
@@ -26,6 +29,9 @@ if TYPE_CHECKING:
     from gridpact.apps.web.data.community import Community
 
 POLL_S = 20
+FETCH_S = 300
+LOGIN_RETRY_S = 3600
+"""The pause after a rejected password, because providers lock an account after many attempts."""
 
 _log = get_logger(__name__)
 
@@ -36,6 +42,7 @@ class InboxWatcher:
     def __init__(self, community: Community) -> None:
         self._source, self._jobs = community.source, community.jobs
         self._processed: object = None
+        self._fetched_s = 0.0
 
     @asynccontextmanager
     async def running(self, _: Litestar) -> AsyncIterator[None]:
@@ -54,12 +61,25 @@ class InboxWatcher:
                 if self._jobs.can_write:  # The office may unlock the server at any time.
                     await self.poll(time.time())
                     await self.bill_final_days()
+                    await sync_to_thread(self.fetch_mail, time.time())
             except GridpactError as error:  # such as another command's lock; the next poll retries
                 _log.warning("inbox not processed", reason=str(error))
             except Exception:  # noqa: BLE001 - a bug is logged, and must not end the watching
                 _log.exception("inbox not processed")
             with suppress(TimeoutError):
                 await asyncio.wait_for(stop.wait(), POLL_S)
+
+    def fetch_mail(self, now_s: float) -> None:
+        """Fetch from the mailbox if that is due. Other writers need not wait for its server."""
+        office = self._source.read().office
+        if not office.settings.mailbox.server or is_demo(office.folder):
+            return
+        failure = read_state(office.folder, office.settings.mailbox).failure
+        pause_s = LOGIN_RETRY_S if failure and failure.code == "mailbox_login_failed" else FETCH_S
+        if not 0 <= now_s - self._fetched_s < pause_s:
+            self._fetched_s, now = now_s, clock.now(office, now_s)
+            session = Session(office, now.date(), now, self._jobs.require_key)
+            perform(FetchMail(), session, Request("inbox", "server"))
 
     async def bill_final_days(self) -> None:
         """Bill a market's newly final days, so that members see them without an import."""

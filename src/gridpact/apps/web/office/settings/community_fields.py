@@ -50,6 +50,7 @@ def _normalize_host(text: str) -> str | None:
 ADDRESS = Text(
     normalize=_normalize_address, error=Message("Enter one address, such as office@example.org.")
 )
+HOST = Text(normalize=_normalize_host, error=Message("Enter a name such as smtp.example.org."))
 NAME = Field(
     "name",
     Message("Name of the community"),
@@ -182,7 +183,7 @@ MAIL = (
     Field(
         "mail.server",
         Message("Mail server (SMTP)"),
-        Text(normalize=_normalize_host, error=Message("Enter a name such as smtp.example.org.")),
+        HOST,
         Message("Leave it empty to print all documents."),
     ),
     Field("mail.port", Message("Port"), Number(1, 65_535), Message("Usually 587 or 465.")),

@@ -119,7 +119,11 @@ def check_text(
 
 
 def begin_saving(
-    request: WebRequest, new: SettingsText, back: str, mail_password: str = ""
+    request: WebRequest,
+    new: SettingsText,
+    back: str,
+    mail_password: str = "",
+    mailbox_password: str = "",
 ) -> Response[Any]:
     """Save validated settings in a background job, since new prices may re-settle many days."""
 
@@ -143,4 +147,4 @@ def begin_saving(
     if form.read_flag(IS_CORRECTION) and (day := form.read_date(SINCE)):
         # Saving corrects nothing yet, so the next step is shown.
         back = f"/office/corrections?period={office.settings.period(day)}"
-    return start(request, SaveSettings(new, mail_password), back, present=present)
+    return start(request, SaveSettings(new, mail_password, mailbox_password), back, present=present)

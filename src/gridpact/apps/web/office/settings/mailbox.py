@@ -1,0 +1,115 @@
+"""The tab for the mailbox from which readings are fetched."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from typing import Any
+
+from litestar import Response, get, post
+
+from gridpact.apps.web.actions import start
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.settings.community_fields import HOST
+from gridpact.apps.web.office.settings.controls import Lines, Number, Text
+from gridpact.apps.web.office.settings.editing import (
+    PATH,
+    begin_saving,
+    check_changes,
+    fill_form,
+    render_tab,
+)
+from gridpact.apps.web.office.settings.fields import Field, Group, Timeline, read_changes
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.mailbox import FetchMail
+from gridpact.community.demo_guard import require_real
+from gridpact.community.settings import SENDER_PATTERN
+from gridpact.community.views.mailbox import check_mailbox, has_mail_password, read_state
+from gridpact.core.text.translation import Message
+
+FIELDS = (
+    Field(
+        "mailbox.server",
+        Message("Mail server (IMAP)"),
+        replace(HOST, error=Message("Enter a name such as imap.example.org.")),
+        Message("Leave it empty to fetch nothing."),
+    ),
+    Field("mailbox.port", Message("Port"), Number(1, 65_535), Message("Usually 993, with TLS.")),
+    Field(
+        "mailbox.senders",
+        Message("Accepted senders"),
+        Lines(),
+        Message(
+            "One address on each line, or a whole domain such as @example.org. Addresses can be "
+            "forged, so use a mailbox that only the grid operator knows."
+        ),
+    ),
+    Field("mailbox.user", Message("User name"), Text(), Message("Often the e-mail address.")),
+    Field(
+        "mailbox.folder",
+        Message("Folder in the mailbox"),
+        Text(required=True),
+        Message("INBOX is the folder for new e-mail."),
+    ),
+)
+GROUP = Group(
+    Message("Mailbox for readings"),
+    FIELDS,
+    Message(
+        "The grid operator's attachments are fetched into the inbox every five minutes. The "
+        "e-mails stay in the mailbox."
+    ),
+)
+
+
+@get("/settings/mailbox", sync_to_thread=True)
+def show_mailbox(request: WebRequest) -> Response[Any]:
+    """Show the mailbox's settings and the result of the latest fetch."""
+    return _render(request, Form())
+
+
+@post("/settings/mailbox", sync_to_thread=True)
+def save_mailbox(request: WebRequest) -> Response[Any]:
+    """Save the mailbox's settings, and the password if one was entered."""
+    context, form = get_context(request), get_form(request)
+    require_real(context.folder.path)
+    settings, password = context.community.read().office.settings, form.values.get("password", "")
+    form.read_text("password", max_length=1000)
+    changes = read_changes(FIELDS, form, settings, Timeline())
+    senders = changes.get(("mailbox", "senders"), settings.mailbox.senders)
+    if wrong := [sender for sender in senders if not re.match(SENDER_PATTERN, sender)]:
+        form.reject("senders", Message("{text} is not an e-mail address.", text=wrong[0]))
+    if form.values.get("server", "").strip():
+        if not senders:
+            form.reject("senders", Message("Enter at least one sender."))
+        if not form.values.get("user", "").strip():
+            form.reject("user", Message("Enter the user name of this account."))
+        if not password and not changes.keys().isdisjoint(
+            {("mailbox", "server"), ("mailbox", "user")}
+        ):
+            form.reject("password", Message("Enter the password of this account."))
+    if (new := check_changes(request, form, changes)) is None:
+        return _render(request, form)
+    return begin_saving(request, new, f"{PATH}/mailbox", mailbox_password=password)
+
+
+@post("/settings/mailbox/fetch", sync_to_thread=True)
+def fetch_now(request: WebRequest) -> Response[Any]:
+    """Fetch with the stored settings."""
+    require_real(get_context(request).folder.path)
+    return start(request, FetchMail(), f"{PATH}/mailbox")
+
+
+def _render(request: WebRequest, form: Form) -> Response[Any]:
+    context = get_context(request)
+    form.values = fill_form(context, [GROUP]).values | form.values
+    folder, mailbox = context.folder.path, context.community.read().office.settings.mailbox
+    return render_tab(
+        request,
+        "mailbox",
+        form,
+        group=GROUP,
+        has_password=has_mail_password(folder, mailbox),
+        fetched=read_state(folder, mailbox).fetched,
+        findings=check_mailbox(folder, mailbox),
+    )

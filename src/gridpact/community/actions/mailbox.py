@@ -1,0 +1,74 @@
+"""The action that fetches grid operators' files from the community's mailbox."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from gridpact.community.actions.types import DirectAction, Outcome, Session
+from gridpact.community.demo_guard import require_real
+from gridpact.community.findings import Finding, Level
+from gridpact.community.mail_password import has_mail_password, read_mail_password
+from gridpact.community.mailbox.fetching import FetchReport, fetch_mail
+from gridpact.community.mailbox.state import check_mailbox
+from gridpact.community.readings.inbox import is_complete, scan_inbox
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+    from pathlib import Path
+
+PASSWORD_VARIABLE = "GRIDPACT_MAILBOX_PASSWORD"  # noqa: S105 (the name of a variable)
+
+
+@dataclass(frozen=True)
+class FetchMail(DirectAction[FetchReport]):
+    """Save the attachments of listed senders in the inbox. A mail server's failure is a warning.
+
+    It changes no record of the community, so it may run without the community's lock.
+    """
+
+    password: str = field(default="", repr=False)
+    """The mailbox's password. Default: the stored one, or else `GRIDPACT_MAILBOX_PASSWORD`."""
+    name = "fetch-mail"
+    needs_key = False
+    title = Message("Fetching e-mail")
+
+    def apply(self, session: Session, preview: None) -> Outcome[FetchReport]:
+        """Fetch the messages that have arrived since the last time."""
+        folder, mailbox = session.office.folder, session.office.settings.mailbox
+        require_real(folder)
+        if not mailbox.server:
+            text = Message("No mailbox is set up. Enter its server in the settings.")
+            raise InputError([Problem("", text)])
+        password = self.password
+        if not password and has_mail_password(folder, mailbox):
+            password = read_mail_password(folder, mailbox, session.key)
+        password = password or os.environ.get(PASSWORD_VARIABLE, "")
+        report = fetch_mail(folder, mailbox, password, session.now)
+        findings = check_mailbox(folder, mailbox)
+        if report.unlisted:
+            text = Message(
+                "{count} e-mail was ignored, because its sender is not listed.",
+                "{count} e-mails were ignored, because their senders are not listed.",
+                count=report.unlisted,
+            )
+            findings.append(Finding("sender_not_listed", Level.NOTE, text))
+        summary = Message(
+            "{count} file was fetched from the mailbox.",
+            "{count} files were fetched from the mailbox.",
+            count=len(report.files),
+        )
+        return Outcome(report, summary, findings, is_idle=not report.files)
+
+
+def skip_waiting_time(folder: Path, fetched: Iterable[str], now_s: float, min_age_s: int) -> float:
+    """Return the time for `ProcessInbox` at which the files that were just fetched are complete.
+
+    They are whole from the start. If another program may still be writing a file, all files wait.
+    """
+    files = scan_inbox(folder).items()
+    recent = {path.name for path, state in files if not is_complete(state, now_s, min_age_s)}
+    return now_s + min_age_s if recent and recent <= set(fetched) else now_s

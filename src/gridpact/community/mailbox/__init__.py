@@ -1,0 +1,1 @@
+"""The mailbox from which grid operators' files are fetched into the inbox."""

@@ -1,0 +1,151 @@
+"""The transfer of attachments from the mailbox into the inbox.
+
+A file is on the disk before its fingerprint is logged, and that is logged before the position moves
+past its message. After a crash a message is therefore read again, and never missed. Reading it
+again is harmless: a file that is logged, waiting or imported is not saved a second time.
+"""
+
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.mailbox.attachments import (
+    Attachment,
+    UnreadableMailError,
+    find_listed_sender,
+    list_attachments,
+    read_sending_time,
+)
+from gridpact.community.mailbox.imap import Envelope, MailboxError, RemoteFolder, open_mailbox
+from gridpact.community.mailbox.state import (
+    MESSAGE_MAX_MB,
+    MailboxState,
+    SkippedMessage,
+    read_state,
+    write_state,
+)
+from gridpact.community.readings.import_log import hash_file, read_imported
+from gridpact.community.readings.inbox import IMPORTED, INBOX, REJECTED
+from gridpact.core.codec import sha256
+from gridpact.core.errors import StoreError
+from gridpact.core.files import OWNER_ONLY, make_folder, sync_folder, take_lock, write_durably
+
+if TYPE_CHECKING:
+    from datetime import datetime
+    from pathlib import Path
+
+    from gridpact.community.settings import Mailbox
+
+FETCHED, LOCK, PARTIAL = "fetched-files.json", ".mailbox.lock", ".mail.partial"
+BATCH = 100
+"""The number of messages after which the position is stored."""
+
+
+@dataclass
+class FetchReport:
+    """The result of one fetch."""
+
+    files: list[str] = field(default_factory=list)
+    """Names of the files that were saved in the inbox."""
+    unlisted: int = 0
+    """The number of new messages whose sender is not listed."""
+
+
+def fetch_mail(folder: Path, mailbox: Mailbox, password: str, now: datetime) -> FetchReport:
+    """Save the new attachments of listed senders, and record a failure in the mailbox's state.
+
+    It has a lock of its own, so that a slow mail server need not hold up the community. While
+    another program fetches, it does nothing.
+
+    Raises:
+        StoreError: the disk failed.
+    """
+    make_folder(folder / INBOX)
+    with (folder / LOCK).open("ab") as lock:
+        if not take_lock(lock.fileno()):
+            return FetchReport()
+        fetch = _Fetch(folder, mailbox, now)
+        try:
+            if not password:
+                raise MailboxError("mailbox_no_password")
+            with open_mailbox(mailbox, password) as remote:
+                fetch.read_folder(remote)
+            fetch.state.fetched, fetch.state.failure = now, None
+        except MailboxError as error:
+            fetch.state.failure = error.failure
+        fetch.store_position()
+        return fetch.report
+
+
+class _Fetch:
+    def __init__(self, folder: Path, mailbox: Mailbox, now: datetime) -> None:
+        self._folder, self._senders, self._now = folder, mailbox.senders, now
+        self.state, self.report = read_state(folder, mailbox), FetchReport()
+        self._fingerprints = set(read_list(folder / FETCHED, str))
+        self._logged_count = len(self._fingerprints)
+        self._imported = read_imported(folder)
+
+    def read_folder(self, remote: RemoteFolder) -> None:
+        if remote.uid_validity != self.state.uid_validity:
+            self.state = MailboxState(self.state.source, remote.uid_validity)
+        state = self.state
+        if state.skipped:
+            present = set(remote.list_uids(state.skipped[0].uid))
+            state.skipped = [item for item in state.skipped if item.uid in present]
+        uids = remote.list_uids(state.last_uid + 1)
+        for start in range(0, len(uids), BATCH):
+            for envelope in remote.read_envelopes(uids[start : start + BATCH]):
+                self._read_message(remote, envelope)
+                state.last_uid = envelope.uid
+            self.store_position()
+
+    def store_position(self) -> None:
+        if len(self._fingerprints) > self._logged_count:
+            write_list(self._folder / FETCHED, sorted(self._fingerprints))
+            self._logged_count = len(self._fingerprints)
+        write_state(self._folder, self.state)
+
+    def _read_message(self, remote: RemoteFolder, envelope: Envelope) -> None:
+        if not (sender := find_listed_sender(envelope.header, self._senders)):
+            self.report.unlisted += 1
+            return
+        sent = read_sending_time(envelope.header, self._now)
+        if envelope.size > MESSAGE_MAX_MB * 1_000_000:
+            self.state.skipped.append(SkippedMessage(envelope.uid, sender, sent, "too_large"))
+            return
+        try:
+            attachments = list_attachments(remote.read_message(envelope.uid))
+        except UnreadableMailError as error:
+            self.state.skipped.append(SkippedMessage(envelope.uid, sender, sent, error.reason))
+            return
+        # The inbox imports the oldest file first. The UID orders the messages of one second.
+        modified_ns = int(sent.timestamp()) * 10**9 + envelope.uid % 10**6 * 1000
+        for attachment in attachments:
+            digest = sha256(attachment.data).hex()
+            # The log keeps out files that were rejected or erased, unless they are sent anew.
+            fingerprint = sha256(ascii((attachment.message_id, digest)).encode()).hex()[:32]
+            if fingerprint not in self._fingerprints and digest not in self._imported:
+                self._save(attachment, digest, modified_ns)
+            self._fingerprints.add(fingerprint)
+
+    def _save(self, attachment: Attachment, digest: str, modified_ns: int) -> None:
+        inbox = self._folder / INBOX
+        stem, dot, endings = attachment.name.partition(".")
+        path, temporary = inbox / attachment.name, inbox / PARTIAL
+        is_reserved = attachment.name.lower() in {IMPORTED, REJECTED}
+        try:
+            if is_reserved or (path.exists() and (path.is_dir() or hash_file(path) != digest)):
+                path = inbox / f"{stem}-{digest[:12]}{dot}{endings}"
+            if not path.exists():
+                temporary.unlink(missing_ok=True)
+                write_durably(temporary, attachment.data, OWNER_ONLY)
+                os.utime(temporary, ns=(modified_ns, modified_ns))
+                temporary.replace(path)
+                self.report.files.append(path.name)
+            sync_folder(inbox)
+        except OSError as error:
+            text = f"{path} cannot be written: {error.strerror}; check the space and permissions"
+            raise StoreError(text) from error
