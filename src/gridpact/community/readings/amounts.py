@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import date
 from decimal import Decimal
 from functools import lru_cache
+from heapq import nlargest
 from statistics import median, median_low
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -16,16 +17,17 @@ from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.terms import point_id
 from gridpact.community.readings.series import FED_IN, TAKEN
 from gridpact.core.text.translation import Energy, Message
+from gridpact.energy.metering.plausibility import DayShape, measure_shape
 from gridpact.energy.metering.types import Flag
 from gridpact.ledger.days.types import DayEnergy
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from gridpact.community.member_types import Member
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
-    from gridpact.ledger.days.types import MarkedEnergy
+    from gridpact.ledger.days.types import MarkedEnergy, PointEnergy
 
 CONSUMPTION, FEED_IN = DIRECTIONS = (0, 1)
 REFERENCE_DAYS, REFERENCE_DAYS_MIN = 28, 7
@@ -33,6 +35,10 @@ REFERENCE_DAYS, REFERENCE_DAYS_MIN = 28, 7
 
 They are the stored days nearest to the import, so that the season is the same.
 """
+HISTORY_DAYS = 92
+"""Number of stored days, besides an import's own, among which reference days are sought."""
+COVERED_FACTOR = 4
+"""A plant counts as covered, as by snow, on days when its peak is so many times below its best."""
 HIGH_FACTOR, HIGH_EXCESS_WH = 3, 15_000
 """Factor and margin by which mean daily energy must exceed a high reference day to be flagged."""
 LOW_FACTOR, LOW_USUAL_WH = 20, 1_000
@@ -55,6 +61,8 @@ class DayTotal(NamedTuple):
 
     energy_wh: int
     peak_w: int
+    shape: DayShape | None = None
+    """None if the day has estimates or long intervals."""
 
 
 DayTotals = dict[tuple[str, int], dict[date, DayTotal]]
@@ -109,27 +117,32 @@ def sum_updates(office: Office, updates: Mapping[tuple[str, date], MarkedEnergy]
         stored = energy_of(office, member, day)
         for point in energy.points:
             if stored is None or point not in stored.points:
-                _add_day(totals, point.point, day, point.taken_wh, point.given_wh)
+                for series, total in _sum_point(point):
+                    totals[series][day] = total
     return totals
 
 
-def sum_ledger(office: Office) -> DayTotals:
-    """Return the daily totals of all readings in the ledger's state."""
+def sum_ledger(office: Office, near: DayTotals | None = None) -> DayTotals:
+    """Return the daily totals of the readings in the ledger's state.
+
+    Args:
+        near: new readings. Only their days and the `HISTORY_DAYS` nearest to their first are read.
+    """
+    days: Collection[date] = office.entries.list_days("energy")
+    if near is not None:
+        new = {day for by_day in near.values() for day in by_day}
+        nearest = find_nearest(days, min(new), HISTORY_DAYS) if new else []
+        days = sorted(new.intersection(days).union(nearest))
     totals: DayTotals = defaultdict(dict)
-    for day in office.entries.list_days("energy"):
+    for day in days:
         for series, total in office.entries.summarize_day("energy", day, _sum_day).items():
             totals[series][day] = total
     return totals
 
 
 def _sum_day(energies: Mapping[str, DayEnergy]) -> dict[tuple[str, int], DayTotal]:
-    return {
-        _name_series(point.point, direction): _sum_series(wh)
-        for energy in energies.values()
-        for point in energy.points
-        for direction, wh in enumerate((point.taken_wh, point.given_wh))
-        if wh
-    }
+    points = (point for energy in energies.values() for point in energy.points)
+    return {series: total for point in points for series, total in _sum_point(point)}
 
 
 @lru_cache(maxsize=2**14)  # The sums of all days then share their keys.
@@ -137,14 +150,28 @@ def _name_series(point: str, direction: int) -> tuple[str, int]:
     return point, direction
 
 
-def _sum_series(wh: Sequence[int]) -> DayTotal:
-    return DayTotal(sum(wh), max(wh) * len(wh) // 24)
-
-
-def _add_day(totals: DayTotals, point: str, day: date, *directions: Sequence[int]) -> None:
-    for direction, wh in enumerate(directions):
+def _sum_point(point: PointEnergy) -> Iterator[tuple[tuple[str, int], DayTotal]]:
+    for direction, wh in enumerate((point.taken_wh, point.given_wh)):
         if wh:
-            totals[point, direction][day] = _sum_series(wh)
+            total = sum_intervals(wh, is_measured=not point.estimated)
+            yield _name_series(point.point, direction), total
+
+
+def sum_intervals(wh: Sequence[int], *, is_measured: bool = True) -> DayTotal:
+    """Summarize the intervals of one day."""
+    return DayTotal(sum(wh), max(wh) * len(wh) // 24, measure_shape(wh) if is_measured else None)
+
+
+def find_nearest(days: Collection[date], day: date, count: int = REFERENCE_DAYS) -> list[date]:
+    """Return the days that are nearest to one day, the nearest first."""
+    return sorted(days, key=lambda other: (abs(other - day), other))[:count]
+
+
+def drop_covered_days(days: Mapping[date, DayTotal]) -> dict[date, DayTotal]:
+    """Return the days that show what a plant can deliver, so that a thaw is no outlier."""
+    # The third highest peak, because a single one may be wrong.
+    best_w = min(nlargest(3, (total.peak_w for total in days.values())), default=0)
+    return {day: total for day, total in days.items() if total.peak_w * COVERED_FACTOR > best_w}
 
 
 def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals) -> Comparison:
@@ -152,12 +179,13 @@ def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals
     amounts, outliers, ratios = [], [], []
     note = None
     for member in members:
-        series = list(_select_series(member, new))
+        series = list(select_series(member, new))
         energies_wh, usuals_wh, unknown, warnings = [0, 0], [0, 0], set(), []
         for point, direction, days in series:
             energy_wh = sum(total.energy_wh for total in days.values())
             energies_wh[direction] += energy_wh
-            reference = _select_reference(stored.get((point_id(point), direction), {}), days)
+            history = stored.get((point_id(point), direction), {})
+            reference = _select_reference(history, days)
             if reference is None:
                 unknown.add(direction)
                 continue
@@ -166,7 +194,9 @@ def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals
             if direction == CONSUMPTION and usual_wh:
                 ratios.append(energy_wh / usual_wh)
             name = member.name if point == member.name else f"{member.name}, {point}"
-            if warning := _find_outlier(name, direction, days, reference, usual_wh):
+            if direction == FEED_IN and history:
+                reference = _select_reference(drop_covered_days(history), days)
+            if reference and (warning := _find_outlier(name, direction, days, reference, usual_wh)):
                 warnings.append(warning)
         if not series:
             continue
@@ -206,7 +236,7 @@ def compare_meters(
     return sorted(meters, key=lambda meter: not meter[1].outlier)
 
 
-def _select_series(
+def select_series(
     member: Member, totals: DayTotals
 ) -> Iterator[tuple[str, int, dict[date, DayTotal]]]:
     """Yield each metering point and direction of a member, with the days on which it is theirs."""
@@ -223,9 +253,7 @@ def _select_reference(
     stored: Mapping[date, DayTotal], new: Mapping[date, DayTotal]
 ) -> list[DayTotal] | None:
     """Return the days that define the usual amount, or None if there are too few."""
-    first = min(new)
-    nearest = sorted(stored, key=lambda day: (abs(day - first), day))[:REFERENCE_DAYS]
-    reference = [stored[day] for day in nearest]
+    reference = [stored[day] for day in find_nearest(stored, min(new))]
     if len(reference) < REFERENCE_DAYS_MIN:
         reference += new.values()
     return reference if len(reference) >= REFERENCE_DAYS_MIN else None

@@ -14,7 +14,7 @@ from gridpact.community.member_types import key_of
 from gridpact.community.readings.series import ALLOCATED, FED_IN, SHARED, TAKEN, Readings, split
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-from gridpact.energy.metering.profile import Role
+from gridpact.energy.metering.profile import ALLOCATIONS, Role
 from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import local_text
 
@@ -37,12 +37,12 @@ def map_report(data: MeterData, members: Sequence[Member], zone: tzinfo) -> Read
     Metering points that no member has are included, so that callers can name them.
 
     Raises:
-        InputError: only some files are reports, or a surplus exceeds its generation.
+        InputError: only some files are reports, or energy is higher after sharing than before.
     """
     others = [
         file.path.name
         for file in data.formats
-        if not any(rule.role is Role.ALLOCATED for rule in file.profile.columns)
+        if not any(rule.role in ALLOCATIONS for rule in file.profile.columns)
     ]
     if not data.has_allocation:
         return None
@@ -69,6 +69,16 @@ def map_report(data: MeterData, members: Sequence[Member], zone: tzinfo) -> Read
                 text = Message(
                     "The surplus exceeds the generation at {time}. Ask the grid operator for a "
                     "corrected report.",
+                    time=local_text(int(data.starts_s[negative.argmax()]), zone),
+                )
+                raise InputError([Problem(series.origin, text)])
+        elif series.role is Role.RESIDUAL and (drawn := by_role.get((series.meter, Role.IMPORT))):
+            known &= drawn.flags < Flag.FILLED
+            wh[ALLOCATED, row] = (drawn.energy_wh - series.energy_wh) * known
+            if (negative := wh[ALLOCATED, row] < 0).any():
+                text = Message(
+                    "The consumption after sharing exceeds that before sharing at {time}. Ask the "
+                    "grid operator for a corrected report.",
                     time=local_text(int(data.starts_s[negative.argmax()]), zone),
                 )
                 raise InputError([Problem(series.origin, text)])

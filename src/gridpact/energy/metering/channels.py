@@ -15,7 +15,7 @@ from gridpact.core.text.translation import Message, Plain, join_messages, verbat
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.file_format import holds_power, unit_by_size
 from gridpact.energy.metering.numbers import NumberReader
-from gridpact.energy.metering.plausibility import HIGHEST_W, RISING_W, register_in
+from gridpact.energy.metering.plausibility import HIGHEST_W, RISING_W, find_dropouts, register_in
 from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.fixed_point import decimal_point
 
@@ -374,6 +374,7 @@ class ChannelReader:
         factor: Fraction,
     ) -> tuple[NDArray[Any], NDArray[np.bool_]]:
         """Return a register's increase in each interval, and a mask of where it is known."""
+        valid = self._check_dropouts(channel, track, readings, valid)
         follows = np.diff(track.starts_s, prepend=0) == self._interval_s
         valid = valid & np.roll(valid, 1) & follows
         steps = readings - np.roll(readings, 1)
@@ -402,6 +403,24 @@ class ChannelReader:
                 ),
             )
         return steps, valid & ~wrong
+
+    def _check_dropouts(
+        self, channel: Channel, track: Track, readings: NDArray[Any], valid: NDArray[np.bool_]
+    ) -> NDArray[np.bool_]:
+        """Report where a register drops and returns; return a mask of its usable readings."""
+        dropouts = np.zeros_like(valid)
+        dropouts[valid] = find_dropouts(readings[valid])
+        remedy = verbatim('correct the reading, or set profiles.absurd = "substitute"').in_browser(
+            Message("correct the reading, or delete it to leave a gap")
+        )
+        for row in self._rejected(track.rows[dropouts]):
+            message = Message(
+                "the register drops to {value} and then returns, which is no energy; {remedy}",
+                value=shown(self._text(channel, row)),
+                remedy=remedy,
+            )
+            self._report(channel, row, message)
+        return valid & ~dropouts
 
     def _rejected(self, absurd_rows: IntArray) -> list[int]:
         """Return the implausible rows to report; if the data policy skips them, only count them."""

@@ -1,12 +1,17 @@
-"""Bounds and tests that reveal a wrong unit, or a register that is read as interval energy."""
+"""Bounds and tests that reveal a wrong unit, a faulty register, or a curve of the wrong shape."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from itertools import pairwise
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from numpy.typing import NDArray
+
     from gridpact.core.quantize import FloatArray, IntArray
 
 HIGHEST_W = 400_000
@@ -18,6 +23,73 @@ RISING_W = 20
 LEAST_WH_A_DAY = 100
 """Daily energy that at least one member must reach, or the unit is probably wrong. A refrigerator
 alone uses more."""
+LEAP_FACTOR = 50
+"""A step from a register's first zeros is no energy if it is so many times the next highest."""
+DISTINCT_STEPS_MIN = 4
+"""Number of different rises that tell a register from a flat load with a step, or from a ramp."""
+
+
+class DayShape(NamedTuple):
+    """The distribution of one meter's energy over a local day."""
+
+    night_wh: int
+    """Energy before 04:00 and after 22:00."""
+    daytime_wh: int
+    """Energy from 09:00 to 17:00."""
+    base_w: int
+    """Mean power in the lowest two hours from 22:00 to 06:00. An empty house still draws it."""
+    never_falls: bool
+    """Whether the values rise all day, as a register's do."""
+
+
+def measure_shape(wh: Sequence[int]) -> DayShape | None:
+    """Summarize a day's intervals; return None if they are longer than an hour.
+
+    On the two days with a clock change, the hours are off by up to one.
+    """
+    count = len(wh)
+    if count < 23:
+        return None
+
+    def sum_hours(first: int, end: int) -> int:
+        return sum(wh[count * first // 24 : count * end // 24])
+
+    night = [sum_hours(22, 24), sum_hours(0, 2), sum_hours(2, 4)]
+    never_falls = wh[0] < wh[-1] and all(a <= b for a, b in pairwise(wh))
+    return DayShape(
+        night_wh=sum(night),
+        daytime_wh=sum_hours(9, 17),
+        base_w=min(*night, sum_hours(4, 6)) // 2,
+        never_falls=never_falls and len({b - a for a, b in pairwise(wh)}) > DISTINCT_STEPS_MIN,
+    )
+
+
+def find_dropouts(readings: NDArray[Any]) -> NDArray[np.bool_]:
+    """Mark the readings at which a register has dropped, if it later leaps back to its level.
+
+    The register of a new meter also starts low, but it climbs in ordinary steps.
+    """
+    dropouts = np.zeros(len(readings), dtype=np.bool_)
+    steps, restarts = np.diff(readings), 0
+    for first in (np.flatnonzero(steps < 0) + 1).tolist():
+        if dropouts[first]:
+            continue
+        level = readings[first - 1]
+        end = first + int((readings[first:] >= level).argmax())
+        if end > first and 2 * steps[end - 1] >= level - readings[first]:
+            dropouts[first:end] = True
+        elif (restarts := restarts + 1) > 1:
+            # A counter that is reset every day may pass yesterday's level in one step.
+            return np.zeros_like(dropouts)
+    rises = steps[steps > 0]
+    # A file can also begin during a dropout.
+    if (
+        len(rises) > DISTINCT_STEPS_MIN
+        and not readings[0]
+        and rises[0] > LEAP_FACTOR * rises[1:].max()
+    ):
+        dropouts[: int((steps > 0).argmax()) + 1] = True
+    return dropouts
 
 
 def register_in(numbers: FloatArray) -> int | None:

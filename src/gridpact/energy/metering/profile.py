@@ -28,9 +28,15 @@ class Role(StrEnum):
     """Gross generation behind the meter."""
     ALLOCATED = "allocated"
     """The part of the import that the grid operator allocated from the community."""
+    RESIDUAL = "residual"
+    """The part of the import that the grid operator did not allocate from the community."""
     SURPLUS = "surplus"
     """The part of the export that the grid operator did not allocate to the community."""
     UNUSED = "unused"
+
+
+ALLOCATIONS = frozenset({Role.ALLOCATED, Role.RESIDUAL})
+"""The roles that make a file a report of the grid operator's allocation."""
 
 
 class _Section(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -109,7 +115,8 @@ class ColumnRule(_Section, frozen=True):
     """Pattern of the column's name."""
     role: Role
     """`import` or `export` at the connection; `net` for import minus export; `load` or `generation`
-    behind the meter; `allocated` or `surplus` for the grid operator's allocation."""
+    behind the meter; `allocated` for the import that the grid operator allocated, and `residual`
+    or `surplus` for the import or export that remains after sharing."""
     unit: Literal["wh", "kwh", "mwh", "w", "kw"] | None = None
     """Unit of energy, or of mean power. If omitted, the file must state it."""
     values: Literal["interval", "total"] = "interval"

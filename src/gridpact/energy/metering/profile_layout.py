@@ -87,7 +87,7 @@ class ProfileLayouts:
             raise InputError(problems.problems() or [fault])
         self._check_unexplained(rows, {*time_columns, *keys})
         rows, labels, time_rules = read_times(
-            profile, rows, time_columns, list(self._rules), zone, problems.file
+            profile, rows, time_columns, list(self._rules), keys, zone, problems.file
         )
         if profile.time.kind == "across":
             self._rules = {ACROSS_VALUE: next(iter(self._rules.values()))}

@@ -19,11 +19,13 @@ from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.rows import TextColumn, join_date_and_clock
 from gridpact.energy.metering.timeline import has_month_first
 from gridpact.energy.tables.calendar import day_bounds, parse_zone, wall_text
-from gridpact.energy.tables.timestamps import Clock
+from gridpact.energy.tables.timestamps import Clock, wall_instants
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from datetime import tzinfo
+
+    from numpy.typing import NDArray
 
     from gridpact.energy.metering.profile import FormatProfile
     from gridpact.energy.metering.rows import Rows
@@ -54,10 +56,14 @@ def read_times(
     rows: Rows,
     time_columns: Sequence[str],
     value_columns: Sequence[str],
+    keys: Sequence[str],
     zone: tzinfo,
     file: str,
 ) -> tuple[Rows, TextColumn, Callable[[int | None], TimeRules]]:
     """Return one row per interval, the timestamps, and a function that builds their `TimeRules`.
+
+    Args:
+        keys: the columns that tell the rows of different meters or registers apart.
 
     Raises:
         InputError: the order of day and month is ambiguous, or intervals cannot be counted.
@@ -74,7 +80,7 @@ def read_times(
         any_order=True,
     )
     if time.kind == "across":
-        rows, labels, rules = _read_across(rows, time_columns[0], value_columns, rules, file)
+        rows, labels, rules = _read_across(rows, time_columns[0], value_columns, keys, rules, file)
     elif time.kind == "numbered":
         dates, numbers = rows.text(time_columns[0]), rows.text(time_columns[-1])
         labels, rules = _read_numbered(dates, numbers, rules, file)
@@ -96,12 +102,55 @@ def is_midnight(clock: str) -> bool:
     return re.fullmatch(r"0?0:00(:00)?|12:00(:00)? ?AM", clock, re.IGNORECASE) is not None
 
 
+def unpivot_days(
+    rows: Rows, date_column: str, columns: Sequence[str], keys: Sequence[str], zone: tzinfo
+) -> tuple[Rows, NDArray[np.uint32]]:
+    """Return a row per cell of the intervals' columns, and the index of each one's column.
+
+    Some senders write a day of 25 hours as two rows, one up to the end of the repeated hour and
+    one from its second start on. The zeros that pad these rows are dropped.
+    """
+    width, dates = len(columns), rows.text(date_column)
+    cells = rows.unpivot(columns, ACROSS_VALUE)
+    kept = list(np.arange(len(cells.lines)).reshape(-1, width))
+    is_pair = np.ones(len(kept), dtype=np.bool_)[1:]
+    for column in (dates, *map(rows.text, keys)):
+        is_pair &= np.diff(column.codes) == 0
+    for row in np.flatnonzero(is_pair).tolist():
+        if not (repeated := _find_repeated_intervals(dates[row], width, zone)):
+            continue
+        start, end = repeated[0], repeated[-1] + 1
+        for first, second in ((kept[row], kept[row + 1]), (kept[row + 1], kept[row])):
+            padding = cells.take(np.concatenate([first[end:], second[:start]]))
+            if not padding.text(ACROSS_VALUE).test(re.compile("[1-9]").search).any():
+                kept[row : row + 2] = first[:end], second[start:]
+                break
+    indices = np.concatenate([*kept, np.arange(0)])
+    return cells.take(indices), (indices % width).astype(np.uint32)
+
+
+def _find_repeated_intervals(date: str, count: int, zone: tzinfo) -> list[int]:
+    """Return which of a day's `count` intervals occur twice, in either order of day and month."""
+    for month_first in (False, True):
+        clock = Clock(UTC, IntervalLabel.START, 0, month_first=month_first)
+        midnight_s = int(clock.times(pl.Series([date], dtype=pl.String))[0])
+        starts_s = (midnight_s + index * SECONDS_PER_DAY // count for index in range(count))
+        repeated = [i for i, start_s in enumerate(starts_s) if wall_instants(start_s, zone)[1:]]
+        if repeated and midnight_s >= 0 and SECONDS_PER_DAY % count == 0:
+            return repeated
+    return []
+
+
 def _read_across(
-    rows: Rows, date_column: str, columns: Sequence[str], rules: TimeRules, file: str
+    rows: Rows,
+    date_column: str,
+    columns: Sequence[str],
+    keys: Sequence[str],
+    rules: TimeRules,
+    file: str,
 ) -> tuple[Rows, TextColumn, TimeRules]:
     """Turn a table with one row per day and one column per interval into one row per interval."""
-    positions = np.tile(np.arange(len(columns), dtype=np.uint32), len(rows.lines))
-    rows = rows.unpivot(columns, ACROSS_VALUE)
+    rows, positions = unpivot_days(rows, date_column, columns, keys, rules.zone)
     # The columns must suffice for the longest day, so other days leave some cells empty.
     filled = np.flatnonzero(rows.text(ACROSS_VALUE).test(bool))
     rows, positions = rows.take(filled), positions[filled]

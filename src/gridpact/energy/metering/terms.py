@@ -11,6 +11,7 @@ ROLE_NAMES = {
     Role.LOAD: Message("load", context="role"),
     Role.GENERATION: Message("generation", context="role"),
     Role.ALLOCATED: Message("allocated", context="role"),
+    Role.RESIDUAL: Message("residual", context="role"),
     Role.SURPLUS: Message("surplus", context="role"),
 }
 """The roles that a series can have; a net column becomes an import and an export."""

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Literal
 
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
+from gridpact.energy.metering.profile import ALLOCATIONS, Role
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.errors import Problem
     from gridpact.core.quantize import IntArray
-    from gridpact.energy.metering.profile import FormatProfile, Role
+    from gridpact.energy.metering.profile import FormatProfile
 
 Basis = Literal["bundled", "confirmed", "chosen", "detected"]
 
@@ -127,7 +128,7 @@ class MeterData:
     @property
     def has_allocation(self) -> bool:
         """Whether the files state what the grid operator has allocated."""
-        return any(series.role in {"allocated", "surplus"} for series in self.series)
+        return any(series.role in {*ALLOCATIONS, Role.SURPLUS} for series in self.series)
 
 
 @dataclass(frozen=True, slots=True)

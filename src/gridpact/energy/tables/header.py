@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 HEAD_ROWS = 100
 """Number of rows inspected to detect a file's format."""
 UNIT_WORDS = {"kwh", "wh", "kw", "w", "date", "time", "datetime", "datum", "zeit", "utc", "-"}
+_OTHER_UNIT = re.compile(r"mwh|%|°c|v|a|hz|k?va(?:rh?)?|(?:dd|mm|yyyy|jjjj|tt|hh)[dmyjths ./:-]+")
+"""Further cells of a row of units: other quantities, and the pattern of the dates."""
 _DECIMAL = re.compile(r"[+-]?\d+[.,]\d+")
 _NUMBER = re.compile(r"[+-]?\d[\d.,]*")
 
@@ -104,7 +106,7 @@ def is_units_row(row: Sequence[str], names: Sequence[str]) -> bool:
     if _count_filled(names[1:]) < _count_filled(row[1:]):
         return False  # Below a title, "Time;kWh" is the header itself.
     cells = [cell.strip().lower().strip("[]()") for cell in row if cell.strip()]
-    return bool(cells) and all(cell in UNIT_WORDS for cell in cells)
+    return bool(cells) and all(cell in UNIT_WORDS or _OTHER_UNIT.fullmatch(cell) for cell in cells)
 
 
 def normalise_name(name: str) -> str:

@@ -58,6 +58,7 @@ class Table(ABC):
             names = [f"column {i}" for i, _ in enumerate(names, start=1)]
         above = [cell for _, row in rows[: max(index, 0)] for cell in row]
         below = rows[index + 1][1] if rows[index + 1 :] else []
+        units: list[str] = []
         if not report and index >= 0 and is_units_row(below, names):
             index += 1
             self.header_line, units = rows[index]
@@ -72,6 +73,8 @@ class Table(ABC):
         self.repeated = {name: count for name, count in Counter(names).items() if count > 1}
         """Names that several columns have in the file, with their number."""
         self.header = number_repeats(names)
+        self.units = dict(zip(self.header, map(str.strip, units), strict=False))
+        """Each column's cell in the row of units, if there is such a row."""
         self._indexes = {name: i for i, name in enumerate(self.header)}
         self._normalised_indexes: dict[str, int] = {}
         for i, name in enumerate(map(normalise_name, self.header)):

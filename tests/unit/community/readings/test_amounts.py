@@ -107,5 +107,5 @@ def test_an_import_compares_its_new_readings_with_the_ledger(tmp_path):
         MemberAmount("Ada Moser", 1, 24_000, 24_000, 0, 0, False),
         MemberAmount("Sun GmbH", 1, 0, 0, 160_000, 16_000, True),
     ]
-    [warning] = result.left_out
+    warning = result.left_out[0]
     assert " ".join(warning.split()).startswith(f"Sun GmbH, {SUN}: feed-in is 160")

@@ -177,10 +177,10 @@ def test_a_register_is_recognised_and_differenced(tmp_path: Path) -> None:
     )
     made.keys["values"] = '"total"'
     assert made.load().load_wh[0].tolist() == WH
-    rows[40] = rows[40].replace(",12", ",11")
+    rows[40:] = [row.replace(",12", ",11") for row in rows[40:]]
     assert "the register falls or leaps here" in made.refusal("\n".join(["time,kwh", *rows]))[0]
     made.keys["absurd"] = '"substitute"'
-    assert made.load().remarks[0] == "meters.csv: 2 readings are implausible and were skipped"
+    assert made.load().remarks[0] == "meters.csv: 1 reading is implausible and was skipped"
 
 
 def test_a_unit_that_is_a_thousand_times_too_large(tmp_path: Path) -> None:

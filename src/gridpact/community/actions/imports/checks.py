@@ -15,6 +15,7 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
     """Return the findings on a planned import."""
     return [
         *list_findings("unusual_amount", Level.CONFIRM, plan.comparison.outliers),
+        *plan.shapes,
         *list_findings("doubtful_readings", Level.WARNING, plan.doubts),
         *list_findings("gross_values", Level.WARNING, plan.gross_values),
         *list_findings("incomplete_days", Level.WARNING, plan.skipped_days),

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.corrections import Correction, corrections
 from gridpact.community.csv_files import csv_bytes
-from gridpact.community.findings import build_stop
+from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.ledger_days import energy_of, settled_day, unsettled_days
 from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.directory import read_people
@@ -53,6 +53,7 @@ from gridpact.community.readings.operator_points import (
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.quality import Marks, describe_ignored, find_marks
 from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.core.errors import Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
@@ -108,6 +109,8 @@ class Import(NamedTuple):
     """Credits and charges that result for days that were already invoiced."""
     comparison: Comparison
     """Each member's new or changed readings beside the usual amount."""
+    shapes: list[Finding]
+    """Findings on the shape of those readings."""
     totals: DayTotals
     """The new or changed readings and the estimates, by metering point and day."""
     replaces: bool
@@ -119,7 +122,7 @@ class Import(NamedTuple):
     @property
     def left_out(self) -> list[str]:
         """Warnings about skipped or questionable readings."""
-        warnings = *self.doubts, *self.gross_values, *self.comparison.outliers
+        warnings = *self.doubts, *self.gross_values, *self.comparison.outliers, *self.shapes
         return list(map(str, (*warnings, *self.skipped_days)))
 
     @property
@@ -214,7 +217,9 @@ def import_of(
     if aligned.days:
         # If other members' stored readings lose detail, the inbox leaves the file to a person.
         (warnings if aligned.stored else notes).append(aligned.describe())
-    comparison = compare_amounts(members, sum_updates(office, energies), sum_ledger(office))
+    updates = sum_updates(office, energies)
+    history = sum_ledger(office, near=updates)
+    comparison = compare_amounts(members, updates, history)
     energies |= aligned.stored
     silent = silent_days(office, people, {day for _, day in energies})
     if estimates and (span := days_with_readings(office, {day for _, day in energies})):
@@ -250,6 +255,7 @@ def import_of(
         operator_points=None if is_partial else reported,
         changes=list(corrections(office, people, tasks)),
         comparison=comparison,
+        shapes=check_shapes(members, updates, history),
         totals=sum_updates(office, new),
         replaces=_replaces_readings(office, energies),
         formats=formats,
@@ -285,7 +291,9 @@ def keep_findings(office: Office, plan: Import) -> list[Path]:
         write_atomically(path, csv_bytes([Difference._fields, *plan.differences]), OWNER_ONLY)
     if plan.operator_points is not None:
         keep_points(office.folder, plan.operator_points)
-    new_formats = remember_formats(office.folder, plan.formats)
+    # A wrong shape may come from a wrong format, which the inbox would then apply unattended.
+    is_doubtful = any(finding.level is Level.CONFIRM for finding in plan.shapes)
+    new_formats = [] if is_doubtful else remember_formats(office.folder, plan.formats)
     record_imported(office.folder, plan.digests)  # last, because the inbox then skips the files
     return new_formats
 

@@ -11,6 +11,7 @@ from gridpact.community import clock
 from gridpact.community.actions.imports import importer
 from gridpact.community.actions.imports.checks import check_import
 from gridpact.community.actions.imports.importer import Import
+from gridpact.community.findings import Level
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import Office
 from gridpact.community.readings.deliveries import is_community_unclear
@@ -213,7 +214,7 @@ def _examine(office: Office, paths: Sequence[Path], today: date) -> Import | _Ho
 
     for reason, details in (
         (Reason.FORMAT, unconfirmed),
-        (Reason.OUTLIER, describe("unusual_amount")),
+        (Reason.OUTLIER, [str(item) for item in findings if item.level is Level.CONFIRM]),
         (Reason.DOUBT, describe("doubtful_readings")),
         (Reason.GAPS, describe("incomplete_days")),
         (Reason.INVOICED, describe("correction") or list(map(str, invoiced))),

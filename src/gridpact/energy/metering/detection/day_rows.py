@@ -12,12 +12,19 @@ from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.questions import reject
 from gridpact.energy.metering.detection.time_axis import find_time_columns, is_clock
 from gridpact.energy.metering.profile import ColumnRule, Role
-from gridpact.energy.metering.profile_times import ACROSS_VALUE, is_midnight, read_column_clocks
+from gridpact.energy.metering.profile_times import (
+    ACROSS_VALUE,
+    is_midnight,
+    read_column_clocks,
+    unpivot_days,
+)
 from gridpact.energy.metering.rows import load_rows
 from gridpact.energy.tables.frame_table import FrameTable
 from gridpact.energy.tables.problems import ProblemLog
 
 if TYPE_CHECKING:
+    from datetime import tzinfo
+
     from gridpact.energy.metering.profile import FormatProfile
     from gridpact.energy.tables.table import Table
 
@@ -44,7 +51,7 @@ class UnpivotedTable(FrameTable):
         InputError: the columns are not the intervals from midnight to midnight.
     """
 
-    def __init__(self, table: Table) -> None:
+    def __init__(self, table: Table, zone: tzinfo) -> None:
         import polars as pl
 
         intervals = [name for name in table.header if ":" in name]
@@ -61,9 +68,11 @@ class UnpivotedTable(FrameTable):
             raise reject(
                 table, Message("has a row for each day, but its times do not span a calendar day")
             )
-        columns = dict(rows.unpivot(intervals, ACROSS_VALUE).columns)
-        columns["interval end" if is_end else "interval start"] = pl.Series(
-            clocks * len(rows.lines)
+        keys = [name for name in names if name not in intervals]
+        cells, positions = unpivot_days(rows, self._date, intervals, keys, zone)
+        columns = dict(cells.columns)
+        columns["interval end" if is_end else "interval start"] = pl.Series(clocks).gather(
+            positions
         )
         super().__init__(table.path, pl.DataFrame(columns))
         self.name, self.preamble = table.name, table.preamble

@@ -72,6 +72,12 @@ def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> La
     }
     unused = {name: "another time" for name in axis.all_columns if name not in axis.columns}
     unused |= _find_second_table(table, axis)
+    unused |= {
+        name: "not active energy"
+        for name, unit in table.units.items()
+        if f"[{unit.strip('[]()')}]" in words.OTHER_QUANTITY
+        and not (name in chosen or f"columns.{name}" in settings)
+    }
     points = zip(table.header, table.points, strict=False)
     unused |= {name: "the sum of all meters" for name, point in points if point == "TOTAL"}
     cells = {
@@ -80,6 +86,10 @@ def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> La
         if name not in axis.all_columns and name not in unused and (texts := _texts(axis, name))
     }
     kinds = {name: _classify(name, cells[name], chosen.get(name), settings) for name in cells}
+    if words.units_in(*table.preamble, *(name for name in cells if kinds[name] == "value")):
+        # The header states the unit, so a W among single letters is a quality code and no watt.
+        letters = (name for name in cells if all(len(text) == 1 for text in cells[name]))
+        kinds |= {name: "quality" for name in letters if kinds[name] == "selector"}
     values, selectors, qualities = (
         [name for name in cells if kinds[name] == kind] for kind in ("value", "selector", "quality")
     )

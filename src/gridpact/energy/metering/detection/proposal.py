@@ -56,7 +56,7 @@ def propose(table: Table, options: ReadOptions) -> FormatProfile:
         InputError: none is.
     """
     if has_day_rows(table):
-        unpivoted = UnpivotedTable(table)
+        unpivoted = UnpivotedTable(table, parse_zone(options.time_zone))
         return unpivoted.pivot_profile(propose(unpivoted, options))
     try:
         return _analyse(table, options).profile

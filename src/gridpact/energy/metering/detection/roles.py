@@ -85,10 +85,25 @@ def read_names(channels: Sequence[Channel], layout: Layout, options: ReadOptions
             channel.discard("not active energy")
         elif len(channels) > 1 and (reason := _describe_identifier(channel)):
             channel.discard(reason)
+    _join_numbered_tariffs(in_use(channels), options)
     for channel in in_use(channels):
         # A word of a direction can also be part of a name, such as Plantner.
         if options.meter_of and not channel.owner and not layout.meter:
             channel.owner = channel.name if options.meter_of(channel.name) else ""
+
+
+def _join_numbered_tariffs(channels: Sequence[Channel], options: ReadOptions) -> None:
+    """Drop owners that only number the tariffs, as in `Electricity 1 (low)` and `2 (high)`.
+
+    Numbered meters differ from these in that they share the names of their tariffs.
+    """
+    numbered = [c for c in channels if re.fullmatch("[1-4]", c.owner) and c.text in words.TARIFF]
+    if options.meter_of and any(options.meter_of(channel.name) for channel in numbered):
+        return
+    pairs = {(channel.owner, words.TARIFF.find(channel.text)) for channel in numbered}
+    if 1 < len(pairs) == len(dict(pairs)) == len({tariff for _, tariff in pairs}):
+        for channel in numbered:
+            channel.owner = ""
 
 
 def _column_settings(settings: Mapping[str, str]) -> dict[str, Role]:

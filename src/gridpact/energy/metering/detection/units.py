@@ -44,7 +44,8 @@ def read_units(table: Table, channels: Sequence[Channel], settings: Mapping[str,
     above = words.units_in(*table.preamble)
     for channel in channels:
         cells = sample_cells(table, channel.column)[:3]
-        sources = ([settings.get("unit", "")], channel.where.values(), [channel.column], cells)
+        header = [channel.column, table.units.get(channel.column, "")]
+        sources = ([settings.get("unit", "")], channel.where.values(), header[:1], header, cells)
         units = next(filter(None, (words.units_in(*texts) for texts in sources)), above)
         channel.unit = next(iter(units)) if len(units) == 1 else None
         if channel.unit in {"w", "kw"} and channel.trend != "constant":
@@ -57,7 +58,8 @@ def contradicts_stated_unit(table: Table, profile: FormatProfile) -> bool:
     for column in table.header:
         for rule in (rule for rule in profile.columns if matches(rule.name, column)):
             if rule.role is not Role.UNUSED:
-                sources = (rule.where.values(), [column], sample_cells(table, column)[:3])
+                cells = [table.units.get(column, ""), *sample_cells(table, column)[:3]]
+                sources = (rule.where.values(), [column], cells)
                 stated = next(filter(None, (words.units_in(*texts) for texts in sources)), above)
                 if stated and rule.unit not in stated:
                     return True

@@ -25,6 +25,10 @@ class Words:
     def __contains__(self, text: str) -> bool:
         return self._occurs_in(text)
 
+    def find(self, text: str) -> tuple[str, ...]:
+        """Return every word that contains a match, in lower case."""
+        return tuple(self._whole_words.findall(_separate(text).casefold()))
+
     def remove(self, text: str) -> str:
         """Remove every word that contains a match."""
         # The search is much faster than the substitution, which backtracks within each word.
@@ -69,7 +73,7 @@ SHARE = Words(
 )
 """Words for a column that is a part of another column, and so never exceeds it."""
 DERIVED = Words(
-    r"autoconsum|self.?consum|eigenverbrauch|direktverbrauch|\banteil\b|teilnahmefaktor"
+    r"autoconsum|self.?consum|eigenverbrauch|direkt ?verbrauch|\banteil\b|teilnahmefaktor"
 )
 """Words for energy that is computed from the metered energy, and may exceed it."""
 REGISTER = Words(r"z(?:ä|ae)hlerst|meterstand|register|\bindex\b|cumul|kumul|reading|\bstand\b")
@@ -100,14 +104,14 @@ IDENTIFIER = Words(
 )
 STATUS = Words(
     r"status|\bflag|qualit|kwalit|kvalit|calidad|laatu|valid|obtenci|\bestado|^mm\b|ersatzwert"
-    r"|estimated|geschätzt"
+    r"|estimated|geschätzt|g(?:ü|ue)te\b"
 )
 ESTIMATED = Words(r"ersatzwert|estimated|geschätzt")
 _FILLER = Words(
     r"energ|énerg|gemessen|measured|value|valeur|valor|waarde|\bwert|messwert|volume|menge|meter"
     r"|z(?:ä|ae)hler|\b[km]?wh?\b|a[ck]tiv|wirk|\bgrid\b|\bnetz?\b|\bfrom\b|\bto\b|\bin\b|\blt\b"
     r"|\bk wh\b|electricity|strom|\bmessung\b|gemeinschaft|lastprofil|lastgang"
-    r"|\bcolumn \d+|\b\d-\d:"
+    r"|\b(?:ins|vom)\b|\btari(?:ff?|ef)\b|\bcolumn \d+|\b\d-\d:"
 )
 _NOT_OWNER = (
     *(SHARE, DERIVED, EXPORT, IMPORT, TWO_SIDED, GENERATION, PRODUCTION, CONSUMPTION),
@@ -123,8 +127,8 @@ _UNITS: dict[Unit, str] = {
     "w": r"(?i)[\[(]w[\])]|(?:^|[_0-9]|in )w$",
 }
 _QUALITIES: dict[Quality, str] = {
-    "measured": "|0|l1|ok|a|r|val|valid|validated|read|real|réelle|actual|measured|gemessen|gültig"
-    "|wahrer wert|gevalideerd|uitgelezen|målt|uppmätt|mitattu|reale",
+    "measured": "|0|l1|ok|a|r|w|val|valid|validated|read|real|réelle|actual|measured|gemessen"
+    "|gültig|wahrer wert|gevalideerd|uitgelezen|målt|uppmätt|mitattu|reale",
     "substitute": "l2|e|est|estimated|substituted|substitute|ersatzwert|geschätzt|geschat|estimada"
     "|estimado|estimée|stimato|estimeret|interpoliert|interpolated",
     "provisional": "l3|provisional|vorläufig|vorläufiger wert|voorlopig|provisoire",

@@ -89,7 +89,8 @@ def test_status_names_held_files_until_their_format_is_confirmed(folder):
 def ambiguous_file(folder, day):
     """Write a file whose numbers are plausible both in Wh and in kWh."""
     path = folder / f"{day}.csv"
-    rows = [f"{day} {hour:02}:00;12;{9 * (8 <= hour < 16)}" for hour in range(24)]
+    # With a base load, either unit would be a constant factor, from which no format is confirmed.
+    rows = [f"{day} {hour:02}:00;{16 * (hour >= 6)};{2 * (8 <= hour < 16)}" for hour in range(24)]
     path.write_text("\n".join([f"time;{ADA};{SUN}", *rows]) + "\n", encoding="utf-8")
     return path
 

@@ -162,7 +162,7 @@ def summarize_totals(
 ) -> dict[str, object]:
     """Return the values of `amounts.html` for new readings and the days that they complete."""
     members = [person.member for person in snapshot.members]
-    meters = compare_meters(members, totals, sum_ledger(snapshot.office))
+    meters = compare_meters(members, totals, sum_ledger(snapshot.office, near=totals))
     days = sorted({day for by_day in totals.values() for day in by_day})
     return {
         "meters": meters,

@@ -1,0 +1,303 @@
+"""Checks of the shape of imported readings, against each meter's history and its neighbours.
+
+Each day is judged by itself, so that a daily message is checked like a monthly file.
+`tools/measure_checks.py` measures the false alarms and the detection of planted faults.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import timedelta
+from decimal import Decimal
+from itertools import groupby, islice
+from statistics import median
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.findings import Finding, Level
+from gridpact.community.membership.terms import point_id
+from gridpact.community.readings.amounts import (
+    CONSUMPTION,
+    FEED_IN,
+    HISTORY_DAYS,
+    REFERENCE_DAYS_MIN,
+    drop_covered_days,
+    find_nearest,
+    select_series,
+)
+from gridpact.core.text.translation import DayRange, Message
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+    from datetime import date
+
+    from gridpact.community.member_types import Member
+    from gridpact.community.readings.amounts import DayTotal, DayTotals
+
+    Days = Mapping[date, DayTotal]
+
+NIGHT_WH_MIN, NIGHT_SHARE_MIN = 200, 0.03
+"""Energy and share of the day above which a meter is active at night. Twilight stays below."""
+SOLAR_WH_MIN, SOLAR_NIGHT_SHARE, SOLAR_DAYTIME_SHARE = 1_000, 0.01, 0.7
+"""A day looks like sunshine with this energy, at most this share at night and this by day."""
+BASE_W_MIN = 20
+"""Base load below which a meter is too idle for a factor to show."""
+BASE_FACTOR, ENERGY_FACTOR = 3.0, 3.0
+"""Consumption is scaled if its base load and its energy are so many times off. A holiday or a
+charging car changes only the energy."""
+PLANT_FACTOR, PLANT_EXCESS_W = 2.0, 1_000
+"""Feed-in is scaled if its peak exceeds the highest known one by this factor and this margin."""
+WEATHER_FACTOR, NEIGHBOURS = 2.0, range(2, 21)
+"""The largest change of all neighbours that weather explains, and how many of them are asked."""
+WEAK_FACTOR, WEAK_DAYS = 6, 3
+"""A plant is weak if it is so many times below its neighbours on so many days in a row."""
+SILENT_DAYS = 14
+REFRESH_DAYS = 7
+"""Number of a long file's days that share one set of reference days."""
+
+
+class _Norm(NamedTuple):
+    """A meter's behaviour on its reference days."""
+
+    days: int
+    solar_days: int
+    night_days: int
+    energy_wh: float
+    """The median day's energy."""
+    bases_w: list[int]
+    """The base loads of the days that have one, in ascending order."""
+    peak_w: int
+
+
+def check_shapes(members: Sequence[Member], new: DayTotals, stored: DayTotals) -> list[Finding]:
+    """Return a finding per metering point, direction and kind of fault in the new readings.
+
+    Missing feed-in is only a warning, because snow has the same effect.
+    """
+    meters, findings = _Meters(new, stored), []
+    for member in members:
+        plants = [(point_id(held.point), FEED_IN) for held in member.holdings if held.gives]
+        for point, direction, days in select_series(member, new):
+            series = point_id(point), direction
+            name = member.name if point == member.name else f"{member.name}, {point}"
+            is_plant = not any(held.takes for held in member.holdings if held.point == point)
+            for code, faulty in meters.find_faults(series, days, plants, is_plant=is_plant).items():
+                level = Level.WARNING if code == "weak_plant" else Level.CONFIRM
+                findings.append(Finding(code, level, _describe(code, name, direction, faulty)))
+            if direction == FEED_IN:
+                findings += _check_silence(name, meters.join(series), days, is_plant=is_plant)
+    return findings
+
+
+class _Meters:
+    """The new and the stored days of all meters."""
+
+    def __init__(self, new: DayTotals, stored: DayTotals) -> None:
+        self._new, self._stored = new, stored
+        self._ratios: dict[tuple[int, date], dict[str, float]] = {}
+
+    def join(self, series: tuple[str, int]) -> dict[date, DayTotal]:
+        """Return a meter's days as they will be after the import."""
+        return self._stored.get(series, {}) | self._new.get(series, {})
+
+    def _get(self, series: tuple[str, int], day: date) -> DayTotal | None:
+        return self._new.get(series, {}).get(day) or self._stored.get(series, {}).get(day)
+
+    def find_faults(
+        self,
+        series: tuple[str, int],
+        days: Days,
+        plants: Sequence[tuple[str, int]],
+        *,
+        is_plant: bool,
+    ) -> dict[str, dict[date, float]]:
+        """Return the faulty days by code, each with its energy as a multiple of the usual one.
+
+        Args:
+            plants: the feed-in series of the same member.
+            is_plant: whether the point only feeds in. A household may use all of its own power.
+        """
+        faults: dict[str, dict[date, float]] = defaultdict(dict)
+        # Sound days of the file become reference days, so a first import is checked as well.
+        known = dict(self._stored.get(series, {}))
+        norm, norm_day = None, min(days)
+        for day, total in sorted(days.items()):
+            if total.shape is None or not total.energy_wh:
+                continue
+            if not norm or norm.days < REFERENCE_DAYS_MIN or (day - norm_day).days >= REFRESH_DAYS:
+                known = {near: known[near] for near in find_nearest(known, day, HISTORY_DAYS)}
+                norm, norm_day = _find_norm(known, day, series[1]), day
+            if total.shape.never_falls:
+                code = "register_as_energy"
+            elif series[1] == CONSUMPTION:
+                code = self._judge_consumption(series, day, total, norm, plants)
+            else:
+                code = self._judge_feed_in(series, day, total, norm)
+                recent = (day - timedelta(back) for back in range(WEAK_DAYS))
+                if not code and is_plant and all(self._is_weak(series, d, norm) for d in recent):
+                    code = "weak_plant"
+            if code:
+                faults[code][day] = total.energy_wh / (norm.energy_wh or total.energy_wh)
+            else:
+                known[day] = total
+        return faults
+
+    def _judge_consumption(
+        self,
+        series: tuple[str, int],
+        day: date,
+        total: DayTotal,
+        norm: _Norm,
+        plants: Sequence[tuple[str, int]],
+    ) -> str:
+        if _is_solar(total) and not norm.solar_days:
+            fed_in = filter(None, (self._get(plant, day) for plant in plants))
+            if norm.night_days == norm.days >= REFERENCE_DAYS_MIN or any(map(_is_nightly, fed_in)):
+                return "swapped_directions"
+        bases_w = norm.bases_w
+        if len(bases_w) < REFERENCE_DAYS_MIN or not total.shape or not total.shape.base_w:
+            return ""
+        ratio, base_w = total.energy_wh / norm.energy_wh, total.shape.base_w
+        is_low = base_w * BASE_FACTOR < bases_w[0] and ratio * ENERGY_FACTOR < 1
+        is_high = base_w > bases_w[-1] * BASE_FACTOR and ratio > ENERGY_FACTOR
+        if not (is_low or is_high) or median(bases_w) < BASE_W_MIN:
+            return ""
+        ratio /= self._estimate_weather(series, day)
+        return "" if 1 / ENERGY_FACTOR <= ratio <= ENERGY_FACTOR else "constant_factor"
+
+    def _judge_feed_in(
+        self, series: tuple[str, int], day: date, total: DayTotal, norm: _Norm
+    ) -> str:
+        if _is_nightly(total) and not norm.night_days:
+            # Water, wind and engines run at night too, but rarely at night alone.
+            rests_by_day = total.shape and not total.shape.daytime_wh
+            if norm.solar_days >= REFERENCE_DAYS_MIN or (rests_by_day and not norm.days):
+                return "night_feed_in"
+        if norm.solar_days < REFERENCE_DAYS_MIN:
+            return ""
+        limit_w = max(PLANT_FACTOR * norm.peak_w, norm.peak_w + PLANT_EXCESS_W)
+        # Snow on the neighbours' roofs must not lower the limit.
+        if total.peak_w > limit_w and total.peak_w > limit_w * self._estimate_weather(series, day):
+            return "constant_factor"
+        return ""
+
+    def _is_weak(self, series: tuple[str, int], day: date, norm: _Norm) -> bool:
+        total = self._get(series, day)
+        if norm.solar_days < REFERENCE_DAYS_MIN or not total:
+            return False
+        if total.energy_wh * WEAK_FACTOR > norm.energy_wh * WEATHER_FACTOR:
+            return False
+        neighbours = self._ask_neighbours(series, day) or 0
+        return total.energy_wh * WEAK_FACTOR < norm.energy_wh * neighbours
+
+    def _estimate_weather(self, series: tuple[str, int], day: date) -> float:
+        """Return the neighbours' change, unless it is too large to be right."""
+        ratio = self._ask_neighbours(series, day) or 1
+        return ratio if 1 / WEATHER_FACTOR <= ratio <= WEATHER_FACTOR else 1
+
+    def _ask_neighbours(self, series: tuple[str, int], day: date) -> float | None:
+        """Return the other meters' median multiple of their usual energy; None if too few."""
+        point, direction = series
+        if (direction, day) not in self._ratios:
+            self._ratios[direction, day] = dict(
+                islice(self._list_ratios(direction, day), NEIGHBOURS.stop - 1)
+            )
+        ratios = [ratio for other, ratio in self._ratios[direction, day].items() if other != point]
+        return median(ratios) if len(ratios) in NEIGHBOURS else None
+
+    def _list_ratios(self, direction: int, day: date) -> Iterator[tuple[str, float]]:
+        for series in sorted(self._stored.keys() | self._new.keys()):
+            if series[1] == direction and (total := self._get(series, day)) and total.shape:
+                days = self.join(series)
+                earlier = find_nearest([other for other in days if other < day], day, HISTORY_DAYS)
+                norm = _find_norm({other: days[other] for other in earlier}, day, direction)
+                if norm.days >= REFERENCE_DAYS_MIN:
+                    yield series[0], total.energy_wh / norm.energy_wh
+
+
+def _find_norm(known: Days, day: date, direction: int) -> _Norm:
+    usable = {other: total for other, total in known.items() if total.shape and total.energy_wh}
+    if direction == FEED_IN:
+        usable = drop_covered_days(usable)
+    totals = [usable[other] for other in find_nearest(usable, day)]
+    return _Norm(
+        days=len(totals),
+        solar_days=sum(map(_is_solar, totals)),
+        night_days=sum(map(_is_nightly, totals)),
+        energy_wh=median([total.energy_wh for total in totals] or [0]),
+        bases_w=sorted(
+            total.shape.base_w for total in totals if total.shape and total.shape.base_w
+        ),
+        peak_w=max((total.peak_w for total in totals), default=0),
+    )
+
+
+def _is_solar(total: DayTotal) -> bool:
+    return (
+        total.shape is not None
+        and total.energy_wh >= SOLAR_WH_MIN
+        and total.shape.night_wh <= SOLAR_NIGHT_SHARE * total.energy_wh
+        and total.shape.daytime_wh >= SOLAR_DAYTIME_SHARE * total.energy_wh
+    )
+
+
+def _is_nightly(total: DayTotal) -> bool:
+    limit_wh = max(NIGHT_WH_MIN, NIGHT_SHARE_MIN * total.energy_wh)
+    return total.shape is not None and total.shape.night_wh > limit_wh
+
+
+def _check_silence(name: str, days: Days, new: Days, *, is_plant: bool) -> Iterator[Finding]:
+    """Warn of each long run of days without feed-in that includes a new day.
+
+    Args:
+        is_plant: whether the metering point only feeds in. Others may have no plant.
+    """
+    if not is_plant and not any(total.energy_wh for total in days.values()):
+        return
+    for is_silent, group in groupby(sorted(days), lambda day: not days[day].energy_wh):
+        run = [day for day in group if days[day].shape or day in new]
+        if is_silent and len(run) >= SILENT_DAYS and not new.keys().isdisjoint(run):
+            message = Message(
+                "{name}: nothing was fed in during {days}. Unless the plant is under snow or "
+                "switched off, ask the member to check it.",
+                name=name,
+                days=DayRange(run[0], run[-1]),
+            )
+            yield Finding("silent_plant", Level.WARNING, message)
+
+
+def _describe(code: str, name: str, direction: int, ratios: Mapping[date, float]) -> Message:
+    quantity = Message("feed-in") if direction == FEED_IN else Message("consumption")
+    factor = Decimal(f"{median(ratios.values()):.2g}") + 0
+    fault = {
+        "register_as_energy": Message(
+            "The {quantity} never falls, like a meter's running total. Ask the sender for the "
+            "energy of each interval.",
+            quantity=quantity,
+        ),
+        "swapped_directions": Message(
+            "The consumption follows the sun. Check whether consumption and feed-in are swapped."
+        ),
+        "night_feed_in": Message(
+            "The plant feeds in at night. If it is a solar plant without a battery, check the "
+            "times and the direction of the readings."
+        ),
+        "constant_factor": Message(
+            "The {quantity} is {factor} times the usual amount throughout the day. Check the unit, "
+            "and ask the sender about the meter's multiplier.",
+            quantity=quantity,
+            factor=factor,
+        ),
+        "weak_plant": Message(
+            "The feed-in is {factor} times the usual amount, far less than at the other plants. "
+            "Unless there is snow, check the plant and the unit.",
+            factor=factor,
+        ),
+    }[code]
+    return Message(
+        "{name}, on {first}: {fault}",
+        "{name}, on {count} days from {first} on: {fault}",
+        count=len(ratios),
+        name=name,
+        first=min(ratios),
+        fault=fault,
+    )

@@ -1,0 +1,119 @@
+"""The checks of readings' shapes, on deliveries of one day of one meter."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from itertools import accumulate
+
+import pytest
+from tests.support.community_folder import ADA, FIRST, KEY, SUN, day_file, new_office, take, unlock
+
+from gridpact.community.actions.imports.importer import import_of, keep_findings
+from gridpact.community.actions.imports.inbox import process_inbox
+from gridpact.community.findings import Level
+from gridpact.community.invoicing.types import Party
+from gridpact.community.member_types import Holding, Member
+from gridpact.community.readings.amounts import (
+    CONSUMPTION,
+    FEED_IN,
+    compare_amounts,
+    sum_intervals,
+)
+from gridpact.community.readings.inbox import Reason
+from gridpact.community.readings.shapes import check_shapes
+from gridpact.core.errors import InputError
+
+LOAD = [200 + 130 * (hour * 5 % 7) * (hour > 6) for hour in range(24)]
+SOLAR = [max(0, 4000 - 700 * abs(hour - 13)) for hour in range(24)]
+MEMBERS = {
+    side: [Member(party=Party(id="1", name="Ada"), holdings=(Holding(point="a", takes=not side),))]
+    for side in (CONSUMPTION, FEED_IN)
+}
+
+
+def scale(wh, factor):
+    return [round(value * factor) for value in wh]
+
+
+def totals(side, days, first=0, point="a"):
+    by_day = {FIRST + timedelta(n): sum_intervals(wh) for n, wh in enumerate(days, first)}
+    return {(point, side): by_day}
+
+
+def check(side, history, today, neighbours=None):
+    stored = totals(side, history)
+    for point in "bc" if neighbours else "":
+        stored |= totals(side, neighbours, point=point)
+    findings = check_shapes(MEMBERS[side], totals(side, [today], len(history)), stored)
+    return [(finding.code, finding.level) for finding in findings]
+
+
+@pytest.mark.parametrize(
+    ("side", "today", "code"),
+    [
+        (CONSUMPTION, scale(LOAD, 0.1), "constant_factor"),
+        (CONSUMPTION, scale(LOAD, 4), "constant_factor"),
+        (CONSUMPTION, list(accumulate(LOAD)), "register_as_energy"),
+        (CONSUMPTION, SOLAR, "swapped_directions"),
+        (CONSUMPTION, [110] * 24, None),  # a holiday
+        (CONSUMPTION, [*LOAD[:12], *[11_000] * 6, *LOAD[18:]], None),  # a car
+        (FEED_IN, SOLAR[12:] + SOLAR[:12], "night_feed_in"),
+        (FEED_IN, scale(SOLAR, 4), "constant_factor"),
+        (FEED_IN, scale(SOLAR, 0.02), None),  # snow
+    ],
+)
+def test_one_day_is_judged_by_the_meters_history(side, today, code):
+    history = [SOLAR if side == FEED_IN else LOAD] * 10
+    assert check(side, history, today) == ([(code, Level.CONFIRM)] if code else [])
+
+
+def test_a_water_wheel_may_run_at_night():
+    assert check(FEED_IN, [[900] * 24] * 10, [900] * 24) == []
+
+
+def test_neighbours_explain_a_cold_day_but_not_a_common_factor():
+    history, today = [LOAD] * 10, scale(LOAD, 4)
+    assert check(CONSUMPTION, history, today, [*history, scale(LOAD, 1.8)]) == []
+    assert check(CONSUMPTION, history, today, [*history, today]) != []
+
+
+def test_snow_only_warns_and_the_thaw_is_no_outlier():
+    snow, sunny = scale(SOLAR, 0.02), [SOLAR] * 50
+    assert check(FEED_IN, [SOLAR] * 10 + [snow] * 2, snow, sunny) == [("weak_plant", Level.WARNING)]
+    history = [SOLAR] * 10 + [snow] * 30
+    assert check(FEED_IN, history, SOLAR, sunny) == []
+    new, stored = totals(FEED_IN, [SOLAR], len(history)), totals(FEED_IN, history)
+    assert compare_amounts(MEMBERS[FEED_IN], new, stored).outliers == []
+
+
+def test_a_plant_is_silent_from_its_fourteenth_day_on():
+    zeros = [0] * 24
+    assert check(FEED_IN, [SOLAR, *[zeros] * 12], zeros) == []
+    assert check(FEED_IN, [SOLAR, *[zeros] * 13], zeros) == [("silent_plant", Level.WARNING)]
+
+
+def test_a_wrong_shape_confirms_no_format_and_waits_in_the_inbox(tmp_path):
+    office = new_office(tmp_path)
+    week = [day_file(tmp_path, FIRST + timedelta(number)) for number in range(7)]
+    take(office, *week)
+    (office.folder / "inbox").mkdir()
+    path = day_file(office.folder / "inbox", FIRST + timedelta(7))
+    path.write_text(path.read_text("utf-8").replace(";1,000;", ";0,100;"), "utf-8")
+    assert keep_findings(office, import_of(office, [path], {}, estimates=False)) == []
+    assert keep_findings(office, import_of(office, week[:1], {}, estimates=False))
+    path.write_text(path.read_text("utf-8").replace(";0,100;", ";0,110;"), "utf-8")
+    [held] = process_inbox(office, lambda: unlock(office.folder / KEY), 4e9).held
+    assert held.reason is Reason.OUTLIER
+
+
+def test_energy_before_and_after_sharing_gives_the_operators_allocation(tmp_path):
+    office, path = new_office(tmp_path), tmp_path / "edc.csv"
+    rows = [f"01.11.2026;{hour:02}:00;;-1,0;-0,7;0,5;0,2" for hour in range(24)]
+    header = f"Datum;Cas od;Cas do;IN-{ADA}-O;OUT-{ADA}-O;IN-{SUN}-D;OUT-{SUN}-D"
+    path.write_text("\n".join([header, *rows]), "utf-8")
+    plan = import_of(office, [path], {}, estimates=False)
+    assert (plan.taken_wh, plan.fed_in_wh, plan.settled) == (24_000, 12_000, [FIRST])
+    assert {difference.operator_wh for difference in plan.differences} == {300}
+    path.write_text(path.read_text("utf-8").replace("-0,7", "-1,2"), "utf-8")
+    with pytest.raises(InputError):
+        import_of(office, [path], {}, estimates=False)

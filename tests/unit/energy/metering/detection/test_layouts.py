@@ -1,0 +1,76 @@
+"""Kinds of tables whose header or rows are easily misread."""
+
+from __future__ import annotations
+
+import pytest
+from tests.unit.energy.metering.detection.test_proposal import (
+    COUNT,
+    HOME,
+    OTHER,
+    SUN,
+    kwh,
+    read,
+    register,
+    sums,
+    times,
+    write,
+)
+
+from gridpact.core.errors import InputError
+from gridpact.energy.metering.types import Flag
+
+
+@pytest.mark.parametrize("name", ["Messdatengüte", "Q"])
+def test_a_unit_in_the_header_outranks_a_column_of_letters(tmp_path, name):
+    letters = ["E", *"W" * (COUNT - 1)]
+    data = read(write(tmp_path, {"Zeit": times(), "Bezug [kWh]": kwh(HOME), name: letters}))
+    assert sums(data) == {"/import": sum(HOME)}
+    assert data.series[0].flags[:2].tolist() == [Flag.SUBSTITUTE, Flag.MEASURED]
+
+
+def test_a_row_of_units_applies_column_by_column(tmp_path):
+    columns = {
+        "Datum und Uhrzeit": ["[dd.MM.yyyy HH:mm]", *times()],
+        "Energie vom Netz bezogen": ["[Wh]", *HOME],
+        "Energie ins Netz eingespeist": ["[kWh]", *kwh(SUN)],
+        "Ladezustand": ["[%]", *OTHER],
+    }
+    assert sums(read(write(tmp_path, columns))) == {"/import": sum(HOME), "/export": sum(SUN)}
+
+
+def test_numbered_tariffs_are_one_meter_and_numbered_meters_stay_apart(tmp_path):
+    columns = {"Zeit": times(), "Import 1 (low tariff)": kwh(HOME)}
+    tariffs = write(tmp_path, columns | {"Import 2 (high tariff)": kwh(OTHER)})
+    assert sums(read(tariffs)) == {"/import": sum(HOME) + sum(OTHER)}
+    meters = write(tmp_path, columns | {"Import 2 (low tariff)": kwh(OTHER)})
+    assert sorted(sums(read(meters)).values()) == sorted([sum(HOME), sum(OTHER)])
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_the_day_of_25_hours_may_have_two_rows(tmp_path, order):
+    rows = [HOME[:24], [*HOME[24:27], *[0] * 21], [0, 0, *HOME[27:49]], HOME[49:73]]
+    lines = [
+        ";".join([f"{day}.10.2024", *kwh(row)])
+        for day, row in zip((26, 27, 27, 28), rows, strict=True)
+    ]
+    lines[1:3] = lines[1:3][::order]
+    path = tmp_path / "data.csv"
+    path.write_text("\n".join([";".join(["Tag", *(f"{h:02}:00" for h in range(24))]), *lines]))
+    assert read(path, {"unit": "kwh"}).series[0].energy_wh.tolist() == HOME[:73]
+
+
+@pytest.mark.parametrize(("first", "count"), [(50, 1), (50, 6), (0, 1)])
+def test_a_register_that_drops_and_returns_is_an_error_or_a_gap(tmp_path, first, count):
+    readings = kwh([20_000 + sum(HOME[: i + 1]) for i in range(COUNT)])
+    readings[first : first + count] = ["0,000"] * count
+    path = write(tmp_path, {"Zeit": times(1), "Zählerstand Bezug (kWh)": readings})
+    with pytest.raises(InputError):
+        read(path, {"values": "total"})
+    data = read(path, {"values": "total", "absurd": "substitute"})
+    assert sums(data) == {"/import": sum(HOME[1:first]) + sum(HOME[first + count + 1 :])}
+
+
+def test_a_replaced_register_is_no_dropout(tmp_path):
+    readings = [*register(HOME)[:50], *kwh([sum(HOME[50 : i + 1]) for i in range(50, COUNT)])]
+    path = write(tmp_path, {"Zeit": times(1), "Zählerstand Bezug (kWh)": readings})
+    assert sums(read(path, {"values": "total"})) == {"/import": sum(HOME[1:])}
