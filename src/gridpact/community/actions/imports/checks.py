@@ -16,6 +16,7 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
     return [
         *list_findings("unusual_amount", Level.CONFIRM, plan.comparison.outliers),
         *plan.shapes,
+        *list_findings("format_not_confirmed", Level.NOTE, [_describe_withheld_format(plan)]),
         *list_findings("doubtful_readings", Level.WARNING, plan.doubts),
         *list_findings("gross_values", Level.WARNING, plan.gross_values),
         *list_findings("incomplete_days", Level.WARNING, plan.skipped_days),
@@ -26,6 +27,12 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *list_findings("estimated_days", Level.NOTE, plan.estimates),
         *list_findings("waiting_days", Level.NOTE, plan.waits),
     ]
+
+
+def _describe_withheld_format(plan: Import) -> Message | None:
+    if not plan.withholds_format:
+        return None
+    return Message("The file's format is not remembered, because its readings look wrong.")
 
 
 def _describe_late_days(office: Office, plan: Import) -> Message | None:

@@ -126,6 +126,12 @@ class Import(NamedTuple):
         return list(map(str, (*warnings, *self.skipped_days)))
 
     @property
+    def withholds_format(self) -> bool:
+        """Whether a new format stays unconfirmed, because it may have caused a wrong shape."""
+        is_new = any(item.basis in {"chosen", "detected"} for item in self.formats)
+        return is_new and any(finding.level is Level.CONFIRM for finding in self.shapes)
+
+    @property
     def skipped_days(self) -> list[Message]:
         """One sentence per span of days that are skipped because they are incomplete."""
         return list(describe_incomplete(self.gaps))
@@ -291,9 +297,7 @@ def keep_findings(office: Office, plan: Import) -> list[Path]:
         write_atomically(path, csv_bytes([Difference._fields, *plan.differences]), OWNER_ONLY)
     if plan.operator_points is not None:
         keep_points(office.folder, plan.operator_points)
-    # A wrong shape may come from a wrong format, which the inbox would then apply unattended.
-    is_doubtful = any(finding.level is Level.CONFIRM for finding in plan.shapes)
-    new_formats = [] if is_doubtful else remember_formats(office.folder, plan.formats)
+    new_formats = [] if plan.withholds_format else remember_formats(office.folder, plan.formats)
     record_imported(office.folder, plan.digests)  # last, because the inbox then skips the files
     return new_formats
 

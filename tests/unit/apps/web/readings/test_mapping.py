@@ -42,15 +42,15 @@ def read_wh(folder, member):
 
 
 def test_columns_are_mapped_and_remembered(own, office, tmp_path):
-    header, row = "when;K1;K2;<i>temp", "900;-500;21"
+    header, row = "when;K1;K2;<i>temp", "900;-5;21"
     page = open_mapping(office, write_file(tmp_path, "a.csv", header, row))
-    assert "when K1 K2 <i>temp 2026-12-02 00:00 900 -500 21" in words_of(page)
+    assert "when K1 K2 <i>temp 2026-12-02 00:00 900 -5 21" in words_of(page)
     fields = {"meter-1": ADA, "meter-2": SUN, "direction-2": "-export", "unit": "wh"}
     preview = submit(office, page, fields)
     assert "not used: <i>temp" in words_of(preview)
     assert load_formats(own) == {}
     press(office, preview, IMPORT)
-    assert (read_wh(own, "m1"), read_wh(own, "m2")) == (21_600, 12_000)
+    assert (read_wh(own, "m1"), read_wh(own, "m2")) == (21_600, 120)
     later = write_file(tmp_path, "b.csv", header, row, day=date(2026, 12, 3))
     assert "Consumption 21.6 kWh" in words_of(send_files(office, PATH, later))
 
