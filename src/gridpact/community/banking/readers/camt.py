@@ -136,11 +136,7 @@ def _read_balances(
 
 def _read_entry(entry: Element, name: str, owner: set[str], options: ReadOptions) -> list[BankRow]:
     """Return rows that add up to the entry: one per transaction if all of them have amounts."""
-    written = _text(entry, "BookgDt/Dt", "BookgDt/DtTm")
-    try:
-        day = date.fromisoformat(written[:10])
-    except ValueError:
-        raise _invalid(entry, name, "BookgDt", written) from None
+    day = _read_day(entry, name)
     total = _signed_cents(entry, name, options)
     sign, currency = _SIGNS[_text(entry, "CdtDbtInd")], options.currency
     batches = _all(entry, "NtryDtls/Btch")
@@ -182,6 +178,25 @@ def _read_entry(entry: Element, name: str, owner: set[str], options: ReadOptions
         return [row(entry, total, _included_charge([entry], total, sign, currency))]
     single = row(entry, total, _included_charge([parts[0], entry], total, sign, currency))
     return [_add_details(single, parts[0], owner, options)]
+
+
+def _read_day(entry: Element, name: str) -> date:
+    """Return the booking date, or else the value date, or else the only day of the report."""
+    for tag in ("BookgDt", "ValDt"):
+        if written := _text(entry, f"{tag}/Dt", f"{tag}/DtTm", tag):
+            try:
+                return date.fromisoformat(written[:10])
+            except ValueError:
+                raise _invalid(entry, name, tag, written) from None
+    first, last = (_text(entry.getparent(), f"FrToDt/{end}")[:10] for end in ("FrDtTm", "ToDtTm"))
+    if first == last:
+        with suppress(ValueError):
+            return date.fromisoformat(first)
+    message = Message(
+        "The entry has neither a booking date nor a value date. Download the statement in "
+        "another format, or one for each day."
+    )
+    raise rejection(f"{name}:{entry.sourceline}", message)
 
 
 def _add_details(row: BankRow, part: Element, owner: set[str], options: ReadOptions) -> BankRow:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from collections.abc import Container
 from dataclasses import dataclass
 
 from gridpact.community.banking.readers.amounts import currencies_of, parse_amount
@@ -41,6 +42,11 @@ class Layout:
         """Return all columns with any of the roles."""
         return [column for role in roles for column in self.roles.get(role, ())]
 
+    def find(self, names: Container[str]) -> int | None:
+        """Return the first column that has one of these normalized names."""
+        titles = map(normalize_word, self.header.cells if self.header else ())
+        return next((column for column, title in enumerate(titles) if title in names), None)
+
     def title(self, column: int | None) -> str:
         """Return the name of a column, or an empty string if it has none."""
         return self.header.cell(column) if self.header else ""
@@ -67,12 +73,13 @@ def find_layout(rows: list[Row], name: str, currency: str) -> Layout:
     start = _find_header(rows)
     header = rows[start] if start is not None else None
     preamble, body = (rows[:start], rows[start + 1 :]) if start is not None else ([], rows)
+    roles = _roles_by_name(header, currency) if header else {}
+    body = _join_spread_text(header, body, roles) if header else body
     widths = Counter(len(row.cells) for row in body if row.has_date_and_amount)
     if header and (len(header.cells) in widths or not widths):
         width = len(header.cells)
     else:
         width = max(widths, key=widths.__getitem__, default=0)
-    roles = _roles_by_name(header, currency) if header else {}
     sample = [row for row in body if len(row.cells) == width and row.has_date_and_amount]
     pair = [*roles.get("credit", ())[:1], *roles.get("debit", ())[:1]]
     if len(pair) == 2 and ("amount" not in roles or _is_pair_used(sample, pair)):
@@ -150,6 +157,42 @@ def _roles_by_name(header: Row, currency: str) -> dict[str, list[int]]:
     if len(ranks) > 1 and ranks[0] == ranks[1]:
         roles["amount"] = []  # Either of two columns with the same name could be meant.
     return roles
+
+
+def _join_spread_text(header: Row, body: list[Row], roles: dict[str, list[int]]) -> list[Row]:
+    """Join the surplus fields of a bank that writes each line of its last column as a field.
+
+    A stray delimiter before or inside an amount gives surplus fields too. A row in which that is
+    possible stays as it is, and is rejected later.
+    """
+    width = len(header.cells)
+    last = max(column for column, title in enumerate(header.cells) if title)
+    role = next((role for role, columns in roles.items() if last in columns), "text")
+    money = [
+        column for role in ("amount", "net", "credit", "debit") for column in roles.get(role, ())
+    ]
+    is_spread = any(any(row.cells[width:]) for row in body)
+    if not (is_spread and money and "date" in roles and role in {"text", "remittance"}):
+        return body
+
+    def may_be_shifted(row: Row) -> bool:
+        following = row.cells[max(money) + 1 :][: len(row.cells) - width]
+        written = (parse_amount(row.cell(column)) for column in money)
+        has_decimals = any(amount and amount.decimal_mark for amount in written)
+        # Beside an amount with decimals, an integer is a reference. An empty field may be the
+        # unused half of a debit and a credit column.
+        return ("debit" in roles and not all(cell.strip("-0") for cell in following)) or any(
+            amount.decimal_mark or not has_decimals
+            for amount in filter(None, map(parse_amount, following))
+        )
+
+    def join(row: Row) -> Row:
+        text = " ".join(filter(None, row.cells[last:]))
+        return Row(row.place, (*row.cells[:last], text, *header.cells[last + 1 :]))
+
+    return [
+        join(row) if len(row.cells) > width and not may_be_shifted(row) else row for row in body
+    ]
 
 
 def _is_pair_used(sample: list[Row], pair: list[int]) -> bool:

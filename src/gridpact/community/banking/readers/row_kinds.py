@@ -13,6 +13,7 @@ from gridpact.community.banking.readers.cells import Row
 from gridpact.community.banking.readers.columns import Layout
 from gridpact.community.banking.readers.dates import parse_booking_date, parse_date
 from gridpact.community.banking.readers.direction import sign_of_mark
+from gridpact.community.banking.readers.holds import pair_releases
 from gridpact.community.banking.readers.vocabulary import normalize_word
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
@@ -32,6 +33,8 @@ class SortedRows:
 
     transactions: list[Row] = field(default_factory=list)
     skipped: list[SkippedRow] = field(default_factory=list)
+    released: set[Row] = field(default_factory=set)
+    """The transactions that cancel out: pending rows and their releases. Balances include them."""
     openings: list[Row] = field(default_factory=list)
     """The skipped rows with an opening balance."""
     closings: list[Row] = field(default_factory=list)
@@ -44,7 +47,8 @@ def sort_rows(layout: Layout) -> SortedRows:
     Raises:
         InputError: rows may be transactions but cannot be read as such.
     """
-    result, problems = SortedRows(), []
+    result, problems, unexecuted = SortedRows(), [], []
+    impact = layout.find(vocabulary.BALANCE_IMPACT)
     rows = [*layout.preamble, *layout.body]
     dated = [i for i, row in enumerate(rows) if parse_booking_date(row.cell(layout.column("date")))]
     first, last = len(layout.preamble), max(dated, default=0)
@@ -66,19 +70,26 @@ def sort_rows(layout: Layout) -> SortedRows:
             is_inside = index < last and bool(row.cell(layout.column("date")))
             is_inside = is_inside and (layout.header is not None or index > dated[0])
             is_candidate = has_date or has_amount or is_inside or _resembles_entry(row, bool(dated))
-        if label or not is_candidate:
+        if label or not is_candidate or row.cell(impact) == "Memo":
             result.skipped.append(SkippedRow(row.place, "no_transaction", row.text))
         elif index < first or (layout.header and row.cells == layout.header.cells):
             message = Message("The file has several tables. Save each one as a file of its own.")
             problems.append(Problem(row.place, message))
         elif _fits_columns(row, layout) and _is_not_executed(row, layout):
-            result.skipped.append(SkippedRow(row.place, "not_executed", row.text))
+            unexecuted.append(row)
         elif fault := _find_fault(row, layout):
             problems.append(Problem(row.place, fault))
         else:
             result.transactions.append(row)
     if problems:
         raise InputError(problems[:PROBLEMS_SHOWN])
+    holds = [row for row in unexecuted if _is_pending(row, layout)]
+    result.released = set(pair_releases(layout, holds, result.transactions))
+    moving = result.released.union(result.transactions)
+    result.transactions = [row for row in rows if row in moving]
+    result.skipped += [
+        SkippedRow(row.place, "not_executed", row.text) for row in result.released.union(unexecuted)
+    ]
     return result
 
 
@@ -130,6 +141,14 @@ def _is_not_executed(row: Row, layout: Layout) -> bool:
     others = (row.cell(column) for column in layout.other_columns)
     return any(normalize_word(cell) in vocabulary.NOT_EXECUTED for cell in states) or any(
         normalize_word(cell) in vocabulary.PENDING for cell in others
+    )
+
+
+def _is_pending(row: Row, layout: Layout) -> bool:
+    """Return whether a row that was not executed has a date and may still reserve its amount."""
+    states = (row.cell(column) for column in (*layout.columns("status"), *layout.other_columns))
+    return bool(parse_booking_date(row.cell(layout.column("date")))) and any(
+        normalize_word(cell) in vocabulary.OUTSTANDING for cell in states
     )
 
 

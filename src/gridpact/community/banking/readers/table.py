@@ -67,6 +67,8 @@ def read_table(rows: list[Row], name: str, options: ReadOptions) -> Statement:
     openings = check_table(layout, kinds, amounts, mark)
     entries, skipped = [], list(kinds.skipped)
     for row, day, cents, fee in zip(transactions, days, amounts, fees, strict=True):
+        if row in kinds.released:
+            continue
         if not cents:
             skipped.append(SkippedRow(row.place, "no_transaction", row.text))
             continue

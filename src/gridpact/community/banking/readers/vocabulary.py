@@ -89,14 +89,23 @@ CREDIT_MARKS = {"+", *_words("""
 
 PENDING = set(_words("umsatz vorgemerkt, vorgemerkt, pending, reserviert, reserverat, reserved"))
 """Marks of a pending row, which banks also write outside a status column."""
-NOT_EXECUTED = PENDING | set(_words("""
-    offen, ausstehend, in bearbeitung, abgelehnt, storniert, nicht ausgeführt, fehlgeschlagen,
-    pdng, reverted, declined, denied, rejected, failed, cancelled, canceled, scheduled, processing,
-    en attente, in behandeling, autorizzato"""))  # fmt: skip
+OUTSTANDING = PENDING | set(_words("""
+    offen, ausstehend, in bearbeitung, pdng, scheduled, processing, en attente, in behandeling,
+    autorizzato"""))  # fmt: skip
+NOT_EXECUTED = OUTSTANDING | set(_words("""
+    abgelehnt, storniert, nicht ausgeführt, fehlgeschlagen, reverted, declined, denied, rejected,
+    failed, cancelled, canceled"""))  # fmt: skip
 EXECUTED = set(_words("""
     gebucht, umsatz gebucht, ausgeführt, abgeschlossen, book, booked, completed, complete, posted,
     cleared, settled, executed, exécuté, accepté, geaccepteerd, eseguito, contabilizzato, utförd,
     udført"""))  # fmt: skip
+
+HOLDS = set(_words("account hold for open authorization, einbehaltung für offene autorisierung"))
+RELEASES = set(_words("reversal of general account hold, rückbuchung allgemeiner einbehaltung"))
+TRANSACTION_ID = _words("transaction id, transaktionscode")
+RELATED_ID = _words("reference txn id, zugehöriger transaktionscode")
+BALANCE_IMPACT = _words("balance impact, auswirkung auf guthaben")
+"""Names of the column in which `Memo` marks a row that moves no money, such as an authorization."""
 
 
 def _label(words: str) -> re.Pattern[str]:

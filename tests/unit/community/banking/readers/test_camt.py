@@ -102,3 +102,14 @@ def test_finds_the_counterparty_of_a_return_in_either_role(member, community):
     (row,) = read(entry(-100, part)).rows
     assert (row.name, row.iban, row.remittance) == ("Ada", ADA, "June")
     assert (row.end_to_end_id, row.mandate_id, row.reason) == ("E1", "M1", "AM04")
+
+
+def test_an_entry_without_a_booking_date_takes_its_value_date_or_the_day_of_its_report():
+    period = "<FrToDt><FrDtTm>2026-07-14T00:00:00</FrDtTm><ToDtTm>{}T23:59:59</ToDtTm></FrToDt>"
+    both = entry(100, extra="<ValDt><DtTm>2026-07-15T08:00:00</DtTm></ValDt>")
+    valued, undated = (text.replace("BookgDt", "Other") for text in (both, entry(100)))
+    rows = read(period.format("2026-07-14") + both + valued + undated).rows
+    assert [row.day.day for row in rows] == [16, 15, 14]
+    for content in (period.format("2026-07-15") + undated, undated, both.replace("-16", "-36")):
+        with pytest.raises(InputError):
+            read(content)

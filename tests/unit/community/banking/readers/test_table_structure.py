@@ -334,3 +334,63 @@ def test_other_rows_settle_the_order_of_day_and_month(rows, options, day):
 def test_a_skipped_row_is_reported_with_its_text():
     (skipped,) = read(f"Datum;Text;Betrag|{DAY};a;-1|Printed today;by;bank").skipped
     assert (skipped.place, skipped.text) == ("s.csv:3", "Printed today | by | bank")
+
+
+@pytest.mark.parametrize("title", ["Umsatztext", "Verwendungszweck", "Details", "Text;"])
+def test_the_last_column_may_be_spread_over_several_fields(title):
+    rows = f"{DAY};12,00;Ada;4711;RF18;x|{DAY};-6,00;Ben;;June"
+    statement = read(f"Datum;Betrag;{title}|{rows}")
+    assert [(row.cents, row.text) for row in statement.rows] == [
+        (1200, "Ada 4711 RF18 x"),
+        (-600, "Ben June"),
+    ]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Date,Amount,Text|2026-07-15,-1.00,a|2026-07-15,-12,50,Ada",
+        "Date,Amount,Text|2026-07-15,-1.00,a|2026-07-15,-1,250.00,Ada",
+        f"Datum;Name;Betrag;Text|{DAY};a;-1,00;b|{DAY};Top;5,10;-2,00;b",
+        f"Datum;Name;Art;Soll;Haben;Text|{DAY};a;;1,00;;b|{DAY};a;b;;2,00;;c",
+        f"Datum;Betrag;Saldo|{DAY};-1,00;5,00|{DAY};-1,00;4,00;a",
+    ],
+)
+def test_surplus_fields_that_may_have_shifted_an_amount_are_rejected(text):
+    assert list_faulty_lines(text) == [":3"]
+
+
+HOLD, RELEASE = "Account Hold for Open Authorization", "Reversal of General Account Hold"
+
+
+@pytest.mark.parametrize(
+    ("rows", "expected"),
+    [
+        ("a;Pending;-5;A;|b;Completed;5;B;A", []),
+        (f"{RELEASE};Completed;5;B;|{HOLD};Pending;-5;A;", []),
+        (f"{HOLD};Pending;-5;A;|{RELEASE};Completed;5;B;|{RELEASE};Completed;5;C;", [500]),
+        (f"{HOLD};Pending;-5;A;|Payment;Completed;5;B;", [500]),
+        (f"Payment;Pending;-5;;|{RELEASE};Completed;5;;", [500]),
+        ("a;Pending;-5;A;|b;Completed;-5;B;A|c;Completed;4;C;A", [-500, 400]),
+        ("a;Denied;-5;A;|b;Completed;5;B;A", [500]),
+    ],
+)
+def test_a_pending_row_and_its_release_cancel_out(rows, expected):
+    header = "Date;Type;Status;Amount;Transaction ID;Reference Txn ID"
+    statement = read(header + f"|{rows}".replace("|", f"|{DAY};"))
+    assert [row.cents for row in statement.rows] == expected
+    assert len(statement.skipped) == rows.count("|") + 1 - len(expected)
+
+
+def test_a_running_balance_includes_a_hold_but_no_memo():
+    rows = (
+        f"|Authorization;Pending;-5;20;Memo|{HOLD};Pending;-5;15;Debit|Payment;Completed;-5;10;Debit"
+        f"|{RELEASE};Completed;5;15;Credit|Authorization;Completed;-5;15;Memo"
+    )
+    statement = read(
+        "Date;Type;Status;Amount;Balance;Balance Impact" + rows.replace("|", f"|{DAY};")
+    )
+    assert [(row.place, row.cents) for row in statement.rows] == [("s.csv:4", -500)]
+    assert [(item.opening_cents, item.closing_cents) for item in statement.balances] == [
+        (2000, 1500)
+    ]
