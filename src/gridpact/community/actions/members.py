@@ -243,6 +243,7 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
     return [
         *findings,
         *list_findings("mandate_reference_reused", Level.WARNING, _check_mandates(office, update)),
+        *list_findings("member_incomplete", Level.CONFIRM, update.obstacles),
         *list_findings("member_remark", Level.WARNING, update.remarks),
         *list_findings("correction", Level.NOTE, (item.describe() for item in update.changes)),
     ]

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import unicodedata
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 
+from gridpact.community.invoicing.printable import find_control_characters
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
 from gridpact.community.invoicing.tax_rules import Requirement
 from gridpact.community.invoicing.types import Document, Party
@@ -39,7 +39,7 @@ def check_document(document: Document, profile: TaxProfile | None = None) -> Non
 def _control_characters(value: object, where: str = "") -> Iterator[tuple[str, Message]]:
     """Yield a problem for each text with control characters, which XML and PDF cannot hold."""
     if isinstance(value, str) and not value.isprintable():
-        wrong = sorted({c for c in value if unicodedata.category(c) in {"Cc", "Cs", "Cn"}})
+        wrong = find_control_characters(value)
         if wrong:
             yield (
                 where[1:],

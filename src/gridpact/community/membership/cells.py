@@ -6,6 +6,7 @@ import re
 from datetime import UTC, date, datetime, timedelta
 from functools import cache, lru_cache
 
+from gridpact.community.invoicing.printable import is_printable
 from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_profile
 from gridpact.core.model import IntervalLabel
 from gridpact.core.spreadsheets import FORMULA
@@ -23,6 +24,14 @@ from gridpact.ledger.supply.types import WHOLE_PPM
 
 POINT_RULE = Message("all its digits, in a column of text")
 DAY_RULE = Message("a day such as 2026-11-30 or 30.11.2026")
+TEXT_RULE = Message("characters that an installed font can print, and no control characters")
+BIC_RULE = Message("8 or 11 letters and digits, or nothing")
+_NO_END = re.compile(
+    r"(\d\d?[./-]\d\d?[./-]([2-9]999|[3-9]000)|([2-9]999|[3-9]000)[./-]?\d\d[./-]?\d\d)([ T].*)?"
+    r"|2958465|00\.00\.0000|[-\u2013]|offen|unbefristet|unbegrenzt|open|unlimited",
+    re.IGNORECASE,
+)
+"""Placeholders for an open end. 2958465 is a spreadsheet's serial number of 31 December 9999."""
 
 Directions = tuple[bool, bool]
 """Whether a metering point consumes, and whether it feeds in."""
@@ -42,9 +51,31 @@ def unescape_formula(text: str) -> str:
     return text.removeprefix("'") if re.match(FORMULA, text.lstrip("'")) else text
 
 
+def clean_text(text: str) -> str:
+    r"""Put a cell on one line, without the invisible marks that copying and pasting leaves.
+
+    >>> clean_text("Ada Moser \r\nund\tMax\ufeff ")
+    'Ada Moser und Max'
+    """
+    visible = re.sub("[\u200b\ufeff]", "", text)
+    return " ".join(filter(None, map(str.strip, visible.replace("\t", "\n").splitlines())))
+
+
+def parse_text(text: str) -> str | None:
+    """Read a text that will be on documents."""
+    return text if is_printable(text) else None
+
+
+def parse_bic(text: str) -> str | None:
+    """Read a BIC, which may have spaces and small letters."""
+    from stdnum import bic
+
+    return text if not bic.compact(text) or bic.is_valid(text) else None
+
+
 def parse_point(text: str) -> str | None:
     """Read a metering point, unless a spreadsheet has rounded it to a number such as 1.2E+32."""
-    return None if re.fullmatch(r"\d([.,]\d+)?E\+?\d+", text, re.IGNORECASE) else text
+    return None if re.fullmatch(r"\d([.,]\d+)?E\+?\d+", text, re.IGNORECASE) else parse_text(text)
 
 
 def parse_directions(text: str) -> Directions | None:
@@ -73,6 +104,12 @@ def parse_day(text: str) -> date | None:
     clocks = (Clock(UTC, IntervalLabel.START, 0, month_first=flag) for flag in (False, True))
     seconds = {int(clock.times(pl.Series([text]))[0]) for clock in clocks} - {NOT_A_TIME}
     return datetime.fromtimestamp(seconds.pop(), UTC).date() if len(seconds) == 1 else None
+
+
+def parse_last_day(text: str) -> date | None:
+    """Read a last day, for which programs and people write "no end" in many ways."""
+    day = LAST_DATE if _NO_END.fullmatch(text) else parse_day(text)
+    return LAST_DATE if day == FIRST_DATE else day
 
 
 def parse_ppm(text: str) -> int | None:

@@ -165,7 +165,7 @@ def _read_terms(row: Row, name: str, profile: TaxProfile) -> Holding:
         "direction", cells.parse_directions, both, Message("consumption, generation, or both")
     )
     first_day = row.read("from", cells.parse_day, FIRST_DATE, cells.DAY_RULE)
-    last_day = row.read("to", cells.parse_day, LAST_DATE, cells.DAY_RULE)
+    last_day = row.read("to", cells.parse_last_day, LAST_DATE, cells.DAY_RULE)
     if last_day < first_day:
         row.reject(
             Message(

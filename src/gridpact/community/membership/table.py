@@ -6,6 +6,7 @@ and raised together, each with its row.
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from itertools import pairwise
 from typing import TYPE_CHECKING, Literal, NamedTuple
@@ -26,11 +27,16 @@ from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import filled_rows
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Container, Sequence
     from pathlib import Path
 
 DIRECT_DEBIT = {"core", "lastschrift", "sepa lastschrift", "einzug", "direct debit"}
 """Payment methods that are collected. With any other, including B2B, the member transfers."""
+_PRINTED = (
+    *("id", "name", "first", "last", *ADDRESS, "email"),
+    *("holder", "mandate", "vat_id", "tax_number"),
+)
+"""Columns whose text goes on documents unchanged."""
 
 
 class TableEntry(NamedTuple):
@@ -70,6 +76,7 @@ def read_members(
     *,
     has_vat_id: bool = True,
     site_fields: Sequence[str] = (),
+    known_points: Container[str] = (),
 ) -> MemberTable:
     """Read a member table.
 
@@ -78,11 +85,12 @@ def read_members(
         profile: gives the currency and the words for VAT statuses; Austria's by default.
         has_vat_id: whether the community has the VAT id that reverse charge requires.
         site_fields: the columns about a member's plant and connection that the community uses.
+        known_points: the stored metering points.
     Raises:
         InputError: every problem of the table.
     """
     profile = profile or get_shipped_profile("AT")
-    table = open_table(path, known_columns=KNOWN_COLUMNS)
+    table = open_table(path, known_columns=KNOWN_COLUMNS, keeps_zeros=True)
     names, point_columns, language = columns_of(table)
     columns = names | {name: name for name in point_columns}
     columns |= find_site_columns(table.header, site_fields)
@@ -96,10 +104,14 @@ def read_members(
     problem_log = ProblemLog(path.name, table.row_term)
     rows, skipped, warnings = [], [], []
     for line, *raw in filled_rows(table, list(columns.values()), problem_log).iter_rows():
-        texts = [text.strip() for text in raw]
+        texts = list(map(cells.clean_text, raw))
         if table.row_term == "line":
             texts = list(map(cells.unescape_formula, texts))
         row = Row(line, dict(zip(columns, texts, strict=True)), columns, problem_log)
+        for key in ("point", *point_columns) if table.row_term != "line" else ():
+            # Version 0.2 dropped a workbook's leading zeros, and readings are stored under that id.
+            if row.text(key) not in known_points and row.text(key).lstrip("0") in known_points:
+                row.cells[key] = row.text(key).lstrip("0")
         if row.is_filler(point_columns):
             skipped.append(str(line))
         else:
@@ -180,7 +192,6 @@ class MemberReader:
         self, country: str, profile: TaxProfile, has_vat_id: bool, warnings: list[Message]
     ) -> None:
         self._country, self._has_vat_id, self._warnings = country, has_vat_id, warnings
-        self._businesses = {status for status, rule in profile.vat.items() if rule.category != "O"}
         self._reverse_charged = {
             name for name, rule in profile.vat.items() if rule.category == "AE"
         }
@@ -197,6 +208,11 @@ class MemberReader:
             return find_row(rows, key).text(key)
 
         home = find_row(rows, *ADDRESS)
+        active = tuple(holding for holding in holdings if holding.takes_part)
+        if active:  # Other members get no documents.
+            for key in _PRINTED:
+                find_row(rows, key).read(key, cells.parse_text, "", cells.TEXT_RULE)
+            find_row(rows, "bic").read("bic", cells.parse_bic, "", cells.BIC_RULE)
         party = Party(
             id=text("id"),
             name=name,
@@ -215,14 +231,14 @@ class MemberReader:
         last_used = find_row(rows, "last_used").read(
             "last_used", cells.parse_day, FIRST_DATE, cells.DAY_RULE
         )
-        active = tuple(holding for holding in holdings if holding.takes_part)
         mandate, delivers = self._read_mandate(party, rows), any(item.gives for item in active)
         status = self._read_vat_status(party, rows, delivers=delivers)
-        if delivers and status in self._businesses and not (party.vat_id or party.tax_number):
+        if party.country == "DE" and re.fullmatch(r"\d{4}", party.post_code):
             self._warnings.append(
                 Message(
-                    "{name} feeds in as a business, and needs a tax number or a VAT ID before "
-                    "the first credit note.",
+                    "The postcode {postcode} of {name} has only four digits. If a leading zero "
+                    "was lost, format the column as text and enter it again.",
+                    postcode=party.post_code,
                     name=name,
                 )
             )

@@ -56,7 +56,7 @@ def check_draft(document: Document, profile: TaxProfile) -> None:
     """Check a document before it gets a number; name the setting or cell that is wrong."""
     member = document.member.name
     try:
-        check_document(dataclasses.replace(document, number=member, reference=member), profile)
+        check_document(dataclasses.replace(document, number=member, reference="draft"), profile)
     except InputError as error:
         problems = [
             Problem(_locate(problem.where, document), problem.message_source)

@@ -26,7 +26,11 @@ _LOCK_PREFIX = "~$"
 
 
 def open_tables(
-    path: Path, delimiter: str | None = None, known_columns: Iterable[str] = ()
+    path: Path,
+    delimiter: str | None = None,
+    known_columns: Iterable[str] = (),
+    *,
+    keeps_zeros: bool = False,
 ) -> list[Table]:
     """Open a file's tables and find their headers. Only a workbook can have more than one.
 
@@ -34,6 +38,7 @@ def open_tables(
         path: the file; its first bytes distinguish workbooks and Parquet from text.
         delimiter: field delimiter of a text file; if None, it is detected.
         known_columns: names that the header is expected to have.
+        keeps_zeros: whether a workbook's integers keep the leading zeros that they are shown with.
 
     Raises:
         InputError: the file cannot be opened, is too large or damaged, or has no header.
@@ -49,7 +54,7 @@ def open_tables(
             message = Message("is a PDF, which holds no table; ask the sender for CSV or XLSX")
             raise InputError([Problem(path.name, message)])
         if magic.startswith(WORKBOOK_MAGIC):
-            sheets = read_sheets(path, tuple(known_columns))
+            sheets = read_sheets(path, tuple(known_columns), keeps_zeros=keeps_zeros)
             if len(sheets) > 1:
                 for title, table in sheets.items():
                     table.name = f"{path.name} [{title}]"
@@ -64,14 +69,18 @@ def open_tables(
 
 
 def open_table(
-    path: Path, delimiter: str | None = None, known_columns: Iterable[str] = ()
+    path: Path,
+    delimiter: str | None = None,
+    known_columns: Iterable[str] = (),
+    *,
+    keeps_zeros: bool = False,
 ) -> Table:
     """Open a file that holds a single table. The arguments are those of `open_tables`.
 
     Raises:
         InputError: as `open_tables`, or several sheets hold such a table.
     """
-    tables = open_tables(path, delimiter, known_columns)
+    tables = open_tables(path, delimiter, known_columns, keeps_zeros=keeps_zeros)
     # eegfaktura's report repeats some of its readings on a sheet with their quality codes.
     tables = tables[:1] + [table for table in tables[1:] if not table.name.endswith("[QoV Log]")]
     if len(tables) > 1:

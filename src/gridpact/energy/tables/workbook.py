@@ -11,6 +11,7 @@ from gridpact.core.errors import InputError, Problem, install
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.frame_table import FrameTable
+from gridpact.energy.tables.leading_zeros import keep_leading_zeros
 from gridpact.energy.tables.problems import damaged_file
 from gridpact.energy.tables.timestamps import looks_like_a_time, looks_like_serial_dates
 from gridpact.energy.tables.workbook_limits import check_workbook
@@ -44,13 +45,15 @@ class _Rank(NamedTuple):
     times: _Times = _Times.NONE
 
 
-def read_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
+def read_sheets(
+    path: Path, known_columns: Sequence[str], *, keeps_zeros: bool = False
+) -> dict[str, Table]:
     """Return the sheets that most likely hold the data, by title; there is at least one.
 
     These are the data exchange's reports, else the sheets with the most known columns, else those
     with the finest timestamps. Cover sheets, notes and daily totals are thereby skipped.
     """
-    sheets = _load_sheets(path, known_columns)
+    sheets = _load_sheets(path, known_columns, keeps_zeros=keeps_zeros)
     if not sheets:
         raise InputError([Problem(path.name, Message("has no sheet with rows; add the intervals"))])
     ranks = {title: _rank_sheet(table, known_columns) for title, table in sheets.items()}
@@ -71,7 +74,9 @@ def read_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
     return {title: table for title, table in sheets.items() if is_wanted(title)}
 
 
-def _load_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
+def _load_sheets(
+    path: Path, known_columns: Sequence[str], *, keeps_zeros: bool
+) -> dict[str, Table]:
     try:
         excel: Any = import_module("fastexcel")
     except ModuleNotFoundError as error:
@@ -80,9 +85,10 @@ def _load_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
     with path.open("rb") as stream:
         check_workbook(stream, path.name, limits.WORKBOOK_CELLS_MAX)
     sheets: dict[str, Table] = {}
+    data = path.read_bytes()
     try:
         # Given bytes, the library detects the format from the content instead of the file's name.
-        book = excel.read_excel(path.read_bytes())
+        book = excel.read_excel(keep_leading_zeros(data) if keeps_zeros else data)
         for title in book.sheet_names:
             sheet = book.load_sheet(title, header_row=None, skip_rows=0, dtypes="string")
             frame = sheet.to_polars()

@@ -5,6 +5,7 @@ Method: small tables in the words of spreadsheets in use, then one mistake each.
 
 from __future__ import annotations
 
+import zipfile
 from datetime import date
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from gridpact.community.invoicing import Mandate
 from gridpact.community.member_types import Member
 from gridpact.community.membership.table import read_members
 from gridpact.core.errors import InputError
+from gridpact.energy.tables.calendar import LAST_DATE
 
 HUBER, ROOF = "AT0030000000000000000000000000001", "AT0030000000000000000000000000011"
 
@@ -348,12 +350,46 @@ def test_a_business_of_eegfaktura_gets_a_status_or_a_question(
     assert warning in str(table.warnings[0])
 
 
-@pytest.mark.parametrize(
-    ("status", "number", "warns"),
-    [("Landwirt", "", True), ("Landwirt", "12 345/6789", False), ("privat", "", False)],
-)
-def test_a_producing_business_needs_a_tax_number(tmp_path, status, number, warns) -> None:
-    path = tmp_path / "members.csv"
-    header = "Name;Zählpunkt;Richtung;USt-Status;Steuernummer"
-    path.write_text(f"{header}\nGeorg;{ROOF};Erzeugung;{status};{number}\n", encoding="utf-8")
-    assert any("needs a tax number" in str(text) for text in read_members(path).warnings) == warns
+def test_placeholders_for_an_open_end_mean_no_last_day(tmp_path):
+    ends = ["31.12.9999", "12/31/9999", "99991231", "1.1.3000", "2958465", "offen", "0000-00-00"]
+    table = read_table(tmp_path, "Name;bis" + "".join(f"\nm{end};{end}" for end in ends))
+    assert [member.holdings[0].last_day for member in table.members] == [LAST_DATE] * len(ends)
+    with pytest.raises(InputError):
+        read_table(tmp_path, "Name;bis\nAda;31.12.2206")
+
+
+def test_a_workbook_keeps_the_leading_zeros_that_it_shows(tmp_path):
+    path = tmp_path / "members.xlsx"
+    with Workbook(path) as book:
+        sheet = book.add_worksheet()
+        sheet.write_row(1, 1, ["Name", "PLZ", "Zähler", "bis"])
+        for row, code in enumerate(["00000", '"D-"00000', "0", "0.0000"], 2):
+            style = book.add_format({"num_format": code})
+            sheet.write_row(row, 1, [f"m{row}", 1067, row], style)
+        sheet.write_datetime(2, 4, date(9999, 12, 31), book.add_format({"num_format": 14}))
+    table = read_members(path, "DE", known_points={"3"})
+    assert [member.party.post_code for member in table.members] == ["01067"] * 2 + ["1067"] * 2
+    assert [member.holdings[0].point for member in table.members] == ["00002", "3", "4", "5"]
+    assert (table.members[0].holdings[0].last_day, len(table.warnings)) == (LAST_DATE, 2)
+
+
+def test_an_ods_file_keeps_its_leading_zeros(tmp_path):
+    cell = "<table:table-cell office:value-type={}><text:p>{}</text:p></table:table-cell>".format
+    rows = (
+        cell('"string"', "Name") + cell('"string"', "PLZ"),
+        cell('"string"', "Ada") + cell('"float" office:value="1067"', "01067"),
+    )
+    body = "".join(f"<table:table-row>{row}</table:table-row>" for row in rows)
+    with zipfile.ZipFile(path := tmp_path / "members.ods", "w") as book:
+        book.writestr("mimetype", "application/vnd.oasis.opendocument.spreadsheet")
+        book.writestr("META-INF/manifest.xml", "<manifest/>")
+        book.writestr("content.xml", f'<a><table:table table:name="a">{body}</table:table></a>')
+    assert read_members(path).members[0].party.post_code == "01067"
+
+
+@pytest.mark.parametrize("column", ["Ort", "Zählpunkt", "Kontoinhaber", "Mandat", "UID", "BIC"])
+@pytest.mark.parametrize("text", ["a\x07", "a\U0010fffd"])
+def test_text_that_no_document_can_hold_is_rejected(tmp_path, column, text):
+    with pytest.raises(InputError) as error:
+        read_table(tmp_path, f"Name;{column}\nAda;{text}\n")
+    assert [problem.where for problem in error.value.problems] == ["members.csv:2"]

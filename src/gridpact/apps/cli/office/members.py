@@ -63,7 +63,7 @@ def members(
         dry_run=dry_run,
         joined=update.joined,
         changed=update.changed,
-        warnings=[str(remark) for remark in (*update.remarks, *duties)],
+        warnings=[str(remark) for remark in (*update.obstacles, *update.remarks, *duties)],
         corrections=update.corrections,
         findings=runner.encode_findings(),
     )

@@ -9,7 +9,12 @@ from typing import NamedTuple
 import msgspec
 
 from gridpact.community.actions.registration.field_reader import read_fields
-from gridpact.community.actions.registration.update import Update, identify_entries, plan_update
+from gridpact.community.actions.registration.update import (
+    Update,
+    identify_entries,
+    list_obstacles,
+    plan_update,
+)
 from gridpact.community.member_types import Member, Person, key_of, normalize_number
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.fields import Fields
@@ -62,6 +67,7 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
     affected = {} if old == person.member else {person.id: _find_first_change(old, person.member)}
     update = plan_update(office, known, people, entries, affected)
     update = update._replace(
+        obstacles=list_obstacles(office, [person]),
         instructions=[pair for pair in update.instructions if pair[0].id == person.id],
         # Plain texts are standing remarks about the plants and readings of single members.
         remarks=[

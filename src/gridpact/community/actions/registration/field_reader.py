@@ -10,6 +10,7 @@ from typing import TypeVar
 from gridpact.community.banking.sepa_area import is_outside_sepa
 from gridpact.community.mail_server import address_of
 from gridpact.community.member_types import Holding, Member, key_of
+from gridpact.community.membership.cells import parse_bic
 from gridpact.community.membership.fields import (
     LABELS,
     MEMBER_LABELS,
@@ -37,6 +38,22 @@ _REFERENCE = r"[A-Za-z0-9 +?:().,'-]+(/[A-Za-z0-9 +?:().,'-]+)*"
 _RULES = {
     **dict.fromkeys(("from", "to", "signed", "last_used"), _DAY),
     "iban": Message("This is not a valid IBAN. Compare it with a bank statement."),
+    **dict.fromkeys(
+        (
+            "id",
+            "name",
+            "street",
+            "postcode",
+            "town",
+            "email",
+            "holder",
+            "mandate",
+            "vat_id",
+            "tax_number",
+        ),
+        Message("This text cannot be printed on an invoice. Remove its special characters."),
+    ),
+    "bic": Message("A BIC has 8 or 11 letters and digits. You can leave it empty."),
     "country": Message("Enter a country code such as AT or DE."),
     "point": Message("Enter the metering point with all its letters and digits."),
     "percent": Message("Enter a whole number from 1 to 100."),
@@ -102,15 +119,13 @@ def read_fields(settings: Settings, fields: Fields, others: Sequence[Member] = (
 
 def _check_details(member: Member, fields: Fields) -> Errors:
     """Yield the errors that would otherwise show only on an invoice or in a SEPA file."""
-    from stdnum import bic
-
     party = member.party
     if not party.name:
         yield "name", REQUIRED
     if party.email and not address_of(party):
         yield "email", Message("Enter an e-mail address such as anna@example.org.")
-    if party.bic and not (party.bic.isalnum() and bic.is_valid(party.bic)):
-        yield "bic", Message("A BIC has 8 or 11 letters and digits. You can leave it empty.")
+    if not member.holdings and parse_bic(party.bic) is None:  # `MemberReader` checks the others.
+        yield "bic", _RULES["bic"]
     if fields.get("signed") and not fields.get("iban"):
         yield "iban", Message("A direct debit needs an IBAN.")
     elif member.mandate and is_outside_sepa(party.iban):

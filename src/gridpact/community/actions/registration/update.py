@@ -18,6 +18,7 @@ from gridpact.community.membership.changes import (
 from gridpact.community.membership.directory import read_people, write_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.membership.identity import identify_members
+from gridpact.community.membership.invoice_details import describe_obstacles
 from gridpact.community.membership.keys import key_changes
 from gridpact.community.membership.mandates import read_debited_mandates
 from gridpact.community.membership.recovery import recover_members
@@ -66,6 +67,8 @@ class Update(NamedTuple):
     """Bus of the grid model by member id; empty without a model."""
     instructions: Sequence[tuple[Person, dict[str, Any]]]
     """Standing instructions that change with the table; empty unless the community trades."""
+    obstacles: Sequence[Message] = ()
+    """Missing details of the entered members, at which `close` would stop."""
 
     @property
     def corrections(self) -> list[str]:
@@ -85,17 +88,33 @@ def update_of(office: Office, path: Path) -> Update:
         InputError: the table is invalid or ambiguous.
     """
     settings, mode = office.settings, get_mode(office)
+    known = read_people(office.folder)
     table = read_members(
         path,
         settings.country,
         settings.general_profile,
         has_vat_id=mode.allows_reverse_charge(settings),
         site_fields=mode.site_fields,
+        known_points={holding.point for person in known for holding in person.member.points},
     )
-    known = read_people(office.folder)
     people = identify_entries(office, known, table.entries)
     update = plan_update(office, known, people, table.entries)
-    return update._replace(remarks=[*_warn_about_table(office, table, people), *update.remarks])
+    return update._replace(
+        remarks=[*_warn_about_table(office, table, people), *update.remarks],
+        obstacles=list_obstacles(office, people),
+    )
+
+
+def list_obstacles(office: Office, people: Sequence[Person]) -> list[Message]:
+    """Return the details that members lack for their documents."""
+    is_allowed = get_mode(office).allows_reverse_charge(office.settings)
+    return [
+        text
+        for person in people
+        for text in describe_obstacles(
+            person.member, office.settings, allows_reverse_charge=is_allowed
+        )
+    ]
 
 
 def plan_update(

@@ -1,9 +1,11 @@
 """Closing a period: nothing changes before all PDFs exist, and damaged folders recover."""
 
 import shutil
+from contextlib import nullcontext
 from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta
 from threading import Event
+from unittest import mock
 
 import pytest
 from msgspec import structs
@@ -15,6 +17,7 @@ from gridpact.community import clock
 from gridpact.community.actions.issuance import issue
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close, drafts
+from gridpact.community.actions.members import ImportMembers
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.periods import pdf_files
 from gridpact.community.periods.issue_log import issued_documents
@@ -51,7 +54,9 @@ def edit_settings(office, old, new):
 
 def set_town(office, town):
     rows = f"Ada Moser;{ADA};Verbrauch;\nSun GmbH;{SUN};Erzeugung;{town}\n"
-    join(office, f"Name;Zählpunkt;Richtung;Ort\n{rows}")
+    # The font was still installed when the table was read.
+    with mock.patch("gridpact.community.membership.cells.is_printable", return_value=True):
+        join(office, f"Name;Zählpunkt;Richtung;Ort\n{rows}")
 
 
 def read_text(path):
@@ -82,6 +87,31 @@ def test_a_member_without_a_font_is_named_and_changes_nothing(office):
     assert read_files(office.folder) == before
     set_town(office, "Graz")
     assert [path.stem for path in run_close(office)] == ["2026-0001", "2026-0002"]
+
+
+def test_a_table_with_line_breaks_and_long_or_foreign_names_can_be_closed(office):
+    rows = f'"Ada\nȘtefan\ufeff";{ADA};Verbrauch\n{"Sun " * 40};{SUN};Erzeugung\n'
+    join(office, f"Name;Zählpunkt;Richtung\n{rows}")
+    assert len(run_close(office)) == 2
+    assert issued_documents(office)[0].document.buyer.name == "Ada Ștefan"
+
+
+@pytest.mark.parametrize(
+    ("details", "is_complete"),
+    [
+        ("Landwirt;Weg 1;Linz;12 345/6789", True),
+        ("Landwirt;Weg 1;Linz;", False),
+        ("Landwirt;;Linz;12 345/6789", False),
+        ("Unternehmer;Weg 1;Linz;12 345/6789", False),
+    ],
+)
+def test_members_names_the_missing_details_at_which_close_stops(office, details, is_complete):
+    rows = f"Ada Moser;{ADA};Verbrauch;;;;\nSun GmbH;{SUN};Erzeugung;{details}\n"
+    join(office, f"Name;Zählpunkt;Richtung;USt-Status;Straße;Ort;Steuernummer\n{rows}")
+    plan = ImportMembers(office.folder.parent / "members.csv").plan(office, TODAY)
+    assert ("member_incomplete" in [item.code for item in plan.findings]) != is_complete
+    with nullcontext() if is_complete else pytest.raises(InputError):
+        drafts(office, PERIOD, TODAY)
 
 
 def test_a_bic_with_spaces_is_compacted(office):

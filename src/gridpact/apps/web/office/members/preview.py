@@ -68,7 +68,9 @@ class Preview:
     def needs_confirmation(self) -> bool:
         """Whether the update affects the ledger or money, or may be a mistaken handover."""
         keys = {item.key for change in self.changed for item in change.differences}
-        has_effects = self.joined or self.update.tasks or self.update.remarks
+        has_effects = (
+            self.joined or self.update.tasks or self.update.remarks or self.update.obstacles
+        )
         return bool(has_effects or keys & {*_BANK_KEYS, "name", "id", "direction"})
 
 
