@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.erasure import Erasure, forget
@@ -34,7 +34,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Mapping
     from datetime import date
     from pathlib import Path
 
@@ -53,6 +53,8 @@ class ImportMembers(Action[Update, None]):
     """Read a member table: register new members, update others, and settle affected days."""
 
     table: Path
+    columns: Mapping[str, str] = field(default_factory=dict)
+    """The field that a column holds, or `ignore`, by the column's name."""
     name = "members"
     title = Message("Importing the member table")
     outdated = Message(
@@ -62,7 +64,7 @@ class ImportMembers(Action[Update, None]):
 
     def plan(self, office: Office, today: date) -> Plan[Update]:
         """Compare the table with the stored members."""
-        update = update_of(office, self.table)
+        update = update_of(office, self.table, self.columns)
         version = compute_version(office, read_people(office.folder))
         digest = compute_digest((version, update.joined, update.changed))
         return Plan(update, _check_update(office, update), digest)
@@ -243,6 +245,9 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
     return [
         *findings,
         *list_findings("mandate_reference_reused", Level.WARNING, _check_mandates(office, update)),
+        *list_findings(
+            "column_doubtful", Level.CONFIRM, (item.message for item in update.questions)
+        ),
         *list_findings("member_incomplete", Level.CONFIRM, update.obstacles),
         *list_findings("member_remark", Level.WARNING, update.remarks),
         *list_findings("correction", Level.NOTE, (item.describe() for item in update.changes)),

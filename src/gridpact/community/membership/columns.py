@@ -9,6 +9,8 @@ from gridpact.community.membership.cells import parse_business_role, parse_direc
 from gridpact.energy.metering.detection.vocabulary import role_in
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from gridpact.community.membership.cells import Directions
     from gridpact.energy.tables.table import Table
 
@@ -44,7 +46,7 @@ COLUMNS = {
     "iban": (("iban",), ("iban",)),
     "holder": (("kontoinhaber", "kontoinhaberin", "kontoinh"), ("account holder",)),
     "bic": (("bic",), ("bic",)),
-    "debit": (("debittype", "einzugsart", "zahlungsart"), ("debittype", "payment")),
+    "debit": (("debittype", "einzugsart", "zahlungsart", "zahlungsweg"), ("debittype", "payment")),
     "mandate": (("mandat ref", "mandatref", "mandatsreferenz", "mandat"), ("mandate",)),
     "signed": (("mandat dat", "mandatdat", "mandatsdatum", "mandat vom"), ("mandate date",)),
     "last_used": (
@@ -60,6 +62,21 @@ COLUMNS = {
     "tax_number": (("steuernr", "steuernummer"), ("tax number",)),
 }
 """German and English names of each column; the first that the table has is used."""
+_POINT_FIELDS = {"consumption point": (True, False), "generation point": (False, True)}
+FIELDS = {
+    **{
+        english[0]: key
+        for key, (_, english) in COLUMNS.items()
+        if key not in {"email", "debit", "role"}
+    },
+    "e-mail": "email",
+    "payment": "debit",
+    "price ct/kWh": "price",
+    "plant kW": "plant",
+    **{key: key for key in (*_POINT_FIELDS, "technology", "bus", "household")},
+}
+"""The fields to which a person can map a column, each with its key."""
+IGNORE = "ignore"
 KNOWN_COLUMNS = [
     name for key in ("point", "name", "first", "last") for name in sum(COLUMNS[key], ())
 ]
@@ -91,14 +108,13 @@ class TableColumns(NamedTuple):
     """Language of most column names."""
 
 
-def columns_of(table: Table) -> TableColumns:
-    """Find the columns that a table has."""
+def columns_of(table: Table, fields: Mapping[str, str]) -> TableColumns:
+    """Find the columns that a table has. The `fields` that a person chose by column come first."""
+    header = [name for name in table.header if name not in fields]
     points = {
-        name: directions
-        for name in table.header
-        if (directions := _find_point_directions(table, name))
+        name: directions for name in header if (directions := _find_point_directions(table, name))
     }
-    plain = {plain_name(name): name for name in reversed(table.header) if name not in points}
+    plain = {plain_name(name): name for name in reversed(header) if name not in points}
     names = {}
     german = sum(1 if _GERMAN.search(name.casefold()) else -1 for name in points)
     for key, (in_german, in_english) in COLUMNS.items():
@@ -106,13 +122,18 @@ def columns_of(table: Table) -> TableColumns:
         if name is not None:
             names[key] = plain[name]
             german += (name in in_german) - (name in in_english)
+    for name, field in fields.items():
+        if field in _POINT_FIELDS:
+            points[name] = _POINT_FIELDS[field]
+        elif FIELDS.get(field) in COLUMNS:
+            names[FIELDS[field]] = name
     if "first" in names and "last" not in names and "name" in names:
         names["last"] = names.pop("name")
     if "role" in names and None in map(parse_business_role, _sample_cells(table, names["role"])):
         del names["role"]  # "Teilnahme als" can also say "Verbraucher"
     if "direction" not in names:
         known = {*names.values(), *points}
-        others = (name for name in table.header if name not in known)
+        others = (name for name in header if name not in known)
         if direction := next((name for name in others if _has_directions(table, name)), ""):
             names["direction"] = direction
     if points and (point := names.pop("point", "")) and len(set(points.values())) == 1:

@@ -15,7 +15,14 @@ from gridpact.community.invoicing import Mandate, Party
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS, TaxProfile, get_shipped_profile
 from gridpact.community.member_types import Holding, Member, count_unused_numbers, key_of
 from gridpact.community.membership import cells
-from gridpact.community.membership.columns import KNOWN_COLUMNS, columns_of, plain_name
+from gridpact.community.membership.column_mapping import (
+    ColumnMapping,
+    ColumnQuestion,
+    ask_about_columns,
+    open_member_table,
+)
+from gridpact.community.membership.columns import FIELDS, columns_of, plain_name
+from gridpact.community.membership.payment_methods import is_direct_debit
 from gridpact.community.membership.row_groups import ADDRESS, find_row, group_rows
 from gridpact.community.membership.rows import Row, mark_percentages, read_holdings
 from gridpact.community.membership.sites import Site, find_site_columns, read_site
@@ -23,15 +30,15 @@ from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import FIRST_DATE
 from gridpact.energy.tables.problems import ProblemLog
-from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import filled_rows
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Sequence
+    from collections.abc import Container, Mapping, Sequence
     from pathlib import Path
 
-DIRECT_DEBIT = {"core", "lastschrift", "sepa lastschrift", "einzug", "direct debit"}
-"""Payment methods that are collected. With any other, including B2B, the member transfers."""
+    from gridpact.community.membership.columns import TableColumns
+    from gridpact.energy.tables.table import Table
+
 _PRINTED = (
     *("id", "name", "first", "last", *ADDRESS, "email"),
     *("holder", "mandate", "vat_id", "tax_number"),
@@ -60,6 +67,8 @@ class MemberTable(NamedTuple):
     """Names of the columns that are not read."""
     warnings: list[Message]
     """Skipped rows, and cells that could have been meant differently."""
+    mapping: ColumnMapping
+    questions: list[ColumnQuestion]
 
     @property
     def members(self) -> list[Member]:
@@ -77,6 +86,8 @@ def read_members(
     has_vat_id: bool = True,
     site_fields: Sequence[str] = (),
     known_points: Container[str] = (),
+    chosen: Mapping[str, str] | None = None,
+    remembered: Sequence[ColumnMapping] = (),
 ) -> MemberTable:
     """Read a member table.
 
@@ -86,14 +97,19 @@ def read_members(
         has_vat_id: whether the community has the VAT id that reverse charge requires.
         site_fields: the columns about a member's plant and connection that the community uses.
         known_points: the stored metering points.
+        chosen: the fields of columns, as for `open_member_table`.
     Raises:
         InputError: every problem of the table.
     """
     profile = profile or get_shipped_profile("AT")
-    table = open_table(path, known_columns=KNOWN_COLUMNS, keeps_zeros=True)
-    names, point_columns, language = columns_of(table)
-    columns = names | {name: name for name in point_columns}
-    columns |= find_site_columns(table.header, site_fields)
+    table, mapping = open_member_table(path, chosen or {}, remembered)
+    columns, point_columns, language = find_columns(table, mapping.fields, site_fields)
+    # A price column's name gives its unit, and "Nr" may only count rows. A choice settles both.
+    titles = columns | {
+        key: mapping.fields.get(name, name)
+        for key, name in columns.items()
+        if key in {"id", "price"}
+    }
     header = shown(", ".join(table.header))
     if not columns.keys() & {"name", "first", "last"}:
         message = Message(
@@ -107,7 +123,7 @@ def read_members(
         texts = list(map(cells.clean_text, raw))
         if table.row_term == "line":
             texts = list(map(cells.unescape_formula, texts))
-        row = Row(line, dict(zip(columns, texts, strict=True)), columns, problem_log)
+        row = Row(line, dict(zip(columns, texts, strict=True)), titles, problem_log)
         for key in ("point", *point_columns) if table.row_term != "line" else ():
             # Version 0.2 dropped a workbook's leading zeros, and readings are stored under that id.
             if row.text(key) not in known_points and row.text(key).lstrip("0") in known_points:
@@ -147,8 +163,22 @@ def read_members(
             )
             problems.insert(0, Problem(path.name, message))
         raise InputError(problems)
-    unused = [name for name in table.header if name not in columns.values()]
-    return MemberTable(entries, language, unused, warnings)
+    unused = [name for name in table.header if name not in {*columns.values(), *mapping.fields}]
+    questions = list(ask_about_columns(table, unused, columns))
+    return MemberTable(entries, language, unused, warnings, mapping, questions)
+
+
+def find_columns(
+    table: Table, fields: Mapping[str, str], site_fields: Sequence[str]
+) -> TableColumns:
+    """Find all columns that are read. Those of one direction's points have their name as key."""
+    columns = columns_of(table, fields)
+    names = columns.names | {name: name for name in columns.points}
+    names |= find_site_columns([name for name in table.header if name not in fields], site_fields)
+    names |= {
+        FIELDS[field]: name for name, field in fields.items() if FIELDS.get(field) in site_fields
+    }
+    return columns._replace(names=names)
 
 
 def _check_overlaps(terms: Sequence[tuple[Holding, str, Row]]) -> None:
@@ -259,7 +289,9 @@ class MemberReader:
         if signed == FIRST_DATE:
             return None
         method = find_row(rows, "debit").text("debit")
-        if party.iban and ("debit" not in rows[0].cells or plain_name(method) in DIRECT_DEBIT):
+        if party.iban and (
+            "debit" not in rows[0].cells or is_direct_debit(rows[0].columns["debit"], method)
+        ):
             return Mandate(find_row(rows, "mandate").text("mandate"), signed)
         self._warnings.append(
             Message(

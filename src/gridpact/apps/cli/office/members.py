@@ -16,6 +16,7 @@ from gridpact.apps.cli.office.commands import (
 from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.office.runner import Runner, Strict
 from gridpact.apps.cli.options import Json
+from gridpact.core.errors import InputError, Problem
 
 
 def members(
@@ -25,6 +26,14 @@ def members(
         Path,
         typer.Argument(help="Member table (XLSX, ODS or CSV) with one row per metering point."),
     ],
+    columns: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--column",
+            metavar="NAME=FIELD",
+            help="Meaning of a column, such as Ende=to or Status=ignore. It is remembered.",
+        ),
+    ] = None,
     passphrase_file: Passphrase = None,
     dry_run: DryRun = False,
     strict: Strict = False,
@@ -42,7 +51,7 @@ def members(
     runner = Runner(
         command, folder, passphrase_file, strict=strict, may_lack_members=is_restored(folder)
     )
-    plan = runner.plan(action := ImportMembers(table))
+    plan = runner.plan(action := ImportMembers(table, _parse_columns(columns or [])))
     update = plan.preview
     for word, names in (("joins", update.joined), ("changes", update.changed)):
         for name in names:
@@ -67,6 +76,14 @@ def members(
         corrections=update.corrections,
         findings=runner.encode_findings(),
     )
+
+
+def _parse_columns(texts: list[str]) -> dict[str, str]:
+    """Parse the `--column` options. The name of a column may contain "=", unlike a field."""
+    for text in texts:
+        if "=" not in text:
+            raise InputError([Problem("--column", f"{text!r} is not NAME=FIELD; write Ende=to")])
+    return {name: field for name, _, field in (text.rpartition("=") for text in texts)}
 
 
 def forget(

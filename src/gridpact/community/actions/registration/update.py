@@ -15,6 +15,7 @@ from gridpact.community.membership.changes import (
     warn_about_billing,
     warn_about_past_days,
 )
+from gridpact.community.membership.column_mapping import read_mappings, remember_mapping
 from gridpact.community.membership.directory import read_people, write_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.membership.identity import identify_members
@@ -45,6 +46,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.member_types import Member, Person
+    from gridpact.community.membership.column_mapping import ColumnMapping, ColumnQuestion
     from gridpact.community.membership.table import MemberTable, TableEntry
     from gridpact.community.office import Office, Task
     from gridpact.node.signer.keyfile import SigningKey
@@ -69,6 +71,9 @@ class Update(NamedTuple):
     """Standing instructions that change with the table; empty unless the community trades."""
     obstacles: Sequence[Message] = ()
     """Missing details of the entered members, at which `close` would stop."""
+    mapping: ColumnMapping | None = None
+    """The chosen meanings of the table's columns, which are remembered."""
+    questions: Sequence[ColumnQuestion] = ()
 
     @property
     def corrections(self) -> list[str]:
@@ -81,7 +86,7 @@ class Update(NamedTuple):
         return sum(isinstance(task.body, SettleDay) for task in self.tasks)
 
 
-def update_of(office: Office, path: Path) -> Update:
+def update_of(office: Office, path: Path, columns: Mapping[str, str] | None = None) -> Update:
     """Compare a member table with the office's records, without writing anything.
 
     Raises:
@@ -96,12 +101,16 @@ def update_of(office: Office, path: Path) -> Update:
         has_vat_id=mode.allows_reverse_charge(settings),
         site_fields=mode.site_fields,
         known_points={holding.point for person in known for holding in person.member.points},
+        chosen=columns,
+        remembered=read_mappings(office.folder),
     )
     people = identify_entries(office, known, table.entries)
     update = plan_update(office, known, people, table.entries)
     return update._replace(
         remarks=[*_warn_about_table(office, table, people), *update.remarks],
         obstacles=list_obstacles(office, people),
+        mapping=table.mapping,
+        questions=table.questions,
     )
 
 
@@ -262,6 +271,8 @@ def apply_update(office: Office, update: Update, key: SigningKey) -> None:
     """Write an update to the database and then to the ledger. It can be repeated after a crash."""
     if any(isinstance(task.body, SetMembership) for task in update.tasks):
         store_inferred_facts(office)
+    if update.mapping:
+        remember_mapping(office.folder, update.mapping)
     write_people(office.folder, update.people)
     if update.buses:
         write_buses(office.folder, update.buses)

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any
+from urllib.parse import urlencode
 
 from litestar import Response, get, post
 from litestar.params import FromPath
@@ -21,6 +23,7 @@ from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.types import Outcome
 from gridpact.community.member_types import Person
 from gridpact.community.views.member_table import tabulate_members, write_csv, write_workbook
+from gridpact.community.views.table_columns import list_columns, list_fields
 from gridpact.core.errors import InputError
 
 _XLSX = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
@@ -29,7 +32,7 @@ _XLSX = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 @get("/members/table", sync_to_thread=True)
 def show_upload(request: WebRequest) -> Response[Any]:
     """Offer the upload, the export and the template."""
-    return render(request, "office/members/table.html", form=Form())
+    return render(request, "office/members/table.html", form=Form(), columns=())
 
 
 @post("/members", request_max_body_size=REQUEST_BYTES_MAX)
@@ -44,16 +47,33 @@ def preview_table(request: WebRequest, key: FromPath[str]) -> Response[Any]:
     """Show every change that a member table would make."""
     community = get_context(request).community
     snapshot, (path, *_) = community.read(), community.uploads.paths(key)
+    chosen, columns = _read_choices(request), []
+    with suppress(InputError):  # The plan reports the same problem.
+        columns = list_columns(snapshot.office, path, chosen)
+    values: dict[str, Any] = {
+        "key": key,
+        "columns": columns,
+        "options": list_fields(snapshot.office),
+        "choices": Form({f"field-{i}": column.field for i, column in enumerate(columns)}),
+    }
     try:
-        plan = ImportMembers(path).plan(snapshot.office, get_context(request).today)
+        plan = ImportMembers(path, chosen).plan(snapshot.office, get_context(request).today)
     except InputError as error:
         form = Form(problems=list(error.problems))
-        return render(request, "office/members/table.html", status=422, form=form)
+        return render(request, "office/members/table.html", status=422, form=form, **values)
     template, preview = (
         "office/members/table_preview.html",
         build_preview(snapshot.office, plan.preview),
     )
-    return render(request, template, preview=preview, file=path.name, key=key, plan=plan)
+    return render(
+        request,
+        template,
+        preview=preview,
+        file=path.name,
+        plan=plan,
+        address=_locate(request, key),
+        **values,
+    )
 
 
 @post("/members/table/{key:str}", sync_to_thread=True)
@@ -66,7 +86,24 @@ def apply_table(request: WebRequest, key: FromPath[str]) -> Redirect:
         community.uploads.remove(key)
         return report(outcome, PATH)
 
-    return start(request, ImportMembers(path), f"{PATH}/table/{key}", version, present)
+    action = ImportMembers(path, _read_choices(request))
+    return start(request, action, _locate(request, key), version, present)
+
+
+def _read_choices(request: WebRequest) -> Mapping[str, str]:
+    """Return the field of each column, from the numbered pairs in the address."""
+    query = request.query_params
+    return {
+        name: query.get(key.replace("name-", "field-"), "")
+        for key, name in query.items()
+        if key.startswith("name-")
+    }
+
+
+def _locate(request: WebRequest, key: str) -> str:
+    """Return the address of an upload's preview, with the choices."""
+    query = urlencode(list(request.query_params.items()))
+    return f"{PATH}/table/{key}?{query}".removesuffix("?")
 
 
 @get("/members/export.csv", sync_to_thread=True)

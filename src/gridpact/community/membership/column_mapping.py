@@ -1,0 +1,156 @@
+"""The meanings that a person gives to a member table's columns, and the questions about them."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, NamedTuple
+
+import msgspec
+
+from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.membership.cells import parse_day
+from gridpact.community.membership.columns import (
+    FIELDS,
+    IGNORE,
+    KNOWN_COLUMNS,
+    columns_of,
+    plain_name,
+)
+from gridpact.community.membership.payment_methods import is_payment_column
+from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.text.translation import Message, verbatim
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
+from gridpact.energy.tables.problems import ProblemLog
+from gridpact.energy.tables.reader import open_table
+from gridpact.energy.tables.row_tables import filled_rows
+from gridpact.energy.tables.table import missing_columns
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    from gridpact.energy.tables.table import Table
+
+FILE = "member-columns.json"
+_LEAVING = re.compile(
+    r"austritt|ausgetreten|ausgeschieden|auszug|kündig|abmeld|abgemeldet|beendet|(?<!sp)ende\b"
+    r"|\bbis\b|\b(end|exit|left|until|last day)\b|leav|terminat|cancel"
+)
+
+
+class ColumnMapping(msgspec.Struct, frozen=True):
+    """A table's header, and the field that a person has chosen for some of its columns."""
+
+    header: list[str]
+    fields: dict[str, str]
+
+
+class ColumnQuestion(NamedTuple):
+    """An unused column that looks like a field on which money depends."""
+
+    column: str
+    field: str
+    doubt: Message
+
+    @property
+    def message(self) -> Message:
+        """The doubt, with the options that answer it in a terminal."""
+        answers = f'--column "{self.column}={self.field}" or --column "{self.column}={IGNORE}"'
+        return verbatim(f"{self.doubt} Add {answers}.").in_browser(self.doubt)
+
+
+def read_mappings(folder: Path) -> list[ColumnMapping]:
+    """Return the mappings of earlier imports, the latest first."""
+    return read_list(folder / FILE, ColumnMapping)
+
+
+def remember_mapping(folder: Path, mapping: ColumnMapping) -> None:
+    """Store the mapping of an imported table in place of that of the same header."""
+    stored = read_mappings(folder)
+    others = [item for item in stored if set(item.header) != set(mapping.header)]
+    if mapping.fields or others != stored:
+        write_list(folder / FILE, [mapping, *others])
+
+
+def open_member_table(
+    path: Path, chosen: Mapping[str, str], remembered: Sequence[ColumnMapping]
+) -> tuple[Table, ColumnMapping]:
+    """Open a table, and combine the chosen fields with the remembered ones.
+
+    Args:
+        chosen: a key of `FIELDS` or `IGNORE` by column; an empty text forgets an earlier choice.
+    Raises:
+        InputError: the file is unreadable, or a chosen column or field is unknown.
+    """
+    names = [*KNOWN_COLUMNS, *chosen, *(name for item in remembered for name in item.fields)]
+    table = open_table(path, known_columns=names, keeps_zeros=True)
+    problems = list(missing_columns(table, set(chosen) - set(table.header)).values())
+    problems += [
+        Message(
+            "{value} is not allowed. Choose one of these: {choices}.",
+            value=shown(field),
+            choices=", ".join([*FIELDS, IGNORE]),
+        )
+        for field in chosen.values()
+        if field not in {*FIELDS, IGNORE, ""}
+    ]
+    if problems:
+        raise InputError([Problem(path.name, text) for text in problems])
+    fields = _recall_fields(table, remembered)
+    fields |= {table.header[table.column_index(name)]: field for name, field in chosen.items()}
+    fields = {name: field for name, field in fields.items() if field}
+    keys = [FIELDS[field] for field in fields.values() if field != IGNORE]
+    if repeated := [name for name in fields if keys.count(FIELDS.get(fields[name], "")) > 1]:
+        text = Message(
+            "The columns {columns} have the same meaning. Ignore all but one.",
+            columns=", ".join(repeated),
+        )
+        raise InputError([Problem(path.name, text)])
+    return table, ColumnMapping(table.header, fields)
+
+
+def _recall_fields(table: Table, remembered: Sequence[ColumnMapping]) -> dict[str, str]:
+    for item in remembered:
+        if set(item.header) == set(table.header):
+            return item.fields
+    # In another table, such as an export, a known name has its usual meaning.
+    names, points, _ = columns_of(table, {})
+    unknown = set(table.header) - {*names.values(), *points}
+    pairs = (pair for item in reversed(remembered) for pair in item.fields.items())
+    return {name: field for name, field in pairs if name in unknown}
+
+
+def ask_about_columns(
+    table: Table, unused: Sequence[str], columns: Mapping[str, str]
+) -> Iterator[ColumnQuestion]:
+    """Yield a question for each unused column that may say how members pay or when they leave."""
+
+    def read_values(name: str) -> set[str]:
+        rows = filled_rows(table, [name], ProblemLog(table.name)).iter_rows()
+        return {text.strip() for _, text in rows}
+
+    def has_days(name: str) -> bool:
+        return any(
+            FIRST_DATE < (parse_day(text) or LAST_DATE) < LAST_DATE for text in read_values(name)
+        )
+
+    may_debit_all = "signed" in columns and "debit" not in columns
+    for name in unused:
+        if may_debit_all and is_payment_column(name, read_values(name)):
+            text = Message(
+                "Column {column} looks like a payment method, but is not used. Everybody with a "
+                "mandate date is debited.",
+                column=shown(name),
+            )
+            yield ColumnQuestion(name, "payment", text)
+        elif (
+            _LEAVING.search(plain_name(name))
+            and has_days(name)
+            and not ("to" in columns and has_days(columns["to"]))
+        ):
+            text = Message(
+                "Column {column} looks like a leaving date, but is not used. Members are billed "
+                "beyond it.",
+                column=shown(name),
+            )
+            yield ColumnQuestion(name, "to", text)
