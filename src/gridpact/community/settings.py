@@ -82,6 +82,13 @@ class Sender(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """BIC of the community's bank."""
     creditor_id: str = ""
     """SEPA creditor identifier, required for direct debits."""
+    qr_iban: str = ""
+    """Swiss QR-IBAN of the same account; QR-bills then name it, with a QR reference."""
+
+    @property
+    def compact_qr_iban(self) -> str:
+        """The QR-IBAN in capitals and without spaces."""
+        return "".join(self.qr_iban.split()).upper()
 
 
 class Mail(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
@@ -260,16 +267,28 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         Raises:
             InputError: there is neither.
         """
-        return self.tax_profile or get_shipped_profile(self.country)
+        profile = self.tax_profile or get_shipped_profile(self.country)
+        if profile.currency != self.currency:
+            message = Message(
+                "the included tax profile of {country} is in {expected}, but the community uses "
+                "{value}; name your own tax_profile",
+                country=self.country,
+                expected=profile.currency,
+                value=self.currency,
+            )
+            raise InputError([Problem("country", message)])
+        return profile
 
     @property
     def general_profile(self) -> TaxProfile:
         """The profile for everything but invoices: limits, SEPA, retention and table words.
 
-        A country without a profile gets Austria's, so that it can import readings meanwhile.
+        A community whose country has no profile in its currency gets Austria's, so that it can
+        import readings meanwhile.
         """
         shipped = load_shipped_profiles()
-        return self.tax_profile or shipped.get(self.country, shipped["AT"])
+        own = shipped.get(self.country)
+        return self.tax_profile or (own if own and own.currency == self.currency else shipped["AT"])
 
     @property
     def zone(self) -> tzinfo:
@@ -465,6 +484,8 @@ def example(
     country = f'country = "{profile.country}"'
     if own_profile:
         country += f'\ntax_profile = "{PROFILE_FILE}"'
+    elif profile.currency != "EUR":
+        country += f'\ncurrency = "{profile.currency}"'
     status = "small_business" if "small_business" in profile.vat else next(iter(profile.vat))
     vat = f"vat = {msgspec.json.encode(status).decode()}"
     texts = {"name": name, "time_zone": time_zone, "language": language}
@@ -480,6 +501,7 @@ def example(
     return template.TEMPLATE.format(
         billing=billing,
         sender=sender,
+        accounts=template.SWISS_ACCOUNTS if profile.qr_bill else template.ACCOUNTS,
         market=keys,
         prices=prices.format(shared=SHARED_CENTS, currency=profile.currency),
         country=country,

@@ -21,9 +21,7 @@ notes = []               # sentences on every document, in quotation marks
 street = ""
 post_code = ""
 town = ""
-tax_number = ""          # or vat_id
-iban = ""
-creditor_id = ""         # for direct debits
+{accounts}
 email = ""
 
 [mail]                   # for `gridpact community send`
@@ -31,6 +29,14 @@ server = ""              # such as "smtp.example.org"
 port = 587               # or 465; encrypted
 user = ""
 """
+ACCOUNTS = """\
+tax_number = ""          # or vat_id
+iban = ""
+creditor_id = ""         # for direct debits"""
+SWISS_ACCOUNTS = """\
+vat_id = ""              # if you are registered for VAT, such as "CHE-123.456.789 MWST"
+iban = ""
+qr_iban = ""             # optional: the QR-IBAN of the same account"""
 SHARING_KEYS = "correction_days = 90     # number of days for which readings can still be corrected"
 SHARING_PRICES = """\
 # Both sides gain if `shared` is above `feed_in` and, with VAT, below `retail` less `network_fee`.

@@ -64,6 +64,11 @@ class MarketFolder:
         """Whether members sell to each other by contract, with the office as their organiser."""
         return self.mode.name == CONTRACTS
 
+    @property
+    def uses_sepa(self) -> bool:
+        """Whether the community's country has direct debits and payment files."""
+        return not self.community or self.community.read().office.settings.general_profile.sepa
+
     def read_ledger(self) -> AbstractContextManager[StoreView]:
         """Open a snapshot of the ledger. Keep it briefly, because a reader blocks checkpoints."""
         if self.simulation is not None:

@@ -290,6 +290,7 @@ def _read_files(
     office: Office, files: Sequence[Path], today: date, answers: Mapping[str, str | None]
 ) -> tuple[Statement, ...]:
     currency, own_iban = office.settings.currency, office.settings.sender.iban
+    answers = {**answers, "qr_iban": office.settings.sender.qr_iban}
     statements = tuple(
         statement
         for path in files

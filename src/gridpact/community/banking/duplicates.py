@@ -39,6 +39,8 @@ class Likeness(Enum):
     """The rows may be the same money, but the files do not prove it."""
     POSSIBLE_PART = auto()
     """The row and other new rows add up to an earlier row that names no reference or member."""
+    PART = auto()
+    """As `POSSIBLE_PART`, and the bank's id proves that the rows are the earlier row's details."""
 
 
 class Duplicate(NamedTuple):
@@ -60,6 +62,7 @@ def find_duplicates(
     if not rows:
         return {}
     search = _Search(rows, earlier, scanner)
+    search.pair_collective_entries()
     search.pair_certain_rows()
     search.pair_batches()
     search.pair_doubtful_rows()
@@ -84,6 +87,34 @@ class _Search:
             if max(first - payment.row.day, payment.row.day - last) <= _WINDOW
             or not batches.isdisjoint((payment.batch, payment.row.batch_id))
         }
+
+    def pair_collective_entries(self) -> None:
+        """Match a total in CAMT.053 with its details in CAMT.054, as Swiss banks send them."""
+        old_groups, new_groups = _group_by_batch(self.old), _group_by_batch(self.new)
+        for key, total in list(self.old.items()):
+            link = total.day, total.bank_id
+            parts = new_groups.get(link, {})
+            # Other rows of the same entry mean that its details were read before.
+            if old_groups.get(link, {}).keys() <= {key} and self._itemizes(parts, total):
+                del self.old[key], new_groups[link]
+                for index in parts:
+                    self.findings[index] = Duplicate(Likeness.PART, key)
+                    del self.new[index]
+        for index, total in list(self.new.items()):
+            link = total.day, total.bank_id
+            if self._itemizes(parts := old_groups.get(link, {}), total):
+                self._record(index, min(old_groups.pop(link)), is_certain=True)
+                self.old = {key: old for key, old in self.old.items() if key not in parts}
+
+    def _itemizes(self, parts: Mapping[int, BankRow], total: BankRow) -> bool:
+        """Return whether rows add up to an anonymous total, and are not just that total again."""
+        if sum(row.cents for row in parts.values()) != total.cents:
+            return False
+        is_anonymous = self.scanner.is_anonymous
+        return is_anonymous(total) and any(
+            (row.bank_id, row.cents) != (total.bank_id, total.cents) or not is_anonymous(row)
+            for row in parts.values()
+        )
 
     def pair_certain_rows(self) -> None:
         identities: tuple[Callable[[BankRow], object], ...] = (
@@ -260,6 +291,15 @@ _Parts = dict[tuple[str, int], dict[int, "BankRow"]]
 def _has_same_text(old: BankRow, new: BankRow) -> bool:
     """Return whether two texts are equal, apart from the bank's ids that they may contain."""
     return new.text in {old.text, old.text.replace(old.bank_id or "\0", new.bank_id)}
+
+
+def _group_by_batch(rows: Mapping[int, BankRow]) -> dict[Hashable, dict[int, BankRow]]:
+    """Return the rows that have a batch id, by their day and that id."""
+    groups: dict[Hashable, dict[int, BankRow]] = defaultdict(dict)
+    for key, row in rows.items():
+        if row.batch_id:
+            groups[row.day, row.batch_id][key] = row
+    return groups
 
 
 def _sum_groups(rows: Mapping[int, BankRow]) -> dict[Hashable, list[int]]:

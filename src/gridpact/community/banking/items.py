@@ -43,7 +43,10 @@ class BankRow:
     mandate_id: str = field(default="", compare=False)
     """Mandate reference of a direct debit."""
     batch_id: str = field(default="", compare=False)
-    """PmtInfId, or else MsgId, of the SEPA file that ordered the transaction."""
+    """PmtInfId, or else MsgId, of the SEPA file that ordered the transaction.
+
+    Francs have no such files. There it is the bank's id of the entry that holds the transaction.
+    """
     charge_cents: int = field(default=0, compare=False)
     """The part of `cents` that is the bank's charge; never positive."""
 

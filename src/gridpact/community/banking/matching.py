@@ -12,6 +12,7 @@ from typing import NamedTuple
 from gridpact.community.banking.duplicates import Likeness, find_duplicates
 from gridpact.community.banking.items import BankRow, Batch, OpenItem, Payment, open_items
 from gridpact.community.banking.mentions import Scanner, split_words
+from gridpact.community.invoicing.qr_bill import list_qr_references
 from gridpact.community.invoicing.types import Document
 
 CANDIDATES_MAX = 3
@@ -146,7 +147,8 @@ class Matcher:
         self.booked_batches: set[str] = set()
         accounts = {*ibans, *((item.member.iban, item.member.id) for item in self.items.values())}
         own_iban = documents[-1].community.iban if documents else ""
-        self.scanner = Scanner(self.items, batches, accounts, own_iban)
+        aliases = list_qr_references(documents)
+        self.scanner = Scanner(self.items, batches, accounts, own_iban, aliases)
         self._by_member: dict[str, list[str]] = defaultdict(list)
         for item in sorted(self.items.values(), key=lambda item: (item.due, item.reference)):
             self._by_member[item.member.id].append(item.reference)

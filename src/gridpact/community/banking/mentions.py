@@ -64,12 +64,17 @@ class Scanner:
         batches: Sequence[Batch],
         ibans: Iterable[tuple[str, str]],
         own_iban: str,
+        aliases: Mapping[str, str] | None = None,
     ) -> None:
-        """Build the index; `ibans` are pairs of an IBAN and a member's id."""
+        """Build the index; `ibans` are pairs of an IBAN and a member's id.
+
+        `aliases` has a second form of some references, by reference.
+        """
+        aliases = aliases or {}
         names = [
             (name.upper(), reference)
             for reference, item in items.items()
-            for name in (reference, *item.documents)
+            for name in (reference, aliases.get(reference, ""), *item.documents)
             if len(compact(name)) >= REFERENCE_LENGTH_MIN
         ]
         self.batches = {batch.id: batch for batch in batches}

@@ -34,8 +34,8 @@ def read_statements(
     Args:
         currency: the community's currency; a statement in another one is rejected.
         own_iban: the community's account; a statement of another one is rejected.
-        answers: `direction`, `debit_mark`, `date_order`, `decimal_mark`, `fees` and `account`,
-            as in `ReadOptions`.
+        answers: `direction`, `debit_mark`, `date_order`, `decimal_mark`, `fees`, `account` and
+            `qr_iban`, as in `ReadOptions`.
     Raises:
         InputError: a row is invalid, the balances do not agree, or the file is ambiguous.
     """

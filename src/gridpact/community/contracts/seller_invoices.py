@@ -171,6 +171,7 @@ class SellerInvoices:
             through_organiser=through_organiser or msgspec.UNSET,
             account_holder=(not is_gift and seller.member.account_holder) or msgspec.UNSET,
             mandate=draft.mandate if through_organiser else None,
+            qr_iban=draft.qr_iban if through_organiser else msgspec.UNSET,
             metering_points=_name_points(buyer, (contract.point for contract in contracts)),
         )
         check_draft(document, settings.tax)

@@ -115,3 +115,13 @@
     [*#title* #text(11pt, green, weight: "semibold", code) \ #small(explanation)]
   },
 ))
+
+// A Swiss QR-bill must lie at the lower edge of a sheet, at its full size.
+#if d.payment != none and d.payment.slip != "" {
+  page(footer: none, margin: (bottom: 0mm), {
+    text(15pt, weight: "semibold", d.title)
+    v(3mm, weak: true)
+    small(lines(d.facts))
+    place(bottom + left, dx: -25mm, image(bytes(d.payment.slip), format: "svg", width: 210mm, alt: d.payment.title))
+  })
+}

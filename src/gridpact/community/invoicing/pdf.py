@@ -13,6 +13,7 @@ from typing import Any, Literal
 
 from gridpact.community.invoicing import labels
 from gridpact.community.invoicing.factur_x import write_xml
+from gridpact.community.invoicing.qr_bill import make_qr_bill
 from gridpact.community.invoicing.types import Document, Line, Party
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.typesetting import typeset
@@ -264,14 +265,18 @@ def _chart(document: Document, translator: Translator) -> dict[str, Any] | None:
 def _payment(
     document: Document, payment: labels.Payment, translator: Translator
 ) -> dict[str, Any] | None:
-    """Return the payment instructions, with a QR code for a SEPA transfer."""
+    """Return the payment instructions, with a QR code for a SEPA transfer or a Swiss QR-bill."""
     from stdnum import iban
 
     from gridpact.community.invoicing.payment_code import draw_payment_code
 
     payee, member = document.payee, document.member
-    code = ""
-    if payment == "pay" and not document.uses_sepa:
+    code = slip = ""
+    bill = make_qr_bill(document, labels.format_title(document, translator))
+    if payment == "pay" and bill:
+        title, slip = translator.gettext("How to pay"), bill.draw()
+        lines = [translator.gettext("Please pay with the QR-bill on the last page.")]
+    elif payment == "pay" and not document.uses_sepa:
         title = translator.gettext("How to pay")
         lines = [translator.gettext("Reference: {reference}", reference=document.reference)]
         if payee.iban:  # Where banks have no IBAN, the community's notes name its account.
@@ -301,7 +306,7 @@ def _payment(
     elif payment == "receive" and document.is_direct:
         title, seller = translator.gettext("Payout"), document.seller.name
         lines = [translator.gettext("{seller} pays this amount back to you.", seller=seller)]
-    elif payment == "receive" and (member.iban or document.uses_sepa):
+    elif payment == "receive" and (member.iban or document.uses_sepa or document.qr_bill):
         title = translator.gettext("Payout")
         lines = [
             translator.gettext("We transfer to account {account}.", account=_mask_iban(member.iban))
@@ -316,7 +321,7 @@ def _payment(
                 "{organiser} handles this payment for the seller.", organiser=payee.name
             )
         )
-    return {"title": title, "lines": lines, "code": code}
+    return {"title": title, "lines": lines, "code": code, "slip": slip}
 
 
 def _mask_iban(iban: str) -> str:

@@ -1,4 +1,4 @@
-"""Document numbers, and their creditor references of ISO 11649.
+"""Document numbers, their creditor references of ISO 11649, and their Swiss QR references.
 
 A community numbers its documents `2026-0017`. A member who sells by contract has a sequence of its
 own, `2026-m4-0017`. The check digits of a reference expose a mistyped or foreign number.
@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import re
 
+from stdnum.ch import esr
 from stdnum.iso7064 import mod_97_10
 from stdnum.iso11649 import is_valid
 
 NUMBER = re.compile(r"\d{4}-(?:(?P<issuer>m\d+)-)?(?P<serial>\d{4,7})", re.ASCII)
+_REFERENCE = re.compile(r"RF\d\d(\d{4})(?:M(\d{1,6})N)?(\d{4,7})", re.ASCII)
 
 
 def format_number(year: int, issuer: str, serial: int) -> str:
@@ -44,6 +46,21 @@ def make_reference(number: str) -> str:
         number = "N".join(number.rsplit("-", 1))
     body = "".join(filter(str.isalnum, number.upper()))
     return f"RF{mod_97_10.calc_check_digits(f'{body}RF')}{body}"
+
+
+def make_qr_reference(reference: str) -> str:
+    """Return the QR reference that stands for a document's creditor reference, or "" for others.
+
+    Its 27 digits are nine zeros, the year, the seller, the serial number and a check digit.
+
+    >>> make_qr_reference(make_reference("2026-m4-0017"))
+    '000000000202600000400000172'
+    """
+    if not (match := _REFERENCE.fullmatch(reference)):
+        return ""
+    year, seller, serial = match.groups("")
+    digits = f"{year:0>13}{seller:0>6}{serial:0>7}"
+    return f"{digits}{esr.calc_check_digit(digits)}"
 
 
 def is_creditor_reference(reference: str) -> bool:

@@ -50,6 +50,8 @@ class TaxProfile(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Highest plausible energy price in hundredths per kWh; it catches a wrong unit."""
     max_fee: Annotated[float, Meta(gt=0, le=1_000_000)] = 1000
     """Highest plausible fee, in the currency."""
+    qr_bill: bool = False
+    """Whether invoices and reminders have a Swiss QR-bill."""
 
     def get_status(self, name: str) -> VatStatus:
         """Return a VAT status.
@@ -171,6 +173,8 @@ def _check_currency(profile: TaxProfile) -> Iterator[tuple[str, Message]]:
             "sepa",
             Message("SEPA pays only in EUR, not in {code}; set sepa = false", code=currency),
         )
+    if profile.qr_bill and currency != "CHF":
+        yield "qr_bill", Message("a QR-bill is in CHF, not in {code}; remove it", code=currency)
 
 
 def _check_statuses(profile: TaxProfile) -> Iterator[tuple[str, Message]]:

@@ -255,6 +255,10 @@ class Document:
     """The amounts within `account_cents` that this document's reference has taken over."""
     carried_forward: bool | UnsetType = UNSET
     """Set if the amount due is not paid on its own, but added to the member's next document."""
+    qr_bill: bool | UnsetType = UNSET
+    """Set if a payment by the member is requested with a Swiss QR-bill."""
+    qr_iban: str | UnsetType = UNSET
+    """The QR-IBAN of the payee's account, if the QR-bill names it in place of the IBAN."""
 
     @property
     def sign(self) -> int:

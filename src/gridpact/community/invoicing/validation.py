@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 
 from gridpact.community.invoicing.printable import find_control_characters
+from gridpact.community.invoicing.qr_bill import check_payee, is_qr_iban
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
 from gridpact.community.invoicing.tax_rules import Requirement
 from gridpact.community.invoicing.types import Document, Party
@@ -163,8 +164,24 @@ def _payment(document: Document) -> Iterator[tuple[str, Message]]:
                 f"{payee}.creditor_id",
                 Message("is empty; enter the creditor identifier, which direct debits need"),
             )
-    elif member_pays and document.due_cents and document.uses_sepa and not document.payee.iban:
-        yield f"{payee}.iban", Message("is empty; enter the IBAN to which the member should pay")
+    elif member_pays and document.due_cents:
+        yield from ((f"{payee}.{field}", text) for field, text in _check_account(document))
+
+
+def _check_account(document: Document) -> Iterator[tuple[str, Message]]:
+    """Yield the payee's fields that keep the member from paying by transfer."""
+    payee = document.payee
+    if (document.uses_sepa or document.qr_bill) and not payee.iban:
+        yield "iban", Message("is empty; enter the IBAN to which the member should pay")
+    if document.qr_bill:
+        yield from check_payee(payee, document.qr_iban or "")
+        # Statements name the ordinary IBAN, but the office never reads those of a seller.
+        if is_qr_iban(payee.iban) and not document.is_direct:
+            text = Message(
+                "{iban} is a QR-IBAN; enter it as such, and the account's ordinary IBAN here",
+                iban=payee.iban,
+            )
+            yield "iban", text
 
 
 def _taxes(document: Document) -> Iterator[tuple[str, Message]]:

@@ -148,6 +148,8 @@ def parse_price(text: str, *, cents: bool = False, profile: TaxProfile | None = 
     """
     text = re.sub(r"/?\s*kwh$", "", text.casefold()).strip()
     profile = profile or get_shipped_profile("AT")
+    if profile.currency == "CHF":
+        text = re.sub(r"rp\.?$", "ct", text)
     units = "€|eur" if profile.currency == "EUR" else profile.currency.casefold()
     value = parse_number(re.sub(rf"({units}|ct)$", "", text))
     factor = MICRO_PER_CURRENCY // 100 if cents or text.endswith("ct") else MICRO_PER_CURRENCY

@@ -135,7 +135,9 @@ def _list_terms(holdings: Sequence[Holding], day: date) -> set[tuple[object, ...
 def warn_about_billing(settings: Settings, members: Sequence[Member]) -> Iterator[Message]:
     """Describe how members pay."""
     debited = [member for member in members if member.mandate]
-    if debited and not settings.sender.creditor_id:
+    if debited and not settings.general_profile.sepa:
+        yield Message("mandates are not used: in this country, all members pay by transfer")
+    elif debited and not settings.sender.creditor_id:
         yield Message(
             "no direct debits: {file} has no creditor_id, so all members pay by transfer",
             file=SETTINGS,

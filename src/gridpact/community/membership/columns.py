@@ -53,9 +53,12 @@ COLUMNS = {
         ("letzte lastschrift", "letzter einzug", "mandat zuletzt verwendet"),
         ("last direct debit", "last collection", "mandate last used"),
     ),
-    "vat": (("ust status", "umsatzsteuer", "steuerstatus"), ("vat status", "vat")),
+    "vat": (("ust status", "umsatzsteuer", "steuerstatus", "mwst status"), ("vat status", "vat")),
     "vat_id": (
-        ("ust", "uid", "uid nummer", "ust idnr", "ust id", "umsatzsteuernr", "uid nr"),
+        (
+            *("mwst nr", "mwst nummer"),  # A Swiss UID alone does not show that a firm charges VAT.
+            *("ust", "uid", "uid nummer", "ust idnr", "ust id", "umsatzsteuernr", "uid nr"),
+        ),
         ("vat id", "vat number"),
     ),
     "role": (("businessrole", "teilnahme als"), ("businessrole", "business role")),
@@ -83,7 +86,9 @@ KNOWN_COLUMNS = [
 """Column names that identify the header row."""
 _KIND = re.compile(r"(art|typ|type|kind)\b")
 """Pattern of column names such as "Art", whose cells may say consumption or generation."""
-_UNITS = re.compile(r"\(.*?\)|\[.*?\]|[\W_]|\b(in|per|prozent|percent|ct|cent|eur|kwh)\b")
+_UNITS = re.compile(
+    r"\(.*?\)|\[.*?\]|[\W_]|\b(in|per|prozent|percent|ct|cent|eur|chf|rp|rappen|kwh)\b"
+)
 """Pattern of units and punctuation, which are ignored when column names are compared."""
 _POINT = re.compile(
     r"z(?:ä|ae)hlpunkt(?:s?(?:nummer|bezeichnung|nr)|e|s)?|metering ?point(?:s|id)?"

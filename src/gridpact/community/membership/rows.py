@@ -184,7 +184,7 @@ def _read_terms(row: Row, name: str, profile: TaxProfile) -> Holding:
                 name=name,
             )
         )
-    in_cents = bool(re.search(r"ct|cent", row.columns.get("price", "").casefold()))
+    in_cents = bool(re.search(r"ct|cent|\brp\b|rappen", row.columns.get("price", "").casefold()))
     parse_price = partial(cells.parse_price, cents=in_cents, profile=profile)
     return Holding(
         point=row.read("point", cells.parse_point, name, cells.POINT_RULE),

@@ -29,7 +29,6 @@ from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_debited_mandates, select_mandate_versions
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.mandates import reuses_reference
-from gridpact.community.office import SETTINGS
 from gridpact.community.payments.balances import (
     account_items,
     payable_items,
@@ -46,7 +45,7 @@ from gridpact.community.payments.holds import (
 )
 from gridpact.community.periods.documents import community_of
 from gridpact.core.errors import Problem
-from gridpact.core.text.translation import Message, Money
+from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
@@ -58,6 +57,7 @@ if TYPE_CHECKING:
     from gridpact.community.database.mandates import MandateVersion
     from gridpact.community.member_types import Member
     from gridpact.community.office import Office
+    from gridpact.community.settings import Settings
 
 RETRIES = {"AM04": 2, "MS03": 1, "ED05": 1}
 """How often a returned amount is sent again, by reason: insufficient funds; no reason given, which
@@ -87,7 +87,7 @@ def plan_files(
     problems += [*limited, *unmatched, *_explain_cancelled(items, attempts, held)]
     if not office.settings.general_profile.sepa or is_outside_sepa(community.iban):
         orders, in_arrears = hold_payouts_to_debtors(office, orders, attempts, now.date())
-        manual = _list_manual_payments(orders, office.settings.currency)
+        manual = _list_manual_payments(orders, office.settings)
         return SepaFiles(b"", b"", (), (*manual, *problems, *in_arrears))
     transactions, rejected = schedule(community, orders, now.date(), RETRIES)
     check_community(community, transactions)
@@ -227,13 +227,17 @@ def _explain_cancelled(
             yield Problem(locate(item), text)
 
 
-def _list_manual_payments(orders: Sequence[Order], currency: str) -> Iterator[Problem]:
+def _list_manual_payments(orders: Sequence[Order], settings: Settings) -> Iterator[Problem]:
+    currency = settings.currency
     if orders:
-        text = Message(
-            "No files are written, because SEPA needs euros and an account in the SEPA area. "
-            "Make the following payments by hand, then book the bank's statement."
+        reason = Message("No files are written, because the account is outside the SEPA area.")
+        if not settings.general_profile.sepa:
+            reason = Message("gridpact writes no payment files in {currency}.", currency=currency)
+        remedy = Message(
+            "Make the following payments by hand, each with its reference as the message. "
+            "Then import the bank's statement."
         )
-        yield Problem(SETTINGS, text)
+        yield Problem("", join_messages(" ", reason, remedy))
     for order in orders:
         item = order.item
         amount = Money(abs(item.open_cents) * NANO_PER_CENT, currency)

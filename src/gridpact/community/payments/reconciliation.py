@@ -17,6 +17,7 @@ from gridpact.community.database.bank import (
 )
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.connection import write_database
+from gridpact.community.invoicing.qr_bill import list_qr_references
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import (
     batches_of,
@@ -35,11 +36,16 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from gridpact.community.banking.items import BankRow, Batch
+    from gridpact.community.invoicing.types import Document
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
 _SUPPLEMENTS = "bank_id", "reason", "iban", "batch_id"
 """Fields that a second format can add to a known entry."""
+
+
+def _list_names(document: Document) -> tuple[str, ...]:
+    return document.number, document.reference, *list_qr_references([document]).values()
 
 
 class Reconciliation:
@@ -57,12 +63,10 @@ class Reconciliation:
             name.upper(): document
             for _, _, document in issued_documents(office)
             if document.is_direct
-            for name in (document.number, document.reference)
+            for name in _list_names(document)
         }
         self._aliases = {
-            name: document.reference
-            for document in documents
-            for name in (document.number, document.reference)
+            name: document.reference for document in documents for name in _list_names(document)
         } | {item.reference: item.reference for item in sales_accounts}
         current = {person.id: person.member.party.iban for person in read_people(office.folder)}
         ibans = {
@@ -132,6 +136,7 @@ class Reconciliation:
         earlier = {entry.id: entry.payment for entry in self.entries.values() if entry.is_from_bank}
         duplicates = find_duplicates(rows, earlier, self.matcher.scanner)
         ids: list[int | None] = []
+        itemized: set[int] = set()
         for index, row in enumerate(rows):
             if (duplicate := duplicates.get(index)) is None:
                 ids.append(self.add(State.UNMATCHED, Payment(row)).id)
@@ -142,6 +147,15 @@ class Reconciliation:
                 ids.append(original.id)
             elif duplicate.likeness is Likeness.COVERED:
                 ids.append(None)
+            elif duplicate.likeness is Likeness.PART and (
+                original.state is State.UNMATCHED or original.id in itemized
+            ):
+                part = self.add(State.UNMATCHED, Payment(row))
+                self.entries[original.id] = replace(
+                    original, state=State.DUPLICATE, similar_id=part.id
+                )
+                itemized.add(original.id)
+                ids.append(part.id)
             elif duplicate.likeness is Likeness.POSSIBLE_PART and original.state in {
                 State.UNMATCHED,
                 State.POSSIBLE_DUPLICATE,

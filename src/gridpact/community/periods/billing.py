@@ -180,6 +180,8 @@ class Writer:
     due: date
     sepa: bool = True
     is_rehearsal: bool = False
+    qr_bill: bool = False
+    qr_iban: str = ""
 
     def write(
         self,
@@ -231,6 +233,8 @@ class Writer:
             language=translator.language,
             non_sepa_currency=UNSET if self.sepa else translator.currency,
             rehearsal=self.is_rehearsal or UNSET,
+            qr_bill=self.qr_bill or UNSET,
+            qr_iban=(self.qr_bill and self.qr_iban) or UNSET,
         )
 
     def _note_comparisons(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:

@@ -49,6 +49,8 @@ def make_writer(office: Office, period: str, today: date) -> Writer:
         due=today + timedelta(days=settings.due_days),
         sepa=settings.tax.sepa,
         is_rehearsal=office.is_rehearsal,
+        qr_bill=settings.tax.qr_bill,
+        qr_iban=settings.sender.compact_qr_iban,
     )
 
 
@@ -71,7 +73,7 @@ def _locate(where: str, document: Document) -> str | Message:
     role, _, key = field.partition(".")
     if role not in {"seller", "buyer", "organiser"}:
         return where
-    label = LABELS.get(key.replace("post_code", "postcode"), key)
+    label = LABELS.get(key.replace("post_code", "postcode"), key.replace("qr_iban", "QR-IBAN"))
     party = getattr(document, role)
     if party is document.community:
         return Message("{file}, [sender] {key}", file=SETTINGS, key=key).in_browser(
@@ -131,6 +133,7 @@ def community_of(office: Office) -> Party:
     """Return the community's name, address, tax and bank details for documents and payments."""
     sender = office.settings.sender
     fields = {name: getattr(sender, name) for name in sender.__struct_fields__}
+    del fields["qr_iban"]  # Documents hold it outside their parties, whose stored form is fixed.
     fields["iban"] = "".join(sender.iban.split())  # people write it in groups of four
     fields["bic"] = bic.compact(sender.bic)
     return Party(id="1", name=office.settings.name, country=office.settings.country, **fields)

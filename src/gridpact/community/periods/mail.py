@@ -201,7 +201,7 @@ def compose_body(office: Office, name: str, documents: Sequence[Document], own_t
     """Return the text of the e-mail that carries a member's documents."""
     settings = office.settings
     translator = Translator(settings.language, settings.country, settings.currency)
-    pages = [page_of(repair_bics(document)) for document in documents]
+    pages = [page_of(repair_bics(document), with_payment=False) for document in documents]
     for page, document in zip(pages, documents, strict=True):
         if document.organiser:
             page["title"] += f" ({document.seller.name})"

@@ -6,6 +6,8 @@ from dataclasses import replace
 from datetime import date
 from typing import TYPE_CHECKING
 
+from stdnum.ch import vat as swiss_vat
+
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.tax_rules import choose_text
 from gridpact.community.invoicing.validation import list_missing_details
@@ -31,10 +33,26 @@ def check_taxes(documents: Sequence[Document], settings: Settings) -> list[Findi
     """Return the doubtful VAT statuses and the missing details of drafts, each once."""
     doubts = dict.fromkeys(text for item in documents for text in _list_doubts(item, settings))
     gaps = dict.fromkeys(text for item in documents for text in _list_gaps(item, settings))
+    numbers = dict.fromkeys(filter(None, map(_check_swiss_vat_id, documents)))
     return [
+        *list_findings("vat_id_invalid", Level.CONFIRM, numbers),
         *list_findings("vat_status_doubtful", Level.CONFIRM, doubts),
         *list_findings("tax_details_missing", Level.CONFIRM, gaps),
     ]
+
+
+def _check_swiss_vat_id(document: Document) -> Message | None:
+    """Find a number that does not show the seller's entry in the VAT register (Art. 26 MWSTG)."""
+    seller, is_taxed = document.seller, any(line.vat.rate_permille for line in document.lines)
+    is_swiss = document.community.country == seller.country == "CH"
+    if not (is_swiss and is_taxed and seller.vat_id) or swiss_vat.is_valid(seller.vat_id):
+        return None
+    return Message(
+        "{name} charges VAT, but {number} is not a Swiss VAT number. Check its digits, and write "
+        "it as in CHE-123.456.789 MWST.",
+        name=seller.name,
+        number=repr(seller.vat_id),
+    )
 
 
 def _list_doubts(document: Document, settings: Settings) -> Iterator[Message]:

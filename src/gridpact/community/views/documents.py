@@ -9,6 +9,7 @@ from gridpact.community.invoicing.pdf import (
     format_address,
     page_of,
 )
+from gridpact.community.invoicing.qr_bill import accepts_qr_bills, is_qr_iban, make_qr_bill
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.periods.billing import Prices
 from gridpact.community.periods.design import Design, build_sample, read_design, read_logo
@@ -32,6 +33,7 @@ __all__ = [
     "Numbering",
     "Prices",
     "Sent",
+    "accepts_qr_bills",
     "build_sample",
     "by_hand",
     "compose_body",
@@ -39,8 +41,10 @@ __all__ = [
     "draw_first_page",
     "draw_payment_code",
     "format_address",
+    "is_qr_iban",
     "issued_documents",
     "letters_of",
+    "make_qr_bill",
     "name_kind",
     "name_set_off",
     "page_of",

@@ -115,7 +115,7 @@ def tabulate_members(office: Office, people: Sequence[Person], translator: Trans
 def write_csv(rows: Rows, translator: Translator) -> bytes:
     """Return the table as a CSV file that a spreadsheet in the reader's language opens."""
     text = io.StringIO()
-    writer = csv.writer(text, delimiter=";" if translator.decimal_symbol == "," else ",")
+    writer = csv.writer(text, delimiter=translator.list_separator)
     writer.writerows(map(escape_formula, row) for row in rows)
     return text.getvalue().encode("utf-8-sig")
 

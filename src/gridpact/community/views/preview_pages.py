@@ -53,7 +53,7 @@ def write_pages(
             files[name] = write_pdf(document)
             links.setdefault(outcome.member.name, name)
     name, rows = id_of(preview.translator.render(SUMMARY_FILE)), _tabulate_gains(preview)
-    separator = ";" if preview.translator.decimal_symbol == "," else ","
+    separator = preview.translator.list_separator
     files = {
         f"{name}.html": _write_summary_page(preview, rows, links).encode(),
         f"{name}.csv": csv_bytes([[cell_text(row[0]), *row[1:]] for row in rows], separator),

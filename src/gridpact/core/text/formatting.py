@@ -67,7 +67,7 @@ class Formatter:
     language: str
     """Locale identifier, such as `de` or `pt_BR`."""
     country: str = ""
-    """ISO 3166 code. It selects regional month names, such as Jänner in Austria."""
+    """ISO 3166 code. It selects month names, such as Jänner in Austria, and Swiss numbers."""
     currency: str = "EUR"
     """ISO 4217 code of amounts and prices that are given without one."""
 
@@ -75,6 +75,16 @@ class Formatter:
     def decimal_symbol(self) -> str:
         """The character between the integer part and the decimals."""
         return self.format_fraction(1, 2, 1)[1]
+
+    @property
+    def list_separator(self) -> str:
+        """The separator of CSV cells that a spreadsheet expects; `;` also in Switzerland."""
+        return ";" if Formatter(self.language).decimal_symbol == "," else ","
+
+    @property
+    def _number_locale(self) -> Locale:
+        # Other regions keep their language's numbers: CLDR would group Austria's with spaces.
+        return _load_locale(self.language, self.country if self.country == "CH" else "")
 
     def format_number(self, value: int | Decimal, min_digits: int = 0) -> str:
         """Format a number with all its significant decimals, and at least `min_digits`."""
@@ -93,10 +103,12 @@ class Formatter:
         """Format an amount, by default rounded to the currency's minor unit."""
         from babel.numbers import format_currency, get_currency_precision, get_currency_symbol
 
-        locale = _load_locale(self.language)
+        locale = self._number_locale
         if digits is None:
             digits = get_currency_precision(currency)
         value = round_fraction(round_money(amount_nano, digits), NANO_PER_CURRENCY, digits)
+        if self.country == "CH" and currency == "CHF":
+            return f"CHF{NO_BREAK}{self._format_decimal(value, digits)}"
         if len(get_currency_symbol(currency, locale)) > 1:
             # Babel would set the code against the digits, as in CHF1.50.
             return f"{self._format_decimal(value, digits)}{NO_BREAK}{currency}"
@@ -115,11 +127,11 @@ class Formatter:
         return self.format_money(price_micro * 1000, currency, max(2, digits))
 
     def format_cents_per_kwh(self, price_micro_per_kwh: int) -> str:
-        """Format an energy price without rounding: in ct/kWh for euros, else in the currency."""
-        if self.currency != "EUR":  # Hundredths have another name in most currencies.
+        """Format an energy price without rounding: in cents or Rappen, else in the currency."""
+        if self.currency not in {"EUR", "CHF"}:  # Hundredths have another name in most currencies.
             return f"{self.format_price(price_micro_per_kwh, self.currency)}/kWh"
         cents = round_fraction(price_micro_per_kwh, MICRO_PER_CENT, 4)
-        return f"{self.format_number(cents, 2)} ct/kWh"
+        return f"{self.format_number(cents, 2)} {get_price_unit(self.currency)}"
 
     def format_energy(self, energy_wh: int, digits: int | None = None) -> str:
         """Format energy in kWh, by default without rounding and without trailing zeros."""
@@ -131,7 +143,7 @@ class Formatter:
         """Format the share of a positive `whole` as a percentage."""
         from babel.numbers import format_percent
 
-        locale = _load_locale(self.language)
+        locale = self._number_locale
         pattern = _set_decimals(locale.percent_formats[None].pattern, digits)
         share = round_fraction(part, whole, digits + 2)
         with localcontext(prec=len(str(share)) + digits + 2):
@@ -175,7 +187,7 @@ class Formatter:
             return f"{value:,.{digits}f}".replace("-", MINUS)
         from babel.numbers import format_decimal
 
-        locale = _load_locale(self.language)
+        locale = self._number_locale
         pattern = _set_decimals(locale.decimal_formats[None].pattern, digits)
         with localcontext(prec=len(f"{value:f}") + digits):  # The default rounds to 28 digits.
             return format_decimal(value, pattern, locale).replace("-", MINUS)

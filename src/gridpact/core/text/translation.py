@@ -8,6 +8,7 @@ workflow.
 from __future__ import annotations
 
 import io
+import re
 from copy import copy
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
@@ -121,6 +122,19 @@ def verbatim(text: str) -> Message:
     return join_messages("", text)
 
 
+_SWISS_TERMS = {
+    "ß": "ss",
+    "Umsatzsteuer": "Mehrwertsteuer",
+    "umsatzsteuer": "mehrwertsteuer",
+    "USt.": "MWST",
+    "USt-Status": "MWST-Status",
+    "Cent": "Rappen",
+    "ct/kWh": "Rp./kWh",
+}
+"""Swiss spellings and terms. They apply to the German catalogue's texts, never to users' own."""
+_SWISS_TERM = re.compile("|".join(map(re.escape, _SWISS_TERMS)))
+
+
 @dataclass(frozen=True, slots=True)
 class Translator(Formatter):
     """Translates messages and formats values for readers of one language.
@@ -144,7 +158,10 @@ class Translator(Formatter):
                 return value
             case Message():
                 texts = {name: self.render(item) for name, item in value.parameters.items()}
-                return self._select_template(value).format_map(texts)
+                template = self._select_template(value)
+                if (self.language, self.country) == ("de", "CH"):
+                    template = _SWISS_TERM.sub(lambda match: _SWISS_TERMS[match[0]], template)
+                return template.format_map(texts)
             case Money():
                 return self.format_money(value.amount_nano, value.currency)
             case Energy():

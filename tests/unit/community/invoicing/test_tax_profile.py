@@ -125,6 +125,7 @@ def test_settings_must_agree_with_the_profile(swiss, values, error):
         ('"CHF"', '"KWD"', "minor unit is not a hundredth"),
         ('"CHF"', '"SFR"', "not an ISO 4217 code"),
         ("sepa = false", "sepa = true", "SEPA pays only in EUR"),
+        ('"CHF"', '"GBP"\nqr_bill = true', "a QR-bill is in CHF"),
         ("8.1", "9.975", "at most one decimal"),
         ('"E"', '"S"', "category S needs percent"),
         ('"S"', '"AE"', "wording is missing"),
@@ -177,7 +178,7 @@ def test_a_requirement_applies_from_its_first_to_its_last_day():
 
 
 @pytest.mark.parametrize(
-    "options", [["--country", "CH"], ["--country", "AT", "--tax-profile", SWITZERLAND]]
+    "options", [["--country", "FR"], ["--country", "AT", "--tax-profile", SWITZERLAND]]
 )
 def test_init_creates_nothing_without_a_matching_profile(tmp_path, options):
     assert init(tmp_path / "c", *options).exit_code != 0

@@ -175,7 +175,9 @@ def sales(
             make_folder(out)
             path = out / f"sales-{statement.seller}-{period}.pdf"
             write_atomically(path, write_pdf(office, letter), OWNER_ONLY)
-            table = write_sales_csv(office, statement, Translator(settings.language))
+            table = write_sales_csv(
+                office, statement, Translator(settings.language, settings.country)
+            )
             write_atomically(path.with_suffix(".csv"), table, OWNER_ONLY)
         if not as_json:
             heading = f"Sales of {party.name} ({statement.seller}), {period}\n"

@@ -249,7 +249,7 @@ def export(
 
     office = _require_contracts(open_office(folder))
     table = tabulate_shares(office, read_people(folder))
-    translator = Translator(office.settings.language)
+    translator = Translator(office.settings.language, office.settings.country)
     if out is None:
         typer.echo(format_table(table, Translator("en"), office.settings.currency))
     elif out.suffix.lower() == ".csv":

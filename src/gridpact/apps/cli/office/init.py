@@ -21,8 +21,12 @@ def init(
     name: Annotated[str, typer.Option(help="Name of the community, as invoices show it.")],
     key: SharingKey = "dynamic",
     time_zone: Annotated[
-        str, typer.Option(help="IANA time zone in which the community's days begin.")
-    ] = "Europe/Vienna",
+        str | None,
+        typer.Option(
+            help="IANA time zone in which the community's days begin. Default: Europe/Vienna, "
+            "or Europe/Zurich with --country CH."
+        ),
+    ] = None,
     language: Annotated[str, typer.Option(help="Language of invoices, such as de or en.")] = "de",
     passphrase_file: Passphrase = None,
     unsealed: Annotated[
@@ -34,7 +38,8 @@ def init(
         ),
     ] = False,
     country: Annotated[
-        str | None, typer.Option(help="Country with an included tax profile: AT (default) or DE.")
+        str | None,
+        typer.Option(help="Country with an included tax profile: AT (default), CH or DE."),
     ] = None,
     tax_profile: Annotated[
         Path | None, typer.Option(help="Your own tax profile, which sets country and currency.")
@@ -99,6 +104,8 @@ def init(
         if passphrase is not None:
             tell_code(folder, new_code(aside / KEY, passphrase))
 
+    if time_zone is None:
+        time_zone = "Europe/Zurich" if country == "CH" else "Europe/Vienna"
     settings = example(
         name,
         time_zone,

@@ -62,5 +62,5 @@ def send_energy(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
         raise NotFoundException
     columns = _CONTRACT_COLUMNS if context.folder.has_contracts else _COLUMNS
     heading = [translator.render(column) for column in columns]
-    data = csv_bytes([heading, *rows], ";" if translator.decimal_symbol == "," else ",")
+    data = csv_bytes([heading, *rows], translator.list_separator)
     return download(data, f"{month.first:%Y-%m}.csv", "text/csv")

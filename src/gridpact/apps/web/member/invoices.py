@@ -21,8 +21,10 @@ from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing import Document
 from gridpact.community.views.documents import (
     DOCUMENTS,
+    accepts_qr_bills,
     draw_payment_code,
     issued_documents,
+    make_qr_bill,
     name_kind,
     page_of,
     repair_bics,
@@ -58,8 +60,9 @@ class Transfer(NamedTuple):
 
     payee: str
     iban: str
+    reference: str
     code: str
-    """The QR code for banking apps, as a data URL; empty outside SEPA."""
+    """The QR code for banking apps, as a data URL; empty without SEPA or a QR-bill."""
 
 
 @get("/me/invoices", guards=MEMBERS_ONLY, sync_to_thread=True)
@@ -166,8 +169,12 @@ def _describe_transfer(snapshot: Snapshot, row: InvoiceRow) -> Transfer | None:
         account = seller.member.party.iban if seller else ""
     if account != payee.iban and iban.is_valid(account):  # the payee has changed its bank
         payee = replace(payee, iban=account, bic="")
-    code = ""
+    account, reference, picture = payee.iban, document.reference, ""
     if document.uses_sepa and payee.iban:
-        picture = draw_payment_code(payee, cents, document.reference).encode()
-        code = f"data:image/svg+xml;base64,{b64encode(picture).decode()}"
-    return Transfer(payee.name, iban.format(payee.iban), code)
+        picture = draw_payment_code(payee, cents, reference)
+    elif (bill := make_qr_bill(document, document.number)) and accepts_qr_bills(payee):
+        qr_iban = "" if document.is_direct else snapshot.office.settings.sender.compact_qr_iban
+        bill = replace(bill, payee=payee, qr_iban=qr_iban, cents=cents)
+        account, reference, picture = bill.account, bill.reference, bill.draw_code()
+    code = f"data:image/svg+xml;base64,{b64encode(picture.encode()).decode()}" if picture else ""
+    return Transfer(payee.name, iban.format(account), reference, code)

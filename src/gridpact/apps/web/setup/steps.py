@@ -33,7 +33,7 @@ STEPS = {
 """The last two steps follow the creation of the folder, and are served by the real site."""
 FORMS = ("community", "model", "bank", "prices", "access")
 TRADING = "trading"
-ZONES = {"AT": "Europe/Vienna", "DE": "Europe/Berlin"}
+ZONES = {"AT": "Europe/Vienna", "CH": "Europe/Zurich", "DE": "Europe/Berlin"}
 """Time zones of the countries with an included tax profile."""
 DEFAULTS = {
     "country": "AT",
@@ -108,21 +108,8 @@ def build_groups(
     """Return the fields of a step, which depend on the answers of earlier steps."""
     if step == "community":
         return _build_community_groups(translator)
-    if step == "bank" and values["model"] == CONTRACTS:
-        note = Message("Skip this step unless you charge a fee or collect payments for sellers.")
-        vat = community.build_vat_field(profile, of_organiser=True)
-        return [
-            Group(Message("The organiser's bank account"), community.BANK_ACCOUNT, note),
-            Group(Message("Tax"), (vat, *community.TAX_NUMBERS)),
-            Group(Message("Payments"), [community.CONTRACT_PAYOUTS]),
-        ]
     if step == "bank":
-        note = Message("You can add these later. They are needed for the first invoices.")
-        return [
-            Group(Message("Bank account"), community.BANK_ACCOUNT, note),
-            Group(Message("Tax"), (community.build_vat_field(profile), *community.TAX_NUMBERS)),
-            Group(Message("Payments"), community.PAYOUTS, Message("We recommend both.")),
-        ]
+        return _build_bank_groups(profile, of_organiser=values["model"] == CONTRACTS)
     if step == "model":
         return [Group("", [_MODEL])]
     if step == "access":
@@ -144,6 +131,24 @@ def _build_community_groups(translator: Translator) -> list[Group]:
         replace(zone, control=zones),
     )
     return [Group("", identity), Group(Message("Address on invoices"), community.POSTAL_ADDRESS)]
+
+
+def _build_bank_groups(profile: TaxProfile, *, of_organiser: bool) -> list[Group]:
+    title = Message("Bank account")
+    note = Message("You can add these later. They are needed for the first invoices.")
+    if of_organiser:
+        title = Message("The organiser's bank account")
+        note = Message("Skip this step unless you charge a fee or collect payments for sellers.")
+    vat = community.build_vat_field(profile, of_organiser=of_organiser)
+    groups = [
+        Group(title, community.build_account_fields(profile), note),
+        Group(Message("Tax"), (vat, *community.TAX_NUMBERS)),
+    ]
+    payouts = community.build_payout_fields(has_netting=not of_organiser, has_debits=profile.sepa)
+    if payouts:
+        advice = Message("We recommend both.") if len(payouts) == 2 else ""
+        groups.append(Group(Message("Payments"), payouts, advice))
+    return groups
 
 
 def _build_market_groups(profile: TaxProfile) -> list[Group]:

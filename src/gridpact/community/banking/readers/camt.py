@@ -220,6 +220,7 @@ def _add_details(row: BankRow, part: Element, owner: set[str], options: ReadOpti
     name, iban = others[0] if len(others) == 1 else ("", "")
     paths = ("RmtInf/Ustrd", "RmtInf/Strd/CdtrRefInf/Ref", "RmtInf/Strd/AddtlRmtInf")
     texts = [element.text or "" for path in paths for element in _all(part, path)]
+    entry_id = _text(entry, "AcctSvcrRef") if options.currency == "CHF" else ""
     return replace(
         row,
         iban=iban,
@@ -227,7 +228,8 @@ def _add_details(row: BankRow, part: Element, owner: set[str], options: ReadOpti
         remittance=" ".join(" ".join(texts).split()),
         end_to_end_id=reference_or_empty(_text(part, "Refs/EndToEndId")),
         mandate_id=reference_or_empty(_text(part, "Refs/MndtId")),
-        batch_id=reference_or_empty(_text(part, "Refs/PmtInfId"))
+        batch_id=entry_id
+        or reference_or_empty(_text(part, "Refs/PmtInfId"))
         or row.batch_id
         or reference_or_empty(_text(part, "Refs/MsgId")),
     )

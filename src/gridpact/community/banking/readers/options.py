@@ -27,6 +27,8 @@ class ReadOptions:
     """ISO 4217 code of the community's currency."""
     own_iban: str = ""
     """The community's account; if empty, a statement of any account is accepted."""
+    qr_iban: str | None = None
+    """The Swiss QR-IBAN of that account."""
     account: str | None = None
     """IBAN or number of another account of the community, such as a former one."""
     direction: str | None = None
@@ -44,7 +46,7 @@ class ReadOptions:
 
     def owns(self, account: str) -> bool:
         """Return whether an IBAN or a national account number is one of the community's."""
-        accounts = [compact(own) for own in (self.own_iban, self.account or "") if own]
+        accounts = [compact(own) for own in (self.own_iban, self.qr_iban, self.account) if own]
         if any(own in compact(account) for own in accounts):
             return True
         if re.search(r"[A-Z]{2}\d\d[A-Z\d]{11}", compact(account)):

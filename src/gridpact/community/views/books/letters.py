@@ -149,7 +149,7 @@ def compose_reminder(records: Records, reminder: Reminder, known_until: date | N
         document = records.documents[item.number].document
         rows.append([item.number, document.issued, document.due, Cents(item.cents)])
         # One transfer for each invoice, so that the payment can be matched by its reference.
-        transfers.append(Transfer(item.cents, document.reference))
+        transfers.append(Transfer(item.cents, document.reference, item.number))
     header = (labels.DOCUMENT, labels.DATE, labels.DUE, labels.OPEN)
     parts: list[Message | Table | Transfer] = [
         Message(

@@ -64,3 +64,11 @@
     ))
   }
 }
+
+// A Swiss QR-bill must lie at the lower edge of a sheet, at its full size.
+#for slip in d.slips {
+  page(footer: none, margin: (bottom: 0mm), {
+    text(15pt, weight: "semibold", slip.title)
+    place(bottom + left, dx: -25mm, image(bytes(slip.picture), format: "svg", width: 210mm, alt: slip.title))
+  })
+}

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.invoicing.labels import REHEARSAL, list_tax_numbers, mark_rehearsal
 from gridpact.community.invoicing.payment_code import draw_payment_code
 from gridpact.community.invoicing.pdf import format_address
+from gridpact.community.invoicing.qr_bill import QrBill, accepts_qr_bills
 from gridpact.community.periods.documents import community_of
 from gridpact.community.typesetting import typeset
 from gridpact.community.views.books.tables import Table, format_cell
@@ -30,6 +31,8 @@ class Transfer(NamedTuple):
 
     cents: int
     reference: str
+    number: str
+    """The invoice that it pays."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +59,18 @@ def write_pdf(office: Office, letter: Letter) -> bytes:
     title, parts = translator.render(letter.title), letter.parts
     if office.is_rehearsal:
         parts = [REHEARSAL, *(part for part in parts if not isinstance(part, Transfer))]
+    slips = []
+    if recipient and settings.general_profile.qr_bill and accepts_qr_bills(community):
+        transfers = [part for part in parts if isinstance(part, Transfer)]
+        slips = [_draw_slip(part, community, recipient, title, settings) for part in transfers]
+    if slips:
+        note = Message(
+            "Please pay with the QR-bill on the last page.",
+            "Please pay with the QR-bills on the last pages.",
+            count=len(slips),
+            context="letter",
+        )
+        parts = [*(part for part in parts if not isinstance(part, Transfer)), note]
     page = {
         "language": settings.language.partition("_")[0],
         "title": mark_rehearsal(title, translator, is_rehearsal=office.is_rehearsal),
@@ -65,6 +80,7 @@ def write_pdf(office: Office, letter: Letter) -> bytes:
         "contact": [line for line in (community.email, *numbers) if line],
         "recipient": format_address(recipient, community.country) if recipient else [],
         "parts": [_lay_out(part, community, translator, settings) for part in parts],
+        "slips": slips,
         "page": translator.gettext("Page {page} of {pages}", page="{page}", pages="{pages}"),
     }
     try:
@@ -77,6 +93,22 @@ def write_pdf(office: Office, letter: Letter) -> bytes:
         raise InputError(
             [Problem(recipient.name if recipient else str(letter.title), text)]
         ) from error
+
+
+def _draw_slip(
+    transfer: Transfer, community: Party, payer: Party, title: str, settings: Settings
+) -> dict[str, str]:
+    title = f"{title}: {transfer.number}"
+    bill = QrBill(
+        payee=community,
+        qr_iban=settings.sender.compact_qr_iban,
+        payer=payer,
+        cents=transfer.cents,
+        creditor_reference=transfer.reference,
+        message=title,
+        language=settings.language,
+    )
+    return {"title": title, "picture": bill.draw()}
 
 
 def _lay_out(
@@ -95,7 +127,8 @@ def _lay_out(
             translator.gettext("Reference: {reference}", reference=part.reference),
         ]
         has_code = settings.general_profile.sepa and community.iban
-        return {"lines": lines, "code": draw_payment_code(community, *part) if has_code else ""}
+        code = draw_payment_code(community, part.cents, part.reference) if has_code else ""
+        return {"lines": lines, "code": code}
     header, *rows = ([format_cell(c, translator, currency) for c in row] for row in part.all_rows)
     total, numeric = rows.pop() if part.total else [], part.numeric_columns
     return {

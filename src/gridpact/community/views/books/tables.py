@@ -89,7 +89,7 @@ def write_csv(table: Table, translator: Translator) -> bytes:
     """Return a table as a CSV file that a spreadsheet in the reader's language opens."""
     point = translator.decimal_symbol
     text = io.StringIO()
-    writer = csv.writer(text, delimiter=";" if point == "," else ",")
+    writer = csv.writer(text, delimiter=translator.list_separator)
     for row in table.all_rows:
         values = (_to_value(cell, translator) for cell in row)
         writer.writerow(

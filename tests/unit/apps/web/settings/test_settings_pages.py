@@ -71,6 +71,10 @@ def test_every_setting_has_a_labelled_field(office, trading, tmp_path):
     create(tmp_path / "organiser", text, SharingKey.CONTRACTS, None)
     with clicking(tmp_path / "organiser") as organiser:
         names["contracts"] = list_labelled(organiser, "/prices")
+    text = example("Seetal", "Europe/Zurich", "de", get_shipped_profile("CH"))
+    create(tmp_path / "swiss", text, SharingKey.DYNAMIC, None)
+    with clicking(tmp_path / "swiss") as swiss:
+        names["sender"] |= list_labelled(swiss, "/sender")
     assert [(table, name) for table, name in list_keys() if name not in names[table]] == []
 
 

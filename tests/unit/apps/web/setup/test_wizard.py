@@ -134,13 +134,28 @@ def test_an_organisers_market_needs_only_a_name(tmp_path):
     assert (settings.has_contracts, settings.contracts.notice_days) == (True, 14)
 
 
+def test_a_swiss_community_gets_francs_and_a_qr_iban(tmp_path):
+    wizard = Wizard(tmp_path / "new", b"from a file")
+    with serve(wizard) as client:
+        page = answer(client, client.get(wizard.link), {"name": "Aare", "country": "CH"}, {})
+        wrong = submit(client, page, "Continue", qr_iban="CH93 0076 2011 6238 5295 7")
+        assert list(read_errors(wrong)) == ["qr_iban"]
+        page = answer(client, page, {"qr_iban": "CH44 3199 9123 0008 8901 2"}, {}, SECRETS)
+        submit(client, page, "Create community")
+    settings = Office.open(wizard.folder).settings
+    assert (settings.currency, settings.time_zone) == ("CHF", "Europe/Zurich")
+    assert settings.sender.qr_iban == "CH4431999123000889012"
+    assert not settings.payout_after_collection
+
+
 def test_a_rehearsal_abroad_uses_the_servers_passphrase(tmp_path):
     wizard = Wizard(tmp_path / "new", b"from a file")
     wizard.folder.mkdir()
+    abroad = SWISS.read_text("utf-8").replace('"CH"', '"LI"')
     with serve(wizard) as client:
         page = submit(client, client.get(wizard.link), "Continue", name="Aare", own_profile="x = 1")
         assert list(read_errors(page)) == ["own_profile"]
-        page = submit(client, page, "Continue", own_profile=SWISS.read_text("utf-8"))
+        page = submit(client, page, "Continue", own_profile=abroad)
         assert list(read_errors(page)) == ["time_zone"]
         page = answer(client, page, {"time_zone": "Europe/Zurich"}, {"model": "trading"}, {})
         for name, wrong in (("retail", "13"), ("start", "2020-01-01")):

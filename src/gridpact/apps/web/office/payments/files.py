@@ -63,6 +63,9 @@ class BankFile(NamedTuple):
 def show_files(request: WebRequest) -> Response[str]:
     """Show the payments of the next files, and the earlier files."""
     finances = get_finances(request)
+    if not finances.office.settings.general_profile.sepa:
+        left_out = finances.next_files.left_out
+        return render(request, "office/payments/by_hand.html", finances=finances, payouts=left_out)
     batches, records = finances.next_files.batches, finances.records
     payments = [
         (records.parties[subject.member], subject, batch.day, item)

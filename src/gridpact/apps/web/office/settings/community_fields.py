@@ -17,7 +17,8 @@ from gridpact.apps.web.office.settings.fields import Dating, Field
 from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
 from gridpact.community.mail_server import address_of
-from gridpact.community.settings import CO2_MAX, MINIMUM_AMOUNT_MAX
+from gridpact.community.settings import CO2_MAX, MINIMUM_AMOUNT_MAX, Settings
+from gridpact.community.views.documents import is_qr_iban
 from gridpact.core.text.translation import Message, Translator, list_languages
 
 DAYS = Message("days", context="unit")
@@ -76,7 +77,7 @@ TAX_NUMBERS = (
         Message("In the register of associations or companies."),
     ),
 )
-BANK_ACCOUNT = (
+_BANK_ACCOUNT = (
     Field(
         "sender.iban",
         Message("IBAN"),
@@ -91,34 +92,41 @@ BANK_ACCOUNT = (
         Text(normalize=_compact(bic), error=Message("A BIC has 8 or 11 letters and digits.")),
         Message("Optional."),
     ),
-    Field(
-        "sender.creditor_id",
-        Message("Creditor identifier"),
-        Text(
-            normalize=_compact(at_02),
-            error=Message("This is not a valid identifier, such as AT61ZZZ01234567890."),
-        ),
-        Message("Needed for direct debits. Ask your bank for it."),
+)
+_CREDITOR_ID = Field(
+    "sender.creditor_id",
+    Message("Creditor identifier"),
+    Text(
+        normalize=_compact(at_02),
+        error=Message("This is not a valid identifier, such as AT61ZZZ01234567890."),
+    ),
+    Message("Needed for direct debits. Ask your bank for it."),
+)
+_QR_IBAN = Field(
+    "sender.qr_iban",
+    Message("QR-IBAN"),
+    Text(
+        normalize=lambda text: iban.compact(text) if is_qr_iban(iban.compact(text)) else None,
+        error=Message("This is not a QR-IBAN. Copy it from your bank, or leave it empty."),
+    ),
+    Message("Optional. If the account has one, QR-bills show it with a QR reference."),
+)
+_NETTING = Field(
+    "netting",
+    Message("Set off invoices against credit notes"),
+    Flag(),
+    Message(
+        "A member who both buys and sells pays or receives only the difference, which saves "
+        "transfers and bank fees."
     ),
 )
-PAYOUTS = (
-    Field(
-        "netting",
-        Message("Set off invoices against credit notes"),
-        Flag(),
-        Message(
-            "A member who both buys and sells pays or receives only the difference, which saves "
-            "transfers and bank fees."
-        ),
-    ),
-    Field(
-        "payout_after_collection",
-        Message("Pay producers after the direct debits have arrived"),
-        Flag(),
-        Message("Payouts follow a week later, so the community needs no money of its own."),
-    ),
+_PAYOUTS = Field(
+    "payout_after_collection",
+    Message("Pay producers after the direct debits have arrived"),
+    Flag(),
+    Message("Payouts follow a week later, so the community needs no money of its own."),
 )
-CONTRACT_PAYOUTS = Field(
+_CONTRACT_PAYOUTS = Field(
     "payout_after_collection",
     Message("Pay sellers after the direct debits have arrived"),
     Flag(),
@@ -197,10 +205,28 @@ MAIL = (
 )
 
 
-def build_country_field(translator: Translator, *others: str) -> Field:
-    """Return the choice among the countries with an included tax profile, and any others."""
-    names = Locale(translator.language).territories
-    options = {code: names.get(code, code) for code in (*load_shipped_profiles(), *others)}
+def build_account_fields(profile: TaxProfile) -> list[Field]:
+    """Return the details of the bank account that the country's way of paying needs."""
+    optional = (_CREDITOR_ID, profile.sepa), (_QR_IBAN, profile.qr_bill)
+    return [*_BANK_ACCOUNT, *(field for field, applies in optional if applies)]
+
+
+def build_payout_fields(*, has_netting: bool, has_debits: bool) -> list[Field]:
+    """Return the options for payouts; an organiser's market is the one without netting."""
+    fields = [_NETTING] if has_netting else []
+    if has_debits:
+        fields.append(_PAYOUTS if has_netting else _CONTRACT_PAYOUTS)
+    return fields
+
+
+def build_country_field(translator: Translator, settings: Settings | None = None) -> Field:
+    """Return the choice among the included tax profiles; a community's currency is fixed."""
+    names, profiles = Locale(translator.language).territories, load_shipped_profiles()
+    codes = list(profiles)
+    if settings:
+        codes = [code for code in codes if profiles[code].currency == settings.currency]
+        codes.append(settings.country)
+    options = {code: names.get(code, code) for code in codes}
     return Field("country", Message("Country"), Choice(options), Message("Selects the VAT rules."))
 
 

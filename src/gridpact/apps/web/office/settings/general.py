@@ -40,11 +40,15 @@ from gridpact.core.text.translation import Message, Translator
 
 PROFILE = "tax_profile"
 TEXT_MAX = 200_000
-SENDER = (
-    Group(Message("Address on invoices"), known.POSTAL_ADDRESS),
-    Group(Message("Tax office and register"), known.TAX_NUMBERS),
-    Group(Message("Bank account"), known.BANK_ACCOUNT),
-)
+
+
+def build_sender_groups(office: Office) -> list[Group]:
+    """Return the fields for the community's address, tax numbers and bank account."""
+    return [
+        Group(Message("Address on invoices"), known.POSTAL_ADDRESS),
+        Group(Message("Tax office and register"), known.TAX_NUMBERS),
+        Group(Message("Bank account"), known.build_account_fields(office.settings.general_profile)),
+    ]
 
 
 def build_general_groups(office: Office, translator: Translator) -> list[Group]:
@@ -56,7 +60,7 @@ def build_general_groups(office: Office, translator: Translator) -> list[Group]:
     editable = [
         known.NAME,
         known.build_language_field(),
-        known.build_country_field(translator, settings.country),
+        known.build_country_field(translator, settings),
         Field(PROFILE, Message("Tax profile"), Choice(profiles), profile_hint),
         known.GRID_CO2,
     ]
@@ -94,7 +98,8 @@ def build_payment_groups(office: Office) -> list[Group]:
     keys = mode.setting_keys
     corrections = (known.CORRECTION_DAYS,) if "correction_days" in keys else ()
     vat = known.build_vat_field(profile, of_organiser=mode.issuer == "seller")
-    payouts = known.PAYOUTS if "netting" in keys else (known.CONTRACT_PAYOUTS,)
+    has_debits = profile.sepa or office.settings.payout_after_collection
+    payouts = known.build_payout_fields(has_netting="netting" in keys, has_debits=has_debits)
     periods = (Group(Message("Billing periods"), (known.BILLING,)),) if "billing" in keys else ()
     return [
         Group(Message("Invoices"), (vat, known.DUE_DAYS, known.NOTES, known.ACKNOWLEDGED)),
@@ -129,17 +134,20 @@ def save_general(request: WebRequest) -> Response[Any]:
 @get("/settings/sender", sync_to_thread=True)
 def show_sender(request: WebRequest) -> Response[Any]:
     """Show the community's address, tax numbers and bank account."""
-    return render_tab(request, "sender", fill_form(get_context(request), SENDER), groups=SENDER)
+    context = get_context(request)
+    groups = build_sender_groups(context.community.read().office)
+    return render_tab(request, "sender", fill_form(context, groups), groups=groups)
 
 
 @post("/settings/sender", sync_to_thread=True)
 def save_sender(request: WebRequest) -> Response[Any]:
     """Save the community's address, tax numbers and bank account."""
     office, form = get_context(request).community.read().office, get_form(request)
-    changes = read_changes(list_fields(SENDER), form, office.settings, read_timeline(office))
+    groups = build_sender_groups(office)
+    changes = read_changes(list_fields(groups), form, office.settings, read_timeline(office))
     if new := check_changes(request, form, changes):
         return begin_saving(request, new, f"{PATH}/sender")
-    return render_tab(request, "sender", form, groups=SENDER)
+    return render_tab(request, "sender", form, groups=groups)
 
 
 @get("/settings/payments", sync_to_thread=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 import time
 from collections.abc import Iterator
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
 
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.actions.backups.schedule import (
@@ -15,7 +15,7 @@ from gridpact.community.actions.backups.schedule import (
 )
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.settings import Sender
+from gridpact.community.settings import Settings, get_status_on
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 
@@ -26,11 +26,12 @@ FREE_BYTES_MIN = 2**30
 """Free disk space below which a warning is shown. A month of 300 households takes a tenth."""
 
 
-def is_complete(sender: Sender) -> bool:
+def is_complete(settings: Settings, today: date) -> bool:
     """Return whether the community's sender details are sufficient for invoices."""
-    return bool(
-        sender.street and sender.town and sender.iban and (sender.tax_number or sender.vat_id)
-    )
+    sender, profile = settings.sender, settings.general_profile
+    is_untaxed = profile.get_status(get_status_on(settings.vat, today)).category == "O"
+    has_address = sender.street and sender.town and (sender.post_code or not profile.qr_bill)
+    return bool(has_address and sender.iban and (sender.tax_number or sender.vat_id or is_untaxed))
 
 
 def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
@@ -38,7 +39,7 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     office, tasks = snapshot.office, []
     # An organiser without a fee issues no invoices in its own name.
     issues_invoices = get_mode(office).issuer == "community" or office.settings.has_fees
-    if issues_invoices and not is_complete(office.settings.sender):
+    if issues_invoices and not is_complete(office.settings, now.date()):
         title = Message("Your details for invoices are incomplete")
         detail = Message("Invoices need the community's address, tax number and bank account.")
         path = "/office/settings/sender"
