@@ -22,6 +22,10 @@ from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.periods.tax_checks import check_taxes
+from gridpact.community.views.books.letters import compose_reminder
+from gridpact.community.views.books.pdf import write_pdf
+from gridpact.community.views.books.records import read_records
+from gridpact.community.views.reminders import plan_reminders
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Translator
 from gridpact.node.signer.keyfile import unlock
@@ -149,6 +153,18 @@ def test_details_do_not_replace_a_total_that_a_person_has_booked(tmp_path):
     book(office, [write_camt(tmp_path, "054", payments)], key, TODAY)
     assert [item.open_cents for item in account_items(office)] == [0, 0, -208]
     assert len(list_unmatched(office)) == 2
+
+
+def test_a_reminder_asks_for_the_rest_with_the_qr_iban_that_was_added_since(tmp_path, payloads):
+    office = found(tmp_path)
+    close_november(office)
+    statement = write_camt(tmp_path, "054", {QR_REFERENCES[0]: 30})
+    book(office, [statement], unlock(office.folder / KEY), TODAY, paid={"E1": "2026-0001"})
+    office, today = edit_settings(office, qr_iban=f'"{QR_IBAN}"'), date(2026, 12, 28)
+    records = read_records(office)
+    reminder = plan_reminders(office, records, today, 14).reminders[0]
+    write_pdf(office, compose_reminder(records, reminder, None))
+    assert [payloads[-1][index] for index in (3, 18, 28)] == [QR_IBAN, "0.66", QR_REFERENCES[0]]
 
 
 def test_a_qr_bill_names_whoever_collects_a_sellers_invoice(tmp_path, payloads):
