@@ -1,10 +1,11 @@
 """The archive of grid operators' messages, with which later messages are completed and compared.
 
-Each file's name starts with its first and last day, so the archive needs no index.
+A file's name has its first and last day and a digest of its metering point, so there is no index.
 """
 
 from __future__ import annotations
 
+import hashlib
 import re
 from typing import TYPE_CHECKING
 
@@ -22,16 +23,19 @@ if TYPE_CHECKING:
     from gridpact.energy.metering.types import FileFormat
 
 COMMUNITY_IDS = "operator-community-ids.json"
-_NAME = re.compile(r"message_([0-9-]{10})_([0-9-]{10})_")
+_NAME = re.compile(r"message_([0-9-]{10})_([0-9-]{10})_([0-9a-z]+)_")
+_SEVERAL = "several"
 
 
-def list_archived(folder: Path, days: Collection[date]) -> list[Path]:
-    """Return the imported messages that cover any of these days."""
-    names = sorted(map(str, days))
+def list_archived(folder: Path, points: Collection[str], days: Collection[date]) -> list[Path]:
+    """Return the imported messages that may cover any of these metering points and days."""
+    names, labels = sorted(map(str, days)), {_SEVERAL, *map(_label_point, points)}
     return sorted(
         path
         for path in (folder / INBOX / IMPORTED).glob("message_*")
-        if (match := _NAME.match(path.name)) and any(match[1] <= day <= match[2] for day in names)
+        if (match := _NAME.match(path.name))
+        and match[3] in labels
+        and any(match[1] <= day <= match[2] for day in names)
     )
 
 
@@ -41,7 +45,9 @@ def archive_messages(folder: Path, formats: Sequence[FileFormat]) -> None:
     for item in formats:
         if item.delivery:
             days = f"{item.delivery.first_day}_{item.delivery.last_day}"
-            name = f"message_{days}_{hash_file(item.path)[:24]}{item.path.suffix[:8]}"
+            point, *others = item.delivery.points
+            label = _SEVERAL if others else _label_point(point)
+            name = f"message_{days}_{label}_{hash_file(item.path)[:24]}{item.path.suffix[:8]}"
             make_folder(archive)
             write_atomically(archive / name, item.path.read_bytes(), OWNER_ONLY)
     known = set(read_list(folder / COMMUNITY_IDS, str))
@@ -63,6 +69,10 @@ def describe_other_communities(folder: Path, formats: Sequence[FileFormat]) -> I
 def is_community_unclear(folder: Path, ids: Collection[str]) -> bool:
     """Tell whether a community's first messages have several ids, so that a person must choose."""
     return len(ids) > 1 and not read_list(folder / COMMUNITY_IDS, str)
+
+
+def _label_point(point: str) -> str:
+    return hashlib.sha256(point.encode()).hexdigest()[:8]
 
 
 def _list_ids(formats: Sequence[FileFormat]) -> set[str]:

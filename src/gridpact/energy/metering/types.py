@@ -58,8 +58,8 @@ class ReadOptions:
     holds whole intervals of every file."""
     fill_whole_days: bool = True
     """Whether a day without any reading is a gap to fill and report, or stays flagged missing."""
-    list_earlier: Callable[[Collection[date]], Sequence[Path]] | None = None
-    """Returns the grid operator's messages that were imported before and cover these days."""
+    list_earlier: Callable[[Collection[str], Collection[date]], Sequence[Path]] | None = None
+    """Returns the grid operator's messages that were imported for these points and days."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -89,6 +89,7 @@ class Delivery:
 
     first_day: date
     last_day: date
+    points: frozenset[str]
     communities: frozenset[str]
     """The ids of the energy communities that the messages name."""
 

@@ -36,6 +36,8 @@ from gridpact.energy.metering.types import AmbiguousFormatError
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.node.storage.errors import store_errors
 
+_BATCH_DETAILS_MAX = 10
+
 
 class InboxReport(NamedTuple):
     """The result of one pass over the inbox."""
@@ -173,11 +175,12 @@ class _InboxPass:
         elif outcome is None:
             report.repeated.extend(path.name for path in paths)
         elif isinstance(outcome, _Hold):
-            files = [
-                HeldFile(p.name, self._digests[p], outcome.reason, outcome.details) for p in paths
-            ]
+            # Every file stores the details, and a batch can have thousands of both.
+            details = outcome.details[:_BATCH_DETAILS_MAX] if paths[1:] else outcome.details
+            files = [HeldFile(p.name, self._digests[p], outcome.reason, details) for p in paths]
             report.held.extend(files)
-            if new := [held for held in files if held not in self.held_before]:
+            known = {held.name: held for held in self.held_before}
+            if new := [held for held in files if known.get(held.name) != held]:
                 # Recorded before a newer file is imported, so that a crash cannot hide the delay.
                 self.held_before += new
                 write_list(office.folder / HELD, self.held_before)

@@ -72,7 +72,7 @@ def read_messages(files: Sequence[Path], options: ReadOptions) -> MeterData:
     for curve in curves:
         new_days[curve.point].update(days_between(*_find_days([curve], zone)))
     if options.list_earlier:
-        for path in options.list_earlier(set().union(*new_days.values())):
+        for path in options.list_earlier(new_days, set().union(*new_days.values())):
             curves += [curve for curve in read_message_file(path) if curve.point in new_days]
     days = days_between(first, last)
     slot_s = options.slot_length_s or max(curve.interval_s for curve in curves)
@@ -96,14 +96,15 @@ def _find_days(curves: Sequence[LoadCurve], zone: tzinfo) -> tuple[date, date]:
 
 
 def _describe_file(path: Path, curves: Sequence[LoadCurve], zone: tzinfo) -> FileFormat:
+    points = frozenset(curve.point for curve in curves)
     description = Message(
         "{file}: message of a grid operator with {count} metering point",
         "{file}: messages of a grid operator with {count} metering points",
         file=path.name,
-        count=len({curve.point for curve in curves}),
+        count=len(points),
     )
     communities = frozenset(curve.community for curve in curves if curve.community)
-    delivery = Delivery(*_find_days(curves, zone), communities)
+    delivery = Delivery(*_find_days(curves, zone), points, communities)
     return FileFormat(path, _PROFILE, "bundled", description, delivery=delivery)
 
 

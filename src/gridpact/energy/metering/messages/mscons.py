@@ -45,9 +45,11 @@ def read_curves(data: bytes) -> Iterator[LoadCurve]:
     if _get(segments[0], 11) == "1":
         raise MessageError(TEST)
     messages = _split_groups(segments[:-1], "UNH")
-    _check_count(segments[-1], "UNZ", len(messages))
+    if _get(segments[-1], 0) != "UNZ" or _get(segments[-1], 1).lstrip("0") != str(len(messages)):
+        raise _reject_trailer("UNZ")
     for message in messages:
-        _check_count(message[-1], "UNT", len(message))
+        if _get(message[-1], 0) != "UNT":  # Its count is not checked, since senders get it wrong.
+            raise _reject_trailer("UNT")
         if (kind := _get(message[0], 2)) != "MSCONS":
             raise reject_value("UNH", kind)
         if (function := _get(_find(message, "BGM"), 3)) != "9":
@@ -110,12 +112,11 @@ def _get(segment: str, element: int, component: int = 0) -> str:
     return "".join(text.split("\x1f", component + 1)[component : component + 1])
 
 
-def _check_count(trailer: str, tag: str, count: int) -> None:
-    if _get(trailer, 0) != tag or _get(trailer, 1).lstrip("0") != str(count):
-        raise MessageError(
-            Message(
-                "The segment {tag} is missing or has a wrong count, so the file may be cut off. "
-                "Ask for it again.",
-                tag=tag,
-            )
+def _reject_trailer(tag: str) -> MessageError:
+    return MessageError(
+        Message(
+            "The segment {tag} is missing or has a wrong count, so the file may be cut off. "
+            "Ask for it again.",
+            tag=tag,
         )
+    )

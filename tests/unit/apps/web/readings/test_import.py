@@ -11,6 +11,7 @@ from datetime import date, datetime, timedelta
 from html import unescape
 
 from tests.support.community_folder import ADA, KEY, SUN, day_file, take, unlock
+from tests.support.operator_messages import list_starts, sdat_e66
 from tests.unit.apps.cli.office.test_import import ambiguous_file
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 
@@ -57,6 +58,18 @@ def test_a_gap_is_shown_and_filled_with_estimates(own, office, tmp_path):
     assert settled_day(Office.open(own), DAY) is not None
     assert list_titles(own, DAY + timedelta(1)) == []
     assert "Nothing to estimate" in office.get(f"{PATH}/estimates").text
+
+
+def test_an_uploaded_message_is_not_replaced_by_an_older_one(own, office, tmp_path):
+    starts, path = list_starts(DAY), tmp_path / "message.xml"
+    for wh, created in ((250, starts[-1]), (200, starts[0])):
+        path.write_bytes(sdat_e66(ADA, dict.fromkeys(starts, wh), created))
+        preview = send_files(office, PATH, path)
+        assert preview.status_code == 200
+        if wh == 250:
+            press(office, preview, IMPORT)
+    take(Office.open(own), path)
+    assert consumption_wh(own) == 96 * 250
 
 
 def test_days_that_are_not_over_are_not_estimated(own, office):
