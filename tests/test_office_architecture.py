@@ -21,7 +21,7 @@ LAYERS = (
     "membership",
     "agents mail_password readings",
     "periods trading mailbox",
-    "payments contracts governance",
+    "payments contracts governance eda",
     "modes",
     "views",
     "actions",

@@ -11,6 +11,7 @@ from gridpact.community.mailbox.imap import Envelope
 from gridpact.community.office import SETTINGS
 
 OPERATOR, SENT = "data@netz.example", datetime(2025, 11, 2, 5, tzinfo=UTC)
+PARTICIPANT, COMMUNITY_ID = "RC100123", "AT00000000000RC100123000000000001"
 
 
 def build_mail(*files, sender=OPERATOR, sent=SENT):
@@ -32,6 +33,12 @@ def set_table(folder, table, /, **values):
 def set_mailbox(folder, /, **values):
     defaults = {"server": "127.0.0.1", "user": "office", "senders": [OPERATOR]}
     set_table(folder, "mailbox", **defaults | values)
+
+
+def set_eda(folder, smtp_port, user):
+    set_mailbox(folder, user=user)
+    ids = {"participant_id": PARTICIPANT, "community_id": COMMUNITY_ID}
+    set_table(folder, "eda", smtp_port=smtp_port, **ids)
 
 
 class MemoryFolder:

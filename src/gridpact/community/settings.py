@@ -119,6 +119,25 @@ class Mailbox(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """From addresses whose attachments are fetched; `@example.org` lists a whole domain."""
 
 
+class Eda(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
+    """Settings of Austria's EDA processes, which use the mailbox's account."""
+
+    participant_id: str = ""
+    """The community's market participant id, such as RC100123; without it, EDA is not used."""
+    community_id: str = ""
+    """The community's id at the grid operator (Gemeinschafts-ID)."""
+    operator_id: str = ""
+    """The grid operator's id; by default the first eight characters of the metering point."""
+    smtp_port: Annotated[int, Meta(ge=1, le=65_535)] = 587
+    """Port at which the mailbox's server takes outgoing e-mail."""
+    register_process: str = "EC_REQ_ONL_02.40"
+    """Process and version in the subject of a registration."""
+    data_process: str = "CR_REQ_PT_03.00"
+    """Process and version in the subject of a request for readings."""
+    revoke_process: str = "CM_REV_SP_01.30"
+    """Process and version in the subject of a revocation."""
+
+
 class ContractSettings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """The table `[contracts]` of an organiser's market."""
 
@@ -182,6 +201,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Last day on which a community that moved to a market shares at its own prices."""
     contracts: ContractSettings = ContractSettings()
     mailbox: Mailbox = Mailbox()
+    eda: Eda = Eda()
 
     @property
     def has_contracts(self) -> bool:
@@ -364,7 +384,12 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
         settings.fees,
         settings.general_profile,
     )
-    for key, message in (*_check_profile(settings), *_check_mailbox(settings), *tariff_errors):
+    for key, message in (
+        *_check_profile(settings),
+        *_check_mailbox(settings),
+        *_check_eda(settings.eda),
+        *tariff_errors,
+    ):
         problems.append(Problem(f"{path.name}, {key}" if key else path.name, message))
     if problems:
         raise InputError(problems)
@@ -418,6 +443,25 @@ def _check_mailbox(settings: Settings) -> Iterator[tuple[str, Message]]:
                 text=repr(sender),
             )
             yield "mailbox.senders", message
+
+
+def _check_eda(eda: Eda) -> Iterator[tuple[str, Message]]:
+    process = "[A-Z_]{1,30}[0-9.]{5}"
+    for key, pattern, sample in (
+        ("participant_id", "[A-Z]{2}[0-9]{6}", "RC100123"),
+        ("community_id", "[0-9A-Z]{33}", "AT00200000000RC100123000000000001"),
+        ("operator_id", "(AT[0-9]{6})?", "AT002000"),
+        ("register_process", process, Eda().register_process),
+        ("data_process", process, Eda().data_process),
+        ("revoke_process", process, Eda().revoke_process),
+    ):
+        if eda.participant_id and not re.fullmatch(pattern, value := getattr(eda, key)):
+            message = Message(
+                "{value} does not have the form of {sample}; correct it",
+                value=repr(value),
+                sample=sample,
+            )
+            yield f"eda.{key}", message
 
 
 def _locate_profile(name: object, folder: Path) -> Path:

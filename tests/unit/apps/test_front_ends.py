@@ -13,8 +13,8 @@ import pytest
 from tests.support import community_folder, seller_invoices, trading_invoices
 from tests.support.accountant_books import REVERSE_CHARGE_KEYS, compare_with_books
 from tests.support.front_ends import open_front_end
-from tests.support.mail_server import MailServer
-from tests.support.mailbox_cases import MemoryFolder, build_mail, set_mailbox
+from tests.support.mail_server import PASSWORD, USER, MailServer
+from tests.support.mailbox_cases import MemoryFolder, build_mail, set_eda
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking
@@ -42,6 +42,7 @@ from gridpact.community.actions import (
 from gridpact.community.actions.account_tables import SaveAccountTable
 from gridpact.community.actions.bookings import book as book_statements
 from gridpact.community.actions.contracts import SignContractStep
+from gridpact.community.actions.eda import SendEdaRequest
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
 from gridpact.community.actions.settings_file import edit_settings, read_settings_text
 from gridpact.community.actions.types import Action
@@ -402,6 +403,13 @@ def manage_members(user):
         members.ApproveApplication(second.number, second.fields),
         page=lambda pages: pages.submit(*[f"{path}/{second.number}"] * 2, step="confirm"),
     )
+    point, eda = fields["point-0"], f"/office/members/{read_people(folder)[-1].id}/eda"
+    request = {"process": "register", "point": point, "first_day": "2027-03-01"}
+    user.do(
+        SendEdaRequest("register", point, date(2027, 3, 1)),
+        ["eda register", point, "--from", "2027-03-01", "--yes", "--json"],
+        lambda pages: pages.submit(pages.submit(eda, eda, **request), eda),
+    )
     ada = find_ada(folder)
     keys, supplier = (f"/office/members/{ada.id}/{name}" for name in ("keys", "supplier"))
     user.do(
@@ -556,9 +564,9 @@ def test_all_front_ends_give_equal_findings_and_records(mode, tmp_path, monkeypa
     (original / SETTINGS).write_text(
         edit_settings(read_settings_text(original).text, changes), "utf-8"
     )
-    set_mailbox(original)
+    set_eda(original, mail["port"], USER)
     MemoryFolder(monkeypatch, build_mail(("broken.csv", b"no readings")))
-    monkeypatch.setenv(PASSWORD_VARIABLE, "any")
+    monkeypatch.setenv(PASSWORD_VARIABLE, PASSWORD)
     read_time = clock.now
     monkeypatch.setattr(clock, "now", lambda office, _=None: read_time(office, NOON_S))
     monkeypatch.setattr("gridpact.community.actions.imports.inbox.is_complete", lambda *_: True)

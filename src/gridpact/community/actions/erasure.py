@@ -11,6 +11,7 @@ from gridpact.community.database.members import erase_member
 from gridpact.community.database.migration import erase_archived_member
 from gridpact.community.database.requests import erase_findings
 from gridpact.community.database.supplier_prices import SupplierPrices, save_supplier_prices
+from gridpact.community.eda.events import erase_events
 from gridpact.community.findings import build_stop
 from gridpact.community.membership.applications import erase_applications
 from gridpact.community.membership.directory import find_person, read_people
@@ -71,6 +72,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
         office.write([Task(Kind.REQUEST_ERASURE, NameErasure(person.id), None, name)], key)
     delete_cache(ledger)  # also where validators erase their ledgers later
     erase_copies(office, person, people)
+    erase_events(office.folder, person.id)
     erase_from_predecessors(office, person.id)
     remove_bus(office.folder, person.id)
     erase_applications(office.folder, person)

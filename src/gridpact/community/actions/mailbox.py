@@ -43,11 +43,7 @@ class FetchMail(DirectAction[FetchReport]):
         if not mailbox.server:
             text = Message("No mailbox is set up. Enter its server in the settings.")
             raise InputError([Problem("", text)])
-        password = self.password
-        if not password and has_mail_password(folder, mailbox):
-            password = read_mail_password(folder, mailbox, session.key)
-        password = password or os.environ.get(PASSWORD_VARIABLE, "")
-        report = fetch_mail(folder, mailbox, password, session.now)
+        report = fetch_mail(folder, mailbox, find_password(session, self.password), session.now)
         findings = check_mailbox(folder, mailbox)
         if report.unlisted:
             text = Message(
@@ -62,6 +58,14 @@ class FetchMail(DirectAction[FetchReport]):
             count=len(report.files),
         )
         return Outcome(report, summary, findings, is_idle=not report.files)
+
+
+def find_password(session: Session, password: str) -> str:
+    """Return the mailbox's password: the given one, the stored one, or the environment's."""
+    folder, mailbox = session.office.folder, session.office.settings.mailbox
+    if not password and has_mail_password(folder, mailbox):
+        password = read_mail_password(folder, mailbox, session.key)
+    return password or os.environ.get(PASSWORD_VARIABLE, "")
 
 
 def skip_waiting_time(folder: Path, fetched: Iterable[str], now_s: float, min_age_s: int) -> float:

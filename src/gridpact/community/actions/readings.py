@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.eda import read_answers
 from gridpact.community.actions.imports.checks import check_import
 from gridpact.community.actions.imports.gap_filling import GapFilling, plan_gap_filling
 from gridpact.community.actions.imports.importer import (
@@ -29,7 +30,7 @@ from gridpact.community.readings.formats import forget_format
 from gridpact.community.readings.gaps import describe_waiting
 from gridpact.community.readings.inbox import MIN_AGE_S, reject_file
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
     from datetime import date
@@ -120,6 +121,7 @@ class ProcessInbox(DirectAction[InboxReport]):
 
     def apply(self, session: Session, preview: None) -> Outcome[InboxReport]:
         """Process the files."""
+        answers, findings = read_answers(session.office, self.now_s, self.min_age_s)
         report = process_inbox(session.office, lambda: session.key, self.now_s, self.min_age_s)
         summary = Message(
             "Inbox checked. Imported: {imported}. Waiting for you: {held}. Still arriving: {new}.",
@@ -127,7 +129,10 @@ class ProcessInbox(DirectAction[InboxReport]):
             held=len(report.held),
             new=len(report.arriving),
         )
-        return Outcome(report, summary, is_idle=not report.imported)
+        if answers:
+            recorded = Message("EDA messages read: {number}.", number=answers)
+            summary = join_messages(" ", summary, recorded)
+        return Outcome(report, summary, findings, is_idle=not (report.imported or answers))
 
 
 @dataclass(frozen=True)

@@ -19,6 +19,7 @@ from gridpact.apps.cli.office.candidacy import candidate, join
 from gridpact.apps.cli.office.commands import FileForm, SharingKey
 from gridpact.apps.cli.office.contract import contract
 from gridpact.apps.cli.office.corrections import correct, lock, row
+from gridpact.apps.cli.office.eda import eda
 from gridpact.apps.cli.office.entry import entry
 from gridpact.apps.cli.office.history import history
 from gridpact.apps.cli.office.inbox import formats, inbox
@@ -64,6 +65,7 @@ community.command()(members)
 community.command(name="import")(import_)
 community.command()(inbox)
 community.command()(formats)
+community.add_typer(eda)
 community.command()(close)
 community.command()(cancel)
 community.command()(correct)

@@ -53,10 +53,10 @@ def inbox(
     if office.settings.mailbox.server:
         password = read_mail_password(password_file) if password_file else ""
         fetched = runner.run(FetchMail(password)).result.files
-        for finding in runner.findings:
-            typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
     now_s = skip_waiting_time(folder, fetched, time.time(), min_age)
     report = runner.run(ProcessInbox(now_s, min_age)).result
+    for finding in runner.findings:
+        typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
     for name, result in report.imported.items():
         days = counted(len(result.days), "day")
         progress = get_mode(office).imported_state

@@ -18,6 +18,7 @@ def status(folder: Folder) -> None:
     """
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.views.checks import check_statements
+    from gridpact.community.views.eda import check_points
     from gridpact.community.views.erasure import describe_erasures
     from gridpact.community.views.mailbox import check_mailbox, read_state
     from gridpact.community.views.members import holds_own_key, read_people
@@ -50,7 +51,7 @@ def status(folder: Folder) -> None:
     if mailbox.server:
         fetched = read_state(folder, mailbox).fetched
         typer.echo(f"mailbox last read: {f'{fetched:%Y-%m-%d %H:%M}' if fetched else 'never'}")
-    for finding in check_mailbox(folder, mailbox):
+    for finding in (*check_mailbox(folder, mailbox), *check_points(folder, members)):
         typer.echo(f"! {finding}")
     for line in describe_held(folder, list_held(folder)):
         typer.echo(line)

@@ -28,6 +28,7 @@ TABS = {
     "sender": ("/sender",),
     "mail": ("/mail",),
     "mailbox": ("/mailbox",),
+    "eda": ("/mailbox",),
     "prices": ("/prices",),
     "fees": ("/prices/fees",),
     "time_of_day": ("/prices/time_of_day",),

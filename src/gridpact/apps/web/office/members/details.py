@@ -24,6 +24,7 @@ from gridpact.community.membership.applications import find_approved
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.labels import KINDS, STATES
 from gridpact.community.views.books.statements import compute_account_statements
+from gridpact.community.views.eda import read_point_states
 from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
 from gridpact.community.views.finances import read_finances
 from gridpact.community.views.members import LABELS, format_details, format_point
@@ -67,6 +68,8 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
         labels=LABELS,
         details=describe(format_details(member, standing.site)),
         points=[(holding, describe(format_point(member, holding))) for holding in member.points],
+        has_eda=bool(office.settings.eda.participant_id),
+        eda_states=read_point_states(office.folder, [person]),
         can_end=any(h.last_day == LAST_DATE and h.state != "refused" for h in member.points),
         year=year,
         years=years,

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.completeness import assess_days, find_first_day
+from gridpact.community.views.eda import check_points
 from gridpact.community.views.mailbox import check_mailbox
 from gridpact.community.views.readings import awaits_files, list_held
 from gridpact.core.text.translation import Message
@@ -38,6 +39,9 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     if findings := check_mailbox(office.folder, office.settings.mailbox):
         title, action = Message("E-mail was not fetched"), Message("Check mailbox")
         tasks.append(Task(title, findings[0].message, action, "/office/settings/mailbox", "mail"))
+    if findings := check_points(office.folder, snapshot.members):
+        title, action = Message("Answers of the grid operator"), Message("Check members")
+        tasks.append(Task(title, findings[0].message, action, "/office/members", "people"))
     return tasks
 
 

@@ -60,6 +60,38 @@ GROUP = Group(
         "e-mails stay in the mailbox."
     ),
 )
+_ID = Text(normalize=str.upper)
+_VERSION = Message("EDA changes the version from time to time.")
+EDA = Group(
+    Message("EDA processes (Austria)"),
+    (
+        Field(
+            "eda.participant_id",
+            Message("Market participant ID"),
+            _ID,
+            Message("Such as RC100123. Leave it empty if you do not use EDA by e-mail."),
+        ),
+        Field("eda.community_id", Message("Community ID"), _ID),
+        Field(
+            "eda.operator_id",
+            Message("Grid operator's ID"),
+            _ID,
+            Message("If empty, the first eight characters of the metering point."),
+        ),
+        Field(
+            "eda.smtp_port",
+            Message("Port for sending"),
+            Number(1, 65_535),
+            Message("Usually 587 or 465."),
+        ),
+        Field("eda.register_process", Message("Process for registrations"), _ID, _VERSION),
+        Field("eda.data_process", Message("Process for missing readings"), _ID, _VERSION),
+        Field("eda.revoke_process", Message("Process for revocations"), _ID, _VERSION),
+    ),
+    Message(
+        "Requests are sent from the account above. No real grid operator has answered one yet."
+    ),
+)
 
 
 @get("/settings/mailbox", sync_to_thread=True)
@@ -75,7 +107,7 @@ def save_mailbox(request: WebRequest) -> Response[Any]:
     require_real(context.folder.path)
     settings, password = context.community.read().office.settings, form.values.get("password", "")
     form.read_text("password", max_length=1000)
-    changes = read_changes(FIELDS, form, settings, Timeline())
+    changes = read_changes((*FIELDS, *EDA.fields), form, settings, Timeline())
     senders = changes.get(("mailbox", "senders"), settings.mailbox.senders)
     if wrong := [sender for sender in senders if not re.match(SENDER_PATTERN, sender)]:
         form.reject("senders", Message("{text} is not an e-mail address.", text=wrong[0]))
@@ -102,13 +134,14 @@ def fetch_now(request: WebRequest) -> Response[Any]:
 
 def _render(request: WebRequest, form: Form) -> Response[Any]:
     context = get_context(request)
-    form.values = fill_form(context, [GROUP]).values | form.values
+    form.values = fill_form(context, [GROUP, EDA]).values | form.values
     folder, mailbox = context.folder.path, context.community.read().office.settings.mailbox
     return render_tab(
         request,
         "mailbox",
         form,
         group=GROUP,
+        eda=EDA,
         has_password=has_mail_password(folder, mailbox),
         fetched=read_state(folder, mailbox).fetched,
         findings=check_mailbox(folder, mailbox),

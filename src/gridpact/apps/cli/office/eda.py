@@ -1,0 +1,132 @@
+"""`community eda`: requests to an Austrian grid operator, and the state of metering points."""
+
+from __future__ import annotations
+
+import sys
+from datetime import datetime
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
+from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.options import Json
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.community.actions.eda import Process
+
+eda = typer.Typer(
+    name="eda",
+    no_args_is_help=True,
+    help="Send Austria's EDA requests by e-mail, and list the metering points' states.",
+)
+Point = Annotated[str, typer.Argument(help="A metering point of the member table.")]
+First = Annotated[datetime, typer.Option("--from", formats=["%Y-%m-%d"], help="The first day.")]
+Last = Annotated[datetime, typer.Option("--to", formats=["%Y-%m-%d"], help="The last day.")]
+Yes = Annotated[bool, typer.Option("--yes", help="Send the request without asking.")]
+
+
+@eda.command()
+def register(
+    command: typer.Context,
+    folder: Folder,
+    point: Point,
+    first: First,
+    yes: Yes = False,
+    passphrase_file: Passphrase = None,
+    as_json: Json = False,
+) -> None:
+    """Ask the grid operator to add a metering point to the community.
+
+    Example: `gridpact community eda register sonnfeld POINT --from 2027-02-01`
+    """
+    _send(command, folder, passphrase_file, ("register", point, first, None), yes, as_json)
+
+
+@eda.command()
+def request_data(
+    command: typer.Context,
+    folder: Folder,
+    point: Point,
+    first: First,
+    last: Last,
+    yes: Yes = False,
+    passphrase_file: Passphrase = None,
+    as_json: Json = False,
+) -> None:
+    """Ask the grid operator to send a metering point's readings again.
+
+    Example: `gridpact community eda request-data sonnfeld POINT --from 2027-01-04 --to 2027-01-06`
+    """
+    _send(command, folder, passphrase_file, ("request-data", point, first, last), yes, as_json)
+
+
+@eda.command()
+def revoke(
+    command: typer.Context,
+    folder: Folder,
+    point: Point,
+    last: Last,
+    yes: Yes = False,
+    passphrase_file: Passphrase = None,
+    as_json: Json = False,
+) -> None:
+    """Tell the grid operator that a metering point leaves the community.
+
+    Example: `gridpact community eda revoke sonnfeld POINT --to 2027-06-30`
+    """
+    _send(command, folder, passphrase_file, ("revoke", point, None, last), yes, as_json)
+
+
+@eda.command(name="list")
+def list_(command: typer.Context, folder: Folder, as_json: Json = False) -> None:
+    """List the sent and received messages by metering point, the oldest first.
+
+    Example: `gridpact community eda list sonnfeld`
+    """
+    from gridpact.community.views.eda import check_points, read_events
+    from gridpact.community.views.members import read_people
+
+    output = JsonOutput(command, as_json)
+    open_office(folder)
+    events = sorted(read_events(folder), key=lambda event: event.point)
+    findings = check_points(folder, read_people(folder))
+    for event in events:
+        typer.echo(f"{event.point}  {event.time:%Y-%m-%d %H:%M}  {event.describe()}")
+    if not events:
+        typer.echo("no EDA messages yet")
+    for finding in findings:
+        typer.echo(f"! {finding}")
+    output.print(messages=events, findings=[finding.to_json() for finding in findings])
+
+
+def _send(
+    command: typer.Context,
+    folder: Path,
+    passphrase_file: Path | None,
+    request: tuple[Process, str, datetime | None, datetime | None],
+    yes: bool,
+    as_json: bool,
+) -> None:
+    from gridpact.community.actions.eda import SendEdaRequest
+
+    output, (process, point, first, last) = JsonOutput(command, as_json), request
+    action = SendEdaRequest(
+        process, point, first.date() if first else None, last.date() if last else None
+    )
+    # There is no progress bar, because it would draw over the prompt for the passphrase.
+    runner = Runner(command, folder, passphrase_file, quiet=True)
+    plan = runner.plan(action)
+    for finding in plan.findings:
+        typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
+    if not (yes or (sys.stdin.isatty() and typer.confirm("Send this request?", err=True))):
+        raise InputError([Problem(process, "nothing was sent; confirm the request, or add --yes")])
+    outcome = runner.apply(action, plan)
+    for line in (outcome.summary, *outcome.findings):
+        typer.echo(str(line))
+    findings = [finding.to_json() for finding in (*plan.findings, *outcome.findings)]
+    output.print(message_id=outcome.result, findings=findings)

@@ -1,0 +1,1 @@
+"""Austria's EDA processes: requests to the grid operator by e-mail, and its answers."""

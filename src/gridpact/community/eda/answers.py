@@ -1,0 +1,150 @@
+"""Incoming messages: ebUtilities CMNotification, CPNotification, CMRevoke and ECMPList."""
+
+from __future__ import annotations
+
+import re
+from datetime import date, datetime
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
+from xml.etree.ElementTree import Element, ParseError, fromstring
+
+from gridpact.community.eda.events import FULL_LIST, LISTS, TITLES, Event
+from gridpact.community.eda.requests import ZONE
+from gridpact.community.member_types import key_of
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from gridpact.community.settings import Eda
+
+SIGNATURE = re.compile(rb"<(\w+:)?(CMNotification|CPNotification|CMRevoke|ECMPList)[\s>]")
+HEAD_BYTES, BYTES_MAX = 2000, 10_000_000
+
+
+class Answer(NamedTuple):
+    """The content of an incoming message."""
+
+    events: list[Event]
+    unknown_count: int
+    """The number of listed metering points that no member has."""
+    names_points: bool
+    """Whether the message names a metering point, by which an erasure finds its file."""
+
+
+def normalize_point(point: str) -> str:
+    """Return a metering point as EDA writes it."""
+    return key_of(point).upper()
+
+
+def parse_answer(
+    data: bytes, eda: Eda, mode: str, holders: Mapping[str, str], requests: Mapping[str, Event]
+) -> Answer:
+    """Read a message that is addressed to this community.
+
+    Args:
+        holders: the member's id by metering point.
+        requests: the office's requests by the id of their conversation.
+    Raises:
+        InputError: the message is damaged, unknown, or meant for somebody else.
+    """
+    try:
+        if len(data) > BYTES_MAX or b"<!DOCTYPE" in data or b"\0" in data:
+            raise _reject(Message("It is too large, or has a DOCTYPE."))
+        root = fromstring(data)  # noqa: S314 (without a DOCTYPE, there are no entities)
+        _check_routing(root, eda, mode)
+        return _read_events(root, holders, requests)
+    except (ParseError, ValueError, LookupError, OverflowError) as error:
+        raise _reject(Message("It is damaged: {error}.", error=str(error)[:100])) from error
+
+
+def _check_routing(root: Element, eda: Eda, mode: str) -> None:
+    directory = root.find("{*}MarketParticipantDirectory")
+    for name, value, expected in (
+        ("DocumentMode", "" if directory is None else directory.get("DocumentMode", ""), mode),
+        ("Receiver", _get_text(root, "Receiver/{*}MessageAddress"), eda.participant_id),
+        ("ECID", _get_text(root, "ECID") or eda.community_id, eda.community_id),
+    ):
+        if value.upper() != expected.upper():
+            text = Message(
+                "Its {name} is {value} instead of {expected}.",
+                name=name,
+                value=repr(value[:40]),
+                expected=expected,
+            )
+            raise _reject(text)
+
+
+def _read_events(
+    root: Element, holders: Mapping[str, str], requests: Mapping[str, Event]
+) -> Answer:
+    code, conversation_id = _get_text(root, "MessageCode"), _get_text(root, "ConversationId")
+    created = datetime.fromisoformat(_get_text(root, "DocumentCreationDateTime"))
+    created = created.replace(tzinfo=created.tzinfo or ZONE).astimezone(ZONE)
+    make_event = partial(
+        Event,
+        code=code,
+        time=created,
+        message_id=_get_text(root, "MessageId"),
+        conversation_id=conversation_id,
+    )
+    is_list = root.tag.endswith("ECMPList")
+    if code not in TITLES or make_event("", "").is_request or is_list != (code in LISTS):
+        raise _reject(Message("Its message code {code} is not supported.", code=repr(code[:40])))
+    if is_list:
+        rows = {
+            normalize_point(_get_text(row, "MeteringPoint")): row
+            for row in root.iterfind(".//{*}MPListData")
+        }
+        operator, events = _get_text(root, "Sender/{*}MessageAddress").upper(), []
+        for point, member in holders.items():
+            if (row := rows.get(point)) is not None:
+                first, last = _read_span(row)
+                consent_id = _get_text(row, "ConsentId")
+                events.append(
+                    make_event(member, point, consent_id=consent_id, first_day=first, last_day=last)
+                )
+            elif code == FULL_LIST and point[:8] == operator:
+                events.append(make_event(member, point))
+        return Answer(events, len(rows.keys() - holders.keys()), bool(rows))
+    request, events = requests.get(conversation_id), []
+    for part in root.findall(".//{*}ResponseData") or [root]:
+        point = normalize_point(_get_text(part, "MeteringPoint"))
+        if request and point in {"", request.point}:
+            member, point = request.member, request.point
+        elif not (member := holders.get(point, "")):
+            raise _reject(Message("It concerns no request and no metering point of a member."))
+        last_day = request.last_day if request and code == "ANTWORT_CCMS" else None
+        event = make_event(
+            member,
+            point,
+            consent_id=_get_text(part, "ConsentId"),
+            responses=tuple(int(item.text or "") for item in part.iterfind("{*}ResponseCode")),
+            last_day=_read_day(part, "ConsentEnd") or last_day,
+        )
+        events.append(event)
+    return Answer(events, 0, bool(_get_text(root, "MeteringPoint")))
+
+
+def _read_span(row: Element) -> tuple[date, date | None]:
+    """Return the first and the last day of a point's latest participation."""
+    # Each change of the participation factor begins a new part with the same activation day.
+    parts = row.findall("{*}MPTimeData")
+    latest = max(parts, key=lambda part: _get_text(part, "DateFrom"))
+    first = date.fromisoformat(_get_text(latest, "DateActivate")[:10])
+    last = min(_read_day(latest, name) or date.max for name in ("DateDeactivate", "DateTo"))
+    return first, None if last.year == date.max.year else last
+
+
+def _read_day(element: Element, name: str) -> date | None:
+    text = _get_text(element, name)
+    return date.fromisoformat(text[:10]) if text else None  # A zone may follow the date.
+
+
+def _get_text(element: Element, name: str) -> str:
+    return (element.findtext(f".//{{*}}{name}") or "").strip()
+
+
+def _reject(text: Message) -> InputError:
+    return InputError([Problem("", text)])

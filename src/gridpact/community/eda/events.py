@@ -1,0 +1,128 @@
+"""The log of EDA messages by metering point, and the state that follows from it."""
+
+from __future__ import annotations
+
+from datetime import date, datetime
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.community.json_lists import read_list, write_list
+from gridpact.core.text.translation import Message, join_messages
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+EVENTS = "eda-messages.json"
+REGISTER, REQUEST_DATA, REVOKE = "ANFORDERUNG_ECON", "ANFORDERUNG_PT", "AUFHEBUNG_CCMS"
+FULL_LIST = "SENDEN_ECP"
+LISTS = (FULL_LIST, "ABSCHLUSS_ECON", "ABSCHLUSS_ECOF")
+ENDINGS = ("ANTWORT_CCMS", "AUFHEBUNG_CCMC", "AUFHEBUNG_CCMI")
+REJECTIONS = ("ABLEHNUNG_ECON", "ABBRUCH_ECON", "ABLEHNUNG_CCMS")
+TITLES = {
+    REGISTER: Message("Registration requested"),
+    "ANTWORT_ECON": Message("Waiting for the member's consent"),
+    "ZUSTIMMUNG_ECON": Message("The member has consented"),
+    "ABLEHNUNG_ECON": Message("Registration rejected"),
+    "ABBRUCH_ECON": Message("Registration cancelled"),
+    **dict.fromkeys(LISTS, Message("On the participation list")),
+    REQUEST_DATA: Message("Readings requested"),
+    "ANTWORT_PT": Message("Request for readings accepted"),
+    "ABLEHNUNG_PT": Message("Request for readings rejected"),
+    REVOKE: Message("Revocation requested"),
+    "ANTWORT_CCMS": Message("Revocation confirmed"),
+    "ABLEHNUNG_CCMS": Message("Revocation rejected"),
+    "AUFHEBUNG_CCMC": Message("Revoked by the member"),
+    "AUFHEBUNG_CCMI": Message("Ended by the grid operator"),
+}
+"""The known message codes of ebUtilities."""
+_REASONS = {
+    56: Message("unknown metering point"),
+    82: Message("invalid dates"),
+    86: Message("another process is running"),
+    104: Message("wrong direction"),
+    156: Message("already registered"),
+    172: Message("the member has declined"),
+    173: Message("the member has not answered in time"),
+    177: Message("no consent"),
+    181: Message("unknown community ID"),
+    185: Message("outside the community's area"),
+    188: Message("the participation factors would exceed 100 %"),
+}
+"""The meanings of frequent response codes."""
+
+
+class Event(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A sent or received message, as far as it concerns one metering point."""
+
+    member: str
+    point: str
+    code: str
+    time: datetime
+    message_id: str
+    conversation_id: str
+    consent_id: str = ""
+    responses: tuple[int, ...] = ()
+    first_day: date | None = None
+    """In a participation list, None means that the point is missing from it."""
+    last_day: date | None = None
+    is_unconfirmed: bool = False
+    """Whether the mail server has not confirmed that it took this request."""
+
+    @property
+    def is_request(self) -> bool:
+        """Whether the office has sent the message."""
+        return self.code in {REGISTER, REQUEST_DATA, REVOKE}
+
+    def describe(self) -> Message:
+        """Return the event in words, with its days and the reasons for a rejection."""
+        if self.code in LISTS and not self.first_day:
+            return Message("Missing from the participation list")
+        parts = [TITLES[self.code]]
+        if self.first_day:
+            parts.append(Message("first day {day}", day=self.first_day))
+        if self.last_day:
+            parts.append(Message("last day {day}", day=self.last_day))
+        for number in self.responses if self.code in {*REJECTIONS, "ABLEHNUNG_PT"} else ():
+            code = Message("response code {number}", number=str(number))
+            parts.append(join_messages(": ", code, _REASONS.get(number, "")))
+        if self.is_unconfirmed:
+            parts.append(Message("the e-mail may not have been sent"))
+        return join_messages(", ", *parts)
+
+
+def read_events(folder: Path, member: str = "") -> list[Event]:
+    """Return the events of all members or of one, the oldest first."""
+    return [event for event in read_list(folder / EVENTS, Event) if member in {"", event.member}]
+
+
+def record_events(folder: Path, new: Sequence[Event]) -> None:
+    """Add events. Each replaces an earlier copy of itself, and an older participation list."""
+    events: dict[tuple[str, str, str], Event] = {}
+    for event in sorted([*read_events(folder), *new], key=lambda event: event.time):
+        events[event.member, event.point, "" if event.code in LISTS else event.message_id] = event
+    write_list(folder / EVENTS, sorted(events.values(), key=lambda event: event.time))
+
+
+def erase_events(folder: Path, member: str) -> None:
+    """Remove a member's events."""
+    if events := read_events(folder):
+        write_list(folder / EVENTS, [event for event in events if event.member != member])
+
+
+def list_unanswered(events: Sequence[Event]) -> list[Event]:
+    """Return the requests that have no answer."""
+    answered = {event.conversation_id for event in events if not event.is_request}
+    return [event for event in events if event.is_request and event.conversation_id not in answered]
+
+
+def find_states(events: Sequence[Event]) -> dict[tuple[str, str], Event]:
+    """Return the latest event about each participation, by member and metering point."""
+    # An answer outranks its request even if the operator's clock is behind ours.
+    unanswered = set(list_unanswered(events))
+    return {
+        (event.member, event.point): event
+        for event in events
+        if not event.code.endswith("_PT") and (not event.is_request or event in unanswered)
+    }

@@ -1,0 +1,74 @@
+"""The state of metering points at the grid operator, beside the member table."""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import TYPE_CHECKING
+
+from gridpact.community.eda.answers import normalize_point
+from gridpact.community.eda.events import (
+    ENDINGS,
+    LISTS,
+    REJECTIONS,
+    Event,
+    find_states,
+    read_events,
+)
+from gridpact.community.eda.requests import derive_request_id
+from gridpact.community.findings import Finding, Level
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+    from pathlib import Path
+
+    from gridpact.community.member_types import Holding, Person
+
+__all__ = ["check_points", "derive_request_id", "read_events", "read_point_states"]
+
+
+def read_point_states(folder: Path, people: Iterable[Person]) -> dict[tuple[str, str], Event]:
+    """Return the latest event by member's id and metering point, spelled as in the table."""
+    states = find_states(read_events(folder))
+    return {
+        (person.id, holding.point): event
+        for person in (people if states else ())
+        for holding in person.member.points
+        if (event := states.get((person.id, normalize_point(holding.point))))
+    }
+
+
+def check_points(folder: Path, people: Sequence[Person]) -> list[Finding]:
+    """Warn of rejections, and of states that the member table contradicts."""
+    members, findings = {person.id: person.member for person in people}, []
+    for (member_id, point), event in read_point_states(folder, people).items():
+        member = members[member_id]
+        holdings = [holding for holding in member.points if holding.point == point]
+        is_closed = all(holding.state in {"refused", "left"} for holding in holdings)
+        if event.code in REJECTIONS and not is_closed:
+            code, advice = "eda_rejected", Message("Send a new request, or edit the member.")
+        elif _contradicts(event, [holding for holding in holdings if holding.takes_part]):
+            code, advice = "eda_differs", Message("The member table differs. Edit the member.")
+        else:
+            continue
+        text = Message(
+            "{name}, {point}: {state}. {advice}",
+            name=member.name,
+            point=point,
+            state=event.describe(),
+            advice=advice,
+        )
+        findings.append(Finding(code, Level.WARNING, text))
+    return findings
+
+
+def _contradicts(event: Event, billed: Sequence[Holding]) -> bool:
+    """Return whether the table bills days beyond the operator's, or lacks a running point."""
+    if event.code not in {*LISTS, *ENDINGS}:
+        return False
+    last_billed = max((holding.last_day for holding in billed), default=date.min)
+    if event.last_day:
+        return last_billed > event.last_day
+    if event.code in LISTS and event.first_day:
+        return last_billed < event.first_day
+    return any(holding.first_day <= event.time.date() < holding.last_day for holding in billed)

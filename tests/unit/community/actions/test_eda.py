@@ -1,0 +1,192 @@
+"""EDA requests, the grid operator's answers, and the states that follow."""
+
+from datetime import date
+from email import message_from_bytes, policy
+from threading import Thread
+from xml.etree.ElementTree import fromstring
+
+import pytest
+from tests.support.community_folder import ADA, BEN, BOOKED, SUN, TABLE, join
+from tests.support.mail_server import PASSWORD, USER, MailServer
+from tests.support.mailbox_cases import COMMUNITY_ID, PARTICIPANT, set_eda
+from tests.unit.apps.cli.small_run import call
+from tests.unit.apps.web.office_client import clicking
+
+from gridpact import Community
+from gridpact.community.actions.eda import SendEdaRequest
+from gridpact.community.actions.mailbox import PASSWORD_VARIABLE
+from gridpact.community.actions.members import EraseMember
+from gridpact.community.actions.readings import ProcessInbox
+from gridpact.community.eda.events import EVENTS, find_states, read_events
+from gridpact.community.membership.directory import read_people
+from gridpact.community.readings.inbox import list_held
+from gridpact.community.views.eda import check_points
+from gridpact.core.errors import InputError
+
+LATER = date(2027, 2, 1)
+REGISTER = SendEdaRequest("register", ADA, LATER)
+
+
+@pytest.fixture
+def server(office, monkeypatch):
+    monkeypatch.setenv(PASSWORD_VARIABLE, PASSWORD)
+    with MailServer() as server:
+        Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        set_eda(office.folder, server.server_address[1], USER)
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture
+def community(office, server):
+    return Community(office.folder)
+
+
+def read_sent(server):
+    """Return the latest e-mail, and the values of its XML by element."""
+    mail = message_from_bytes(server.taken[-1], policy=policy.default)
+    root = fromstring(next(mail.iter_attachments()).get_content())  # noqa: S314
+    return mail, {item.tag.partition("}")[2]: item.text for item in root.iter()}
+
+
+def write_answer(root, code, body, day=1, conversation="C1"):
+    return (
+        f'<?xml version="1.0"?><a:{root} xmlns:a="a" xmlns="b">'
+        '<a:MarketParticipantDirectory DocumentMode="PROD"><RoutingHeader>'
+        "<Sender><MessageAddress>AT000000</MessageAddress></Sender>"
+        f"<Receiver><MessageAddress>{PARTICIPANT}</MessageAddress></Receiver>"
+        f"<DocumentCreationDateTime>2020-01-{day:02}T12:55:57.4017420Z</DocumentCreationDateTime>"
+        f"</RoutingHeader><a:MessageCode>{code}</a:MessageCode></a:MarketParticipantDirectory>"
+        f"<a:ProcessDirectory><MessageId>M{day}</MessageId>"
+        f"<ConversationId>{conversation}</ConversationId>{body}</a:ProcessDirectory></a:{root}>"
+    )
+
+
+def write_notification(code, response, day, conversation, fields=""):
+    body = f"<ResponseData>{fields}<ResponseCode>{response}</ResponseCode></ResponseData>"
+    return write_answer("CMNotification", code, body, day, conversation)
+
+
+def write_list(code, *points, day=1):
+    rows = "".join(
+        f"<MPListData><MeteringPoint>{point}</MeteringPoint><ConsentId>K1</ConsentId><MPTimeData>"
+        "<DateFrom>2020-01-01</DateFrom><DateTo>9999-12-31</DateTo>"
+        "<DateActivate>2019-05-01</DateActivate></MPTimeData></MPListData>"
+        for point in points
+    )
+    return write_answer("ECMPList", code, f"<ECID>{COMMUNITY_ID}</ECID>{rows}", day)
+
+
+def receive(community, *messages):
+    (inbox := community.folder / "inbox").mkdir(exist_ok=True)
+    for number, text in enumerate(messages):
+        (inbox / f"{number}.xml").write_text(text)
+    return [finding.code for finding in community.apply(ProcessInbox(4e9, 0)).findings]
+
+
+def get_state(community, member="m1", point=ADA):
+    return find_states(read_events(community.folder))[member, point]
+
+
+def list_warnings(community):
+    findings = check_points(community.folder, read_people(community.folder))
+    return [(finding.code, finding.values["point"]) for finding in findings]
+
+
+def test_a_point_is_registered_and_revoked_whatever_the_order_of_the_answers(community, server):
+    sent = community.apply(REGISTER).result
+    mail, values = read_sent(server)
+    assert (mail["To"], mail["From"]) == ("AT000000@edanet.at", f"{PARTICIPANT}@edanet.at")
+    assert mail["Subject"] == f"[EC_REQ_ONL_02.40 MessageId={sent}]"
+    names = "ConversationId", "MeteringPoint", "DateFrom", "ECID", "EnergyDirection"
+    assert [values[name] for name in names] == [sent, ADA, str(LATER), COMMUNITY_ID, "CONSUMPTION"]
+    assert get_state(community).code == "ANFORDERUNG_ECON"
+    assert "eda_request_pending" in [finding.code for finding in community.plan(REGISTER).findings]
+    consent = write_notification("ZUSTIMMUNG_ECON", 175, 2, sent, "<ConsentId>K1</ConsentId>")
+    assert receive(community, consent) == []
+    receive(community, write_notification("ANTWORT_ECON", 99, 1, sent), consent)
+    assert (get_state(community).code, len(read_events(community.folder))) == ("ZUSTIMMUNG_ECON", 3)
+    receive(community, write_list("ABSCHLUSS_ECON", ADA, day=3))
+    assert (get_state(community).first_day, list_warnings(community)) == (date(2019, 5, 1), [])
+
+    sent = community.apply(SendEdaRequest("revoke", ADA, last_day=LATER)).result
+    _, values = read_sent(server)
+    assert (values["ConsentId"], values["ConsentEnd"]) == ("K1", str(LATER))
+    receive(community, write_notification("ANTWORT_CCMS", 176, 4, sent))
+    assert get_state(community).last_day == LATER
+    assert (list_warnings(community), list_held(community.folder)) == ([("eda_differs", ADA)], [])
+    with clicking(community.folder) as client:
+        assert "<dt>EDA</dt>" in client.get("/office/members/m1").text
+        assert 'data-finding="eda_differs"' in client.get("/office/members/m1/eda").text
+
+
+def test_a_request_for_readings_covers_whole_local_days(community, server):
+    days = date(2026, 10, 24), date(2026, 10, 25)
+    sent = community.apply(SendEdaRequest("request-data", SUN, *days)).result
+    _, values = read_sent(server)
+    span = values["DateTimeFrom"], values["DateTimeTo"]
+    assert span == ("2026-10-24T00:00:00+02:00", "2026-10-26T00:00:00+01:00")
+    body = "<ResponseData><ResponseCode>82</ResponseCode></ResponseData>"
+    receive(community, write_answer("CPNotification", "ABLEHNUNG_PT", body, 1, sent))
+    assert (read_events(community.folder, "m2")[0].responses, list_warnings(community)) == (
+        (82,),
+        [],
+    )
+
+
+def test_rejections_revocations_and_lists_are_compared_with_the_table(community):
+    sent = community.apply(REGISTER).result
+    ended = f"<MeteringPoint>{SUN}</MeteringPoint><ConsentEnd>2026-12-20</ConsentEnd>"
+    rejection = write_notification("ABLEHNUNG_ECON", 185, 1, sent)
+    receive(community, rejection, write_answer("CMRevoke", "AUFHEBUNG_CCMC", ended, 2))
+    assert list_warnings(community) == [("eda_rejected", ADA), ("eda_differs", SUN)]
+    assert receive(community, write_list("SENDEN_ECP", SUN, BEN, day=3)) == ["eda_unknown_points"]
+    assert get_state(community).first_day is None
+    assert get_state(community, "m2", SUN).consent_id == "K1"
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("PROD", "SIMU"),
+        (f">{PARTICIPANT}<", ">RC999999<"),
+        (COMMUNITY_ID, "AT9"),
+        ("SENDEN_ECP", "ANFORDERUNG_CPF"),
+        ("2019-05-01", "soon"),
+        ("?><", "?><!DOCTYPE a [<!ENTITY b 'c'>]><"),
+    ],
+)
+def test_an_answer_that_cannot_be_used_is_held(community, old, new):
+    message = write_list("SENDEN_ECP", ADA).replace(old, new)
+    assert receive(community, message) == ["eda_answer_unused"]
+    assert (read_events(community.folder), len(list_held(community.folder))) == ([], 1)
+
+
+def test_nothing_is_sent_without_valid_values_and_a_confirmation(community, server):
+    for action in (
+        SendEdaRequest("register", BEN, LATER),
+        SendEdaRequest("register", ADA),
+        SendEdaRequest("register", ADA, date(2026, 1, 1)),
+        SendEdaRequest("request-data", ADA, BOOKED, BOOKED),
+        SendEdaRequest("revoke", ADA, last_day=LATER),
+        SendEdaRequest("register", ADA, LATER, None, "wrong password"),
+    ):
+        with pytest.raises(InputError):
+            community.apply(action)
+    assert call("community", "eda", "register", community.folder, ADA, "--from", LATER).code == 2
+    assert (server.taken, read_events(community.folder)) == ([], [])
+
+
+def test_a_request_whose_acceptance_is_unknown_is_marked(community, server):
+    server.answers_left = 0
+    with pytest.raises(InputError):
+        community.apply(REGISTER)
+    assert get_state(community).is_unconfirmed
+
+
+def test_erasure_removes_the_members_messages(office, community):
+    join(office, f"{TABLE}Ben Kern;{BEN};Verbrauch;\n")
+    receive(community, write_list("SENDEN_ECP", ADA, BEN))
+    community.apply(EraseMember("m3"))
+    for path in (office.folder / EVENTS, office.folder / "inbox/imported/0.xml"):
+        assert (ADA in path.read_text(), BEN in path.read_text()) == (True, False)
