@@ -21,6 +21,7 @@ from tests.unit.apps.web.office_client import clicking
 
 import gridpact.apps
 from gridpact import Community
+from gridpact.apps.web.office.readings.watcher import InboxWatcher
 from gridpact.community import clock
 from gridpact.community.actions import (
     billing,
@@ -567,6 +568,8 @@ def test_all_front_ends_give_equal_findings_and_records(mode, tmp_path, monkeypa
     set_eda(original, mail["port"], USER)
     MemoryFolder(monkeypatch, build_mail(("broken.csv", b"no readings")))
     monkeypatch.setenv(PASSWORD_VARIABLE, PASSWORD)
+    # The server would otherwise fetch the e-mail before the user does.
+    monkeypatch.setattr(InboxWatcher, "fetch_mail", lambda *_: None)
     read_time = clock.now
     monkeypatch.setattr(clock, "now", lambda office, _=None: read_time(office, NOON_S))
     monkeypatch.setattr("gridpact.community.actions.imports.inbox.is_complete", lambda *_: True)
