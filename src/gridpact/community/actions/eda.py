@@ -35,7 +35,7 @@ from gridpact.community.eda.requests import (
     build_mail,
     make_message_id,
 )
-from gridpact.community.findings import Finding, Level
+from gridpact.community.findings import Finding, Level, list_stops
 from gridpact.community.mail_server import connect
 from gridpact.community.membership.directory import read_people
 from gridpact.community.readings.inbox import IMPORTED, INBOX, is_complete, move_file, scan_inbox
@@ -179,7 +179,7 @@ def read_answers(office: Office, now_s: float, min_age_s: int) -> tuple[int, lis
             answers[path] = parse_answer(data, eda, _get_mode(office), holders, requests)
         except InputError as error:
             head = Message("The EDA message {name} was not used.", name=path.name)
-            text = join_messages(" ", head, error.problems[0].message_source)
+            text = join_messages(" ", head, list_stops(error)[0].message)
             findings.append(Finding("eda_answer_unused", Level.WARNING, text))
     if answers:
         record_events(folder, [event for answer in answers.values() for event in answer.events])

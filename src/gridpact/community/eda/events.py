@@ -102,7 +102,8 @@ def record_events(folder: Path, new: Sequence[Event]) -> None:
     events: dict[tuple[str, str, str], Event] = {}
     for event in sorted([*read_events(folder), *new], key=lambda event: event.time):
         events[event.member, event.point, "" if event.code in LISTS else event.message_id] = event
-    write_list(folder / EVENTS, sorted(events.values(), key=lambda event: event.time))
+    ordered = sorted(events.values(), key=lambda event: event.time)
+    write_list(folder / EVENTS, ordered)
 
 
 def erase_events(folder: Path, member: str) -> None:
