@@ -119,7 +119,8 @@ class _Meters:
         faults: dict[str, dict[date, float]] = defaultdict(dict)
         # Sound days of the file become reference days, so a first import is checked as well.
         known = dict(self._stored.get(series, {}))
-        norm, norm_day = None, min(days)
+        norm: _Norm | None = None
+        norm_day = min(days)
         for day, total in sorted(days.items()):
             if total.shape is None or not total.energy_wh:
                 continue

@@ -18,6 +18,7 @@ from gridpact.community.readings.amounts import (
     FEED_IN,
     compare_amounts,
     sum_intervals,
+    sum_ledger,
 )
 from gridpact.community.readings.inbox import Reason
 from gridpact.community.readings.shapes import check_shapes
@@ -104,6 +105,14 @@ def test_a_wrong_shape_confirms_no_format_and_waits_in_the_inbox(tmp_path):
     path.write_text(path.read_text("utf-8").replace(";0,100;", ";0,110;"), "utf-8")
     [held] = process_inbox(office, lambda: unlock(office.folder / KEY), 4e9).held
     assert held.reason is Reason.OUTLIER
+
+
+def test_an_import_reads_only_the_nearest_stored_days(tmp_path, monkeypatch):
+    monkeypatch.setattr("gridpact.community.readings.amounts.HISTORY_DAYS", 2)
+    office, days = new_office(tmp_path), [FIRST + timedelta(number) for number in range(4)]
+    take(office, *(day_file(tmp_path, day) for day in days))
+    history = sum_ledger(office, near=totals(CONSUMPTION, [LOAD], first=4))
+    assert [list(by_day) for by_day in history.values()] == [days[2:]] * 2
 
 
 def test_energy_before_and_after_sharing_gives_the_operators_allocation(tmp_path):

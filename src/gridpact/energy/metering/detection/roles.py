@@ -29,6 +29,7 @@ _ANSWERS = {
     Role.LOAD: Message("consumption behind the meter"),
     Role.GENERATION: Message("generation behind the meter"),
     Role.ALLOCATED: Message("energy allocated from the community"),
+    Role.RESIDUAL: Message("consumption that the community did not cover"),
     Role.SURPLUS: Message("surplus that the community did not use"),
     Role.NET: Message("import where positive and export where negative"),
     Role.UNUSED: Message("not to be counted"),
