@@ -9,11 +9,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from litestar.testing import TestClient
+from tests.support.site_client import connect
 from tests.support.waiting import HANG_S
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
 from gridpact.core.codec import sha256
 from gridpact.core.model import Verdict
@@ -47,7 +46,7 @@ async def open_slot(network: Devnet, members: Workload) -> None:
 def test_an_order_at_one_validator_is_on_all_ledgers(network: Devnet, members: Workload) -> None:
     ((envelope, payload),) = members.orders(1)
     site = open_site(network.homes["validator-1"])
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         order = {"envelope": b64encode(envelope).decode(), "payload": b64encode(payload).decode()}
         response = client.post("/api/ledger/transactions", json={"transactions": [order]})
     site.accounts.close()
@@ -63,7 +62,7 @@ def test_an_order_at_one_validator_is_on_all_ledgers(network: Devnet, members: W
 
 def test_the_network_page_follows_validators_that_stop(network: Devnet) -> None:
     site = open_site(network.homes["validator-1"])
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
 
         def wait_for(text: str) -> str:
             deadline = time.monotonic() + HANG_S

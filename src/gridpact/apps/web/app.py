@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING, Any
 
 from litestar import Litestar, Request, Response, Router
@@ -25,7 +26,7 @@ from gridpact.core.errors import InputError
 from gridpact.core.version import __version__
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import AsyncIterator, Sequence
 
     from litestar.types import Message, Scope
 
@@ -55,6 +56,13 @@ def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
         hosts: allowed values of the Host header.
         address: public base URL for links that are shared; if empty, the request's base URL.
     """
+    app = build_routes(site)
+    attach_site(app, site, hosts, address)
+    return app
+
+
+def build_routes(site: Site) -> Litestar:
+    """Create an application with a site's routes, which takes most of a server's start."""
     # Litestar wraps a synchronous handler each time it is registered. A router registers a copy,
     # so that module-level handlers can serve several applications.
     router = Router("/", route_handlers=[item for part in site.parts for item in part.handlers])
@@ -74,17 +82,26 @@ def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
         include_in_schema=False,  # API routes opt in
         request_max_body_size=BODY_BYTES_MAX,
         multipart_form_part_limit=FILES_MAX,
-        lifespan=[part.running for part in site.parts if part.running is not None],
-        state=State(
-            {
-                "site": site,
-                "hosts": frozenset(hosts),
-                "address": address,
-                "submissions": Submissions(),
-            }
-        ),
+        lifespan=[_run_parts],
         logging_config=None,
     )
+
+
+def attach_site(app: Litestar, site: Site, hosts: Sequence[str], address: str) -> None:
+    """Let an application that is not running serve a site with the same routes."""
+    app.state = State({"site": site, "hosts": frozenset(hosts), "address": address})
+    app.state.submissions = Submissions()
+    for part in site.parts:
+        app.state.update(part.state or {})
+
+
+@asynccontextmanager
+async def _run_parts(app: Litestar) -> AsyncIterator[None]:
+    async with AsyncExitStack() as stack:
+        for part in app.state.site.parts:
+            if part.running is not None:
+                await stack.enter_async_context(part.running(app))
+        yield
 
 
 class _App(Litestar):

@@ -26,6 +26,8 @@ class Part(NamedTuple):
     handlers: Sequence[ControllerRouterHandler]
     running: Callable[[Litestar], AbstractAsyncContextManager[None]] | None = None
     """Lifespan context for background work while the server runs."""
+    state: Mapping[str, object] | None = None
+    """Objects that the handlers find in `app.state`. Handlers themselves hold none of a site."""
 
 
 @dataclass(slots=True)

@@ -10,15 +10,14 @@ from datetime import date, datetime
 from itertools import pairwise
 
 import pytest
-from litestar.testing import TestClient
 from tests.support.searches import search
+from tests.support.site_client import connect
 from tests.support.small_village import HOMES, shrink_village
 from tests.support.trading_community import run
 
 from gridpact.apps.demo.processes import Village
 from gridpact.apps.demo.server import open_village_site
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.bookings import list_unmatched
@@ -72,7 +71,7 @@ def site(folder):
 
 @pytest.fixture(scope="module")
 def client(site):
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         yield client
 
 
@@ -123,7 +122,7 @@ def test_other_names_sign_nobody_in(client, path):
 
 def test_the_same_folder_has_no_guests_if_it_is_served_as_a_community(folder):
     site = open_site(folder)
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         assert {client.post(path).status_code for path in ("/demo/office", "/homes/m3")} == {404}
     site.accounts.close()
 

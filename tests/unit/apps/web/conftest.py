@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from litestar.testing import TestClient
 from tests.support.community_folder import KEY, TODAY, day_file, month, new_office, take, unlock
+from tests.support.site_client import connect
 from tests.support.waiting import extend_deadlines
 
 from gridpact.apps.web.accounts import Accounts, Role
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.data import engine
 from gridpact.apps.web.office import progress
 from gridpact.apps.web.site import Site
@@ -49,7 +49,7 @@ def join(accounts: Accounts, name: str, role: Role, member: str = "", now_s: int
 @pytest.fixture
 def visitor(site: Site) -> Iterator[TestClient]:
     """A client that is not signed in."""
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         client.headers["accept-language"] = "en"
         yield client
 

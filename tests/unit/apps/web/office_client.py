@@ -14,9 +14,9 @@ from zoneinfo import ZoneInfo
 from httpx import Response
 from litestar.testing import TestClient
 from tests.support.community_folder import KEY, TODAY, unlock
+from tests.support.site_client import connect
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
 
 
@@ -31,7 +31,7 @@ def clicking(
     account = site.accounts.find_invited(site.accounts.invite("o", Role.OPERATOR, "", 0), 0)
     assert account is not None
     token = site.accounts.begin_session(account, site.now_s())
-    with TestClient(make_app(site, [host]), base_url=f"http://{host}") as client:
+    with connect(site, host) as client:
         client.headers["accept-language"] = "en"
         client.cookies["session"] = token
         yield client

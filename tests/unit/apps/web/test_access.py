@@ -10,6 +10,7 @@ import shutil
 from contextlib import closing, contextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import cache
 from pathlib import Path
 from random import Random
 from typing import NamedTuple
@@ -22,10 +23,10 @@ from structlog.testing import capture_logs
 from tests.support import contract_market, sepa_office, trading_invoices
 from tests.support.community_folder import KEY, day_file, unlock
 from tests.support.searches import cases
+from tests.support.site_client import connect
 from tests.support.waiting import HANG_S
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
@@ -74,6 +75,11 @@ class Request(NamedTuple):
     path: str
     query: dict[str, str]
     fields: dict[str, str]
+
+
+@cache
+def compile_pattern(pattern):
+    return re.compile(pattern.replace("*", "[^/]+"))
 
 
 def read_table(kind):
@@ -131,7 +137,7 @@ class Server:
         matches = (
             route
             for route in self.table
-            if route.method == method and re.fullmatch(route.pattern.replace("*", "[^/]+"), path)
+            if route.method == method and compile_pattern(route.pattern).fullmatch(path)
         )
         return min(matches, key=lambda route: route.pattern.count("*"), default=None)
 
@@ -209,11 +215,10 @@ def serve_site(kind, folder):
     site = add_duties(open_site(folder, None if kind == "V" else unlock(folder / KEY)))
     # Without background work, only requests change the folder.
     node = site.folder.node
-    parts = [Part(part.handlers) for part in site.parts] + [Part([], node and node.running)]
+    parts = [part._replace(running=None) for part in site.parts] + [Part([], node and node.running)]
     site = replace(site, parts=parts, now_s=lambda: int(NOW.timestamp()))
-    app = make_app(site, HOSTS)
-    with closing(site.accounts), TestClient(app) as client:
-        yield Server(kind, folder, client, app, sign_in_everyone(site))
+    with closing(site.accounts), connect(site) as client:
+        yield Server(kind, folder, client, client.app, sign_in_everyone(site))
 
 
 def crawl_site(server):

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from litestar.testing import TestClient
+from tests.support.site_client import connect
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.conftest import PASSWORD
 from tests.unit.apps.web.office_client import words_of
@@ -17,7 +18,6 @@ from typer.testing import CliRunner
 
 from gridpact import verify_bill
 from gridpact.apps.cli.office.group import community
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.data import engine as timely
 from gridpact.apps.web.sites import open_site
 from gridpact.core.model import Phase
@@ -71,7 +71,7 @@ def members(tmp_path) -> Workload:
 @pytest.fixture
 def client(members: Workload, tmp_path: Path) -> Iterator[TestClient]:
     site = open_site(tmp_path)
-    with TestClient(make_app(site, ["testserver.local"])) as browser:
+    with connect(site) as browser:
         browser.headers["accept-language"] = "en"
         yield browser
     site.accounts.close()

@@ -6,13 +6,13 @@ import re
 from dataclasses import replace
 
 import pytest
-from litestar.testing import TestClient
 from structlog.testing import capture_logs
 from tests.support.community_folder import ADA, SUNS, join, new_office
+from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import NAMES, sign_in
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.app import BODY_BYTES_MAX, make_app
+from gridpact.apps.web.app import BODY_BYTES_MAX
 from gridpact.apps.web.sites import open_site
 
 MARKUP = "<script>alert(1)</script>"
@@ -57,7 +57,7 @@ def test_large_requests_are_rejected_before_they_are_read(visitor, ada):
 def test_a_page_says_when_files_cannot_be_read(tmp_path):
     office = new_office(tmp_path)
     site = open_site(office.folder)
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         (office.folder / "community.toml").write_text("[", "utf-8")
         answer = client.get("/", headers={"accept-language": "en"})
     site.accounts.close()
@@ -70,7 +70,7 @@ def test_names_with_markup_are_text_on_all_pages(tmp_path):
     join(office, f"Name;Zählpunkt;Richtung;von\n{MARKUP};{ADA};Verbrauch;\n{SUNS}")
     site = replace(open_site(office.folder), name=MARKUP)
     seen = 0
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         for role, member, first in ((Role.MEMBER, "m1", "/me"), (Role.OPERATOR, "", "/office")):
             name = f"{MARKUP}{role}"
             account = site.accounts.find_invited(site.accounts.invite(name, role, member, 0), 0)

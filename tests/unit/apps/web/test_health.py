@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+from litestar.datastructures import State
 from litestar.testing import create_test_client
 from tests.support.node_runs import advance, at
 from tests.support.trading_community import found
@@ -28,7 +29,8 @@ def folder(tmp_path):
 
 
 def get_health(folder):
-    with create_test_client(health_route(NodeService(folder)).handlers) as client:
+    part = health_route(NodeService(folder))
+    with create_test_client(part.handlers, state=State(part.state)) as client:
         response = client.get("/health")
     return response.status_code, response.json()
 

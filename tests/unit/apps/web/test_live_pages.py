@@ -7,10 +7,10 @@ from collections.abc import Iterator
 
 import pytest
 from litestar.testing import TestClient
+from tests.support.site_client import connect
 from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import scenario_in
 
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.demo.scenario_site import live_site
 from gridpact.core.codec import decode
 from gridpact.core.model import Clock, Party
@@ -33,7 +33,7 @@ def guest(tmp_path, clocks) -> Iterator[TestClient]:
         return clocks[0]
 
     site = live_site(tmp_path, scenario_in(tmp_path), clock_at)
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         client.headers["accept-language"] = "en"
         while client.get("/").status_code == 503 or not clocks:
             pass

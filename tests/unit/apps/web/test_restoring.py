@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from datetime import UTC, date, datetime, timedelta
 
-from litestar.testing import TestClient
 from tests.support.community_folder import KEY, day_file, take, unlock
+from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import NAMES, sign_in
 
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
 from gridpact.community.actions.backups import folders as backup
 from gridpact.community.actions.backups.folders import back_up
@@ -35,7 +34,7 @@ def test_members_sign_in_after_a_restore_and_the_next_month_closes(
     restored = copy.rename(tmp_path / "sonnfeld")
 
     site = open_site(restored)
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         assert sign_in(client, NAMES["m1"]).headers["location"] == "/me"
         assert "2026-0001.pdf" in client.get("/me").text
         assert client.get("/documents/2026-0001.pdf").content.startswith(b"%PDF")

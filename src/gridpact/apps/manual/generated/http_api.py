@@ -37,16 +37,11 @@ def _list_handlers() -> list[Any]:
     absent: Any = SimpleNamespace(is_demo=True)
     parts = [
         ledger_api(absent, absent),
-        member_api(absent),
+        member_api(),
         contracts_api(),
         HOUSEHOLD_API,
         *build_demo_parts(absent),
     ]
-    handlers: list[Any] = [handler for part in parts for handler in part.handlers]
     # Two kinds of market have the route for challenges.
-    by_path = {
-        (*handler.paths, *handler.http_methods): handler
-        for handler in handlers
-        if handler.include_in_schema is True
-    }
-    return list(by_path.values())
+    handlers: dict[Any, None] = {handler: None for part in parts for handler in part.handlers}
+    return [handler for handler in handlers if handler.include_in_schema is True]

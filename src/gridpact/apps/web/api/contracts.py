@@ -11,11 +11,10 @@ from litestar.params import JSONBody
 from gridpact.apps.client.contracts import CONTRACTS_PATH, STEP_PATH, Contract, Contracts
 from gridpact.apps.client.messages import SignedRequest
 from gridpact.apps.web.api.ledger import Sent
-from gridpact.apps.web.api.member import SIGNED_RESPONSES, build_challenge_route, read_signed
+from gridpact.apps.web.api.member import SIGNED_RESPONSES, build_signed_part, read_signed
 from gridpact.apps.web.api.problems import RESPONSES
 from gridpact.apps.web.member.supply.reader import ContractReader
 from gridpact.apps.web.member.supply.signing import take_step
-from gridpact.apps.web.passkeys.challenges import Challenges
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.site import Part
 from gridpact.community.actions.signed_steps import open_signed_step, take_signed_step
@@ -26,40 +25,36 @@ from gridpact.ledger.supply.types import OPEN_END, ContractStep, SupplyContract
 from gridpact.operations.view import StoreView
 
 
-def contracts_api() -> Part:
-    """Create the routes of an organiser's market."""
-    challenges = Challenges()
+@post(CONTRACTS_PATH, status_code=200, include_in_schema=True, responses=SIGNED_RESPONSES)
+async def contracts(request: WebRequest, data: JSONBody[SignedRequest]) -> Contracts:
+    """Read your own contracts in an organiser's market, and the offers that are open to you."""
+    context = get_context(request)
 
-    @post(CONTRACTS_PATH, status_code=200, include_in_schema=True, responses=SIGNED_RESPONSES)
-    async def contracts(request: WebRequest, data: JSONBody[SignedRequest]) -> Contracts:
-        """Read your own contracts in an organiser's market, and the offers that are open to you."""
-        context = get_context(request)
-
-        def build(view: StoreView, member: str) -> Contracts:
-            reader, party = _open_reader(context, member), view.party(member)
-            holdings = [
-                row for row in reader.person.member.holdings if row.last_day >= reader.today
-            ]
-            return Contracts(
-                reader.today,
-                party.nonce if party else 0,
-                choose_clauses(reader.office.settings),
-                sorted({point_id(row.point) for row in holdings if row.gives}),
-                sorted({point_id(row.point) for row in holdings if row.takes}),
-                [_describe(reader, contract) for contract in reader.own],
-                [_describe(reader, offer) for offer in reader.offers],
-            )
-
-        return await read_signed(
-            challenges, context.folder.read_ledger, CONTRACTS_PATH, data, build
+    def build(view: StoreView, member: str) -> Contracts:
+        reader, party = _open_reader(context, member), view.party(member)
+        holdings = [row for row in reader.person.member.holdings if row.last_day >= reader.today]
+        return Contracts(
+            reader.today,
+            party.nonce if party else 0,
+            choose_clauses(reader.office.settings),
+            sorted({point_id(row.point) for row in holdings if row.gives}),
+            sorted({point_id(row.point) for row in holdings if row.takes}),
+            [_describe(reader, contract) for contract in reader.own],
+            [_describe(reader, offer) for offer in reader.offers],
         )
 
-    @post(STEP_PATH, status_code=200, include_in_schema=True, responses=RESPONSES)
-    async def step(request: WebRequest, data: JSONBody[Sent]) -> Contract:
-        """Submit a signed offer, withdrawal, acceptance, price or ending that is dated today."""
-        return await sync_to_thread(_submit, request, data)
+    return await read_signed(request, CONTRACTS_PATH, data, build)
 
-    return Part([build_challenge_route(challenges), contracts, step])
+
+@post(STEP_PATH, status_code=200, include_in_schema=True, responses=RESPONSES)
+async def step(request: WebRequest, data: JSONBody[Sent]) -> Contract:
+    """Submit a signed offer, withdrawal, acceptance, price or ending that is dated today."""
+    return await sync_to_thread(_submit, request, data)
+
+
+def contracts_api() -> Part:
+    """Return the routes of an organiser's market."""
+    return build_signed_part(contracts, step)
 
 
 def _submit(request: WebRequest, sent: Sent) -> Contract:

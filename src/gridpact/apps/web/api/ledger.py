@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, NamedTuple
 
 import msgspec
 from litestar import get, post
@@ -13,6 +13,7 @@ from litestar.params import JSONBody
 from gridpact.apps.client.messages import Base64
 from gridpact.apps.web.api.problems import RESPONSES
 from gridpact.apps.web.data.description import Market
+from gridpact.apps.web.request_context import WebRequest
 from gridpact.apps.web.site import Part
 from gridpact.core.codec import encode, sha256
 from gridpact.core.errors import InputError, Problem
@@ -76,33 +77,48 @@ class Outcomes(msgspec.Struct):
     outcomes: list[Outcome]
 
 
+@get("/api/market", include_in_schema=True)
+async def market(request: WebRequest) -> Market:
+    """Describe the market."""
+    return _get_backend(request).describe()
+
+
+@post("/api/ledger/values", status_code=200, include_in_schema=True, responses=RESPONSES)
+async def values(request: WebRequest, data: JSONBody[Keys]) -> Values:
+    """Read public entries of the state."""
+    _require_public(data.keys)
+    backend = _get_backend(request)
+    state_values = await backend.engine().values(data.keys)
+    if backend.redact is not None:
+        state_values = await sync_to_thread(backend.redact, data.keys, state_values)
+    return Values([None if value is None else encode(value) for value in state_values])
+
+
+@post("/api/ledger/transactions", status_code=200, include_in_schema=True, responses=RESPONSES)
+async def transactions(request: WebRequest, data: JSONBody[Transactions]) -> Outcomes:
+    """Submit signed transactions, and wait until each is durable or rejected."""
+    return Outcomes(await _submit_all(_get_backend(request).engine(), data.transactions))
+
+
+class _Backend(NamedTuple):
+    describe: Callable[[], Market]
+    engine: Callable[[], EnginePort]
+    redact: Redaction | None
+
+
 def ledger_api(
     describe: Callable[[], Market],
     engine: Callable[[], EnginePort],
     redact: Redaction | None = None,
 ) -> Part:
     """Return the routes for devices and other programs."""
+    backend = _Backend(describe, engine, redact)
+    return Part([market, values, transactions], state={"ledger_backend": backend})
 
-    @get("/api/market", include_in_schema=True)
-    async def market() -> Market:
-        """Describe the market."""
-        return describe()
 
-    @post("/api/ledger/values", status_code=200, include_in_schema=True, responses=RESPONSES)
-    async def values(data: JSONBody[Keys]) -> Values:
-        """Read public entries of the state."""
-        _require_public(data.keys)
-        state_values = await engine().values(data.keys)
-        if redact is not None:
-            state_values = await sync_to_thread(redact, data.keys, state_values)
-        return Values([None if value is None else encode(value) for value in state_values])
-
-    @post("/api/ledger/transactions", status_code=200, include_in_schema=True, responses=RESPONSES)
-    async def transactions(data: JSONBody[Transactions]) -> Outcomes:
-        """Submit signed transactions, and wait until each is durable or rejected."""
-        return Outcomes(await _submit_all(engine(), data.transactions))
-
-    return Part([market, values, transactions])
+def _get_backend(request: WebRequest) -> _Backend:
+    backend: _Backend = request.app.state.ledger_backend
+    return backend
 
 
 def _require_public(keys: Sequence[str]) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Callable
-from contextlib import AbstractContextManager, suppress
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import TypeVar
 
@@ -18,9 +18,9 @@ from litestar.params import JSONBody
 from gridpact.apps.client import messages
 from gridpact.apps.client.messages import Challenge, MemberState, SignedRequest
 from gridpact.apps.web.api.problems import RESPONSES, describe_rejection
-from gridpact.apps.web.data.ledger import LedgerSource
 from gridpact.apps.web.passkeys.challenges import Challenges
-from gridpact.apps.web.site import Part
+from gridpact.apps.web.request_context import WebRequest
+from gridpact.apps.web.site import Part, Site
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Role, Side, SlotContracts, SlotOrders
 from gridpact.core.units import SECONDS_PER_DAY
@@ -45,54 +45,52 @@ _SLOT = re.compile(r"\d{10}")
 
 
 async def read_signed(
-    challenges: Challenges,
-    read_ledger: Callable[[], AbstractContextManager[StoreView]],
-    path: str,
-    request: SignedRequest,
-    build: Callable[[StoreView, str], Result],
+    request: WebRequest, path: str, data: SignedRequest, build: Callable[[StoreView, str], Result]
 ) -> Result:
     """Authenticate a request, and build its response from the same state."""
-    if not challenges.take(bytes.fromhex(request.challenge), 0, int(time.monotonic())):
+    site: Site = request.app.state.site
+    if not _get_challenges(request).take(bytes.fromhex(data.challenge), 0, int(time.monotonic())):
         raise PermissionDeniedException("the challenge is used or has expired; fetch a new one")
 
     def respond() -> Result:
-        with read_ledger() as view:
-            _authenticate(view, path, request)
-            return build(view, request.member)
+        with site.folder.read_ledger() as view:
+            _authenticate(view, path, data)
+            return build(view, data.member)
 
     return await sync_to_thread(respond)
 
 
-def build_challenge_route(challenges: Challenges) -> HTTPRouteHandler:
-    """Create the route that issues challenges."""
-
-    @post(messages.CHALLENGE_PATH, status_code=200, include_in_schema=True)
-    async def challenge() -> Challenge:
-        """Fetch a challenge for one signed request."""
-        return Challenge(challenges.new(0, int(time.monotonic())).hex())
-
-    return challenge
+@post(messages.CHALLENGE_PATH, status_code=200, include_in_schema=True)
+async def challenge(request: WebRequest) -> Challenge:
+    """Fetch a challenge for one signed request."""
+    return Challenge(_get_challenges(request).new(0, int(time.monotonic())).hex())
 
 
-def member_api(source: LedgerSource) -> Part:
-    """Create the routes for members' agents and scripts."""
-    challenges = Challenges()
+@post(messages.ACCOUNT_PATH, status_code=200, include_in_schema=True, responses=SIGNED_RESPONSES)
+async def account(request: WebRequest, data: JSONBody[SignedRequest]) -> messages.Account:
+    """Read your own balance, standing instructions, orders and trades."""
+    return await read_signed(request, messages.ACCOUNT_PATH, data, _build_account)
 
-    @post(
-        messages.ACCOUNT_PATH, status_code=200, include_in_schema=True, responses=SIGNED_RESPONSES
-    )
-    async def account(data: JSONBody[SignedRequest]) -> messages.Account:
-        """Read your own balance, standing instructions, orders and trades."""
-        return await read_signed(
-            challenges, source.read, messages.ACCOUNT_PATH, data, _build_account
-        )
 
-    @post(messages.STATE_PATH, status_code=200, include_in_schema=True, responses=SIGNED_RESPONSES)
-    async def state(data: JSONBody[SignedRequest]) -> MemberState:
-        """Read the public ledger entries and your own, as an agent needs them."""
-        return await read_signed(challenges, source.read, messages.STATE_PATH, data, _build_state)
+@post(messages.STATE_PATH, status_code=200, include_in_schema=True, responses=SIGNED_RESPONSES)
+async def state(request: WebRequest, data: JSONBody[SignedRequest]) -> MemberState:
+    """Read the public ledger entries and your own, as an agent needs them."""
+    return await read_signed(request, messages.STATE_PATH, data, _build_state)
 
-    return Part([build_challenge_route(challenges), account, state])
+
+def build_signed_part(*handlers: HTTPRouteHandler) -> Part:
+    """Return routes that call `read_signed`, with the route that issues their challenges."""
+    return Part([challenge, *handlers], state={"api_challenges": Challenges()})
+
+
+def member_api() -> Part:
+    """Return the routes for members' agents and scripts."""
+    return build_signed_part(account, state)
+
+
+def _get_challenges(request: WebRequest) -> Challenges:
+    challenges: Challenges = request.app.state.api_challenges
+    return challenges
 
 
 def _authenticate(view: LedgerView, path: str, request: SignedRequest) -> None:

@@ -19,7 +19,7 @@ def build_api_parts(folder: MarketFolder) -> list[Part]:
     parts = [API_PAGES, HOUSEHOLD_API]
     if (node := folder.node) is not None:
         ledger = ledger_api(node.describe, lambda: node.engine, partial(redact, folder))
-        parts += [ledger, member_api(node)]
+        parts += [ledger, member_api()]
     elif (simulation := folder.simulation) is not None:
         parts.append(ledger_api(simulation.describe, lambda: simulation.market.engine))
     elif (community := folder.community) is not None:

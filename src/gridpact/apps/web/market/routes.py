@@ -18,29 +18,31 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
 
 
+@get("/", sync_to_thread=True)
+def show_market(request: WebRequest, block: FromQuery[int] = 0) -> Response[Any]:
+    """Show the market now, or its last day."""
+    if block:
+        return Redirect(f"/network/blocks/{block}", status_code=301)
+    reader: MarketReader = request.app.state.market_reader
+    context = get_context(request)
+    state = reader.read(context.now)
+    page, band = compose_page(state, context), describe_band(state, context)
+    return render(request, "market/index.html", state=state, page=page, band=band)
+
+
+@get("/market/trades", sync_to_thread=True)
+def list_trades(request: WebRequest, slot: FromQuery[int] = 0) -> Response[Any]:
+    """List the day's traded slots, and in a demo the single trades of one of them."""
+    reader: MarketReader = request.app.state.market_reader
+    state = reader.read(get_context(request).now)
+    slots = {s.start_s: s for s in state.day.contracted if s.energy_wh} if state.day else {}
+    if slot and slot not in slots:
+        raise NotFoundException
+    trades = reader.read_trades(slots[slot]) if slot else state.trades
+    rows = list(reversed(slots.values()))
+    return render(request, "market/trades.html", day=state.day, slots=rows, trades=trades)
+
+
 def build_market_parts(folder: MarketFolder) -> list[Part]:
     """Return the routes of the market page, which share one reader."""
-    reader = MarketReader(folder)
-
-    @get("/", sync_to_thread=True)
-    def show_market(request: WebRequest, block: FromQuery[int] = 0) -> Response[Any]:
-        """Show the market now, or its last day."""
-        if block:
-            return Redirect(f"/network/blocks/{block}", status_code=301)
-        context = get_context(request)
-        state = reader.read(context.now)
-        page, band = compose_page(state, context), describe_band(state, context)
-        return render(request, "market/index.html", state=state, page=page, band=band)
-
-    @get("/market/trades", sync_to_thread=True)
-    def list_trades(request: WebRequest, slot: FromQuery[int] = 0) -> Response[Any]:
-        """List the day's traded slots, and in a demo the single trades of one of them."""
-        state = reader.read(get_context(request).now)
-        slots = {s.start_s: s for s in state.day.contracted if s.energy_wh} if state.day else {}
-        if slot and slot not in slots:
-            raise NotFoundException
-        trades = reader.read_trades(slots[slot]) if slot else state.trades
-        rows = list(reversed(slots.values()))
-        return render(request, "market/trades.html", day=state.day, slots=rows, trades=trades)
-
-    return [Part([show_market, list_trades])]
+    return [Part([show_market, list_trades], state={"market_reader": MarketReader(folder)})]

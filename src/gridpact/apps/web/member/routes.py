@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from functools import cache
+
 from litestar import Router
+from litestar.handlers import HTTPRouteHandler
 from litestar.types import ExceptionHandlersMap
 
 from gridpact.apps.web.folder import MarketFolder
@@ -64,5 +67,10 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers.append(overview.edit_supplier_prices)
     else:
         handlers += [daily_bills.show_daily_bills, daily_bills.send_proof]
+    return [Part([_build_router(tuple(handlers))])]
+
+
+@cache
+def _build_router(handlers: tuple[HTTPRouteHandler, ...]) -> Router:
     errors: ExceptionHandlersMap = {NoMemberError: explain_missing_member}
-    return [Part([Router("/", route_handlers=handlers, exception_handlers=errors)])]
+    return Router("/", route_handlers=handlers, exception_handlers=errors)

@@ -6,7 +6,6 @@ from datetime import date, timedelta
 from typing import Any
 
 from litestar import Response, get
-from litestar.handlers import HTTPRouteHandler
 from litestar.params import FromQuery
 
 from gridpact.apps.web.office.members.listing import list_tabs
@@ -24,55 +23,51 @@ _MEMBER_ROWS = 7
 _URGENCY = {"bad": 0, "ok": 1, "wait": 2}
 
 
-def build_overview_route(board: TaskBoard) -> HTTPRouteHandler:
-    """Create the route of the overview."""
-
-    @get("/", sync_to_thread=True)
-    def show_overview(request: WebRequest, month: FromQuery[str] = "") -> Response[Any]:
-        """Show the overview for a month, by default the last one that has ended."""
-        context = get_context(request)
-        snapshot, today, history = context.community.read(), context.today, context.folder.history
-        months = _list_months(history.find_span(), today)
-        ended = [first for first in months if first < today.replace(day=1)]
-        chosen = [first for first in months if f"{first:%Y-%m}" == month]
-        first = (chosen or ended or months)[0]
-        previous, last = shift_month(first, -1), shift_month(first, 1) - timedelta(1)
-        totals = sum_by_month(history.sum_days(previous, last))
-        finances = get_finances(request)
-        # The days that a demo has yet to enter would be listed as gaps.
-        is_ready = not context.site.is_preparing()
-        sections = list(board.list_tasks(context.site.now_s()).values()) if is_ready else []
-        shown_months = (first, last + timedelta(1)) if last < today else (previous, first)
-        member_rows = list_rows(context, first, last)
-        money = snapshot.money
-        savings = money.sum_savings(first, last) or money.estimate_savings(
-            history.sum_members, first, last
-        )
-        return render(
-            request,
-            "office/overview.html",
-            months=months,
-            month=first,
-            previous_month=previous,
-            totals=totals.get(first, Totals()),
-            previous=totals.get(previous, Totals()),
-            saving=sum(savings.values(), Saving()),
-            saver_count=len(savings),
-            member_count=len(snapshot.members),
-            member_rows=member_rows[:_MEMBER_ROWS],
-            member_tabs=list_tabs(member_rows, {"month": f"{first:%Y-%m}"}),
-            debts=[amount.due.cents for amount in finances.open_amounts if amount.due.cents > 0],
-            tasks=sorted(
-                (task for tasks in sections for task in tasks), key=lambda task: _URGENCY[task.tone]
-            ),
-            calendars=[build_month(snapshot, day, today) for day in shown_months],
-            money_plot=plot_money(
-                list_months(finances, today), context.translator, context.site.currency
-            ),
-            bank_account=summarize_bank_account(finances, first),
-        )
-
-    return show_overview
+@get("/", sync_to_thread=True)
+def show_overview(request: WebRequest, month: FromQuery[str] = "") -> Response[Any]:
+    """Show the overview for a month, by default the last one that has ended."""
+    context = get_context(request)
+    board: TaskBoard = request.app.state.task_board
+    snapshot, today, history = context.community.read(), context.today, context.folder.history
+    months = _list_months(history.find_span(), today)
+    ended = [first for first in months if first < today.replace(day=1)]
+    chosen = [first for first in months if f"{first:%Y-%m}" == month]
+    first = (chosen or ended or months)[0]
+    previous, last = shift_month(first, -1), shift_month(first, 1) - timedelta(1)
+    totals = sum_by_month(history.sum_days(previous, last))
+    finances = get_finances(request)
+    # The days that a demo has yet to enter would be listed as gaps.
+    is_ready = not context.site.is_preparing()
+    sections = list(board.list_tasks(context.site.now_s()).values()) if is_ready else []
+    shown_months = (first, last + timedelta(1)) if last < today else (previous, first)
+    member_rows = list_rows(context, first, last)
+    money = snapshot.money
+    savings = money.sum_savings(first, last) or money.estimate_savings(
+        history.sum_members, first, last
+    )
+    return render(
+        request,
+        "office/overview.html",
+        months=months,
+        month=first,
+        previous_month=previous,
+        totals=totals.get(first, Totals()),
+        previous=totals.get(previous, Totals()),
+        saving=sum(savings.values(), Saving()),
+        saver_count=len(savings),
+        member_count=len(snapshot.members),
+        member_rows=member_rows[:_MEMBER_ROWS],
+        member_tabs=list_tabs(member_rows, {"month": f"{first:%Y-%m}"}),
+        debts=[amount.due.cents for amount in finances.open_amounts if amount.due.cents > 0],
+        tasks=sorted(
+            (task for tasks in sections for task in tasks), key=lambda task: _URGENCY[task.tone]
+        ),
+        calendars=[build_month(snapshot, day, today) for day in shown_months],
+        money_plot=plot_money(
+            list_months(finances, today), context.translator, context.site.currency
+        ),
+        bank_account=summarize_bank_account(finances, first),
+    )
 
 
 def _list_months(span: tuple[date, date] | None, today: date) -> list[date]:

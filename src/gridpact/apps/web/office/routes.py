@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Any
 
 from litestar import Router, get
 from litestar.connection import ASGIConnection
 from litestar.exceptions.http_exceptions import RequestEntityTooLarge
 from litestar.response import Redirect
+from litestar.types import ControllerRouterHandler
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.errors import explain_rejection
@@ -16,7 +18,7 @@ from gridpact.apps.web.office.billing import routes as billing
 from gridpact.apps.web.office.contracts import routes as contracts
 from gridpact.apps.web.office.history import show_history
 from gridpact.apps.web.office.members import routes as members
-from gridpact.apps.web.office.overview import build_overview_route
+from gridpact.apps.web.office.overview import show_overview
 from gridpact.apps.web.office.payments import routes as payments
 from gridpact.apps.web.office.progress import show_job
 from gridpact.apps.web.office.readings import routes as readings
@@ -37,15 +39,21 @@ def build_office_parts(folder: MarketFolder, board: TaskBoard) -> list[Part]:
     if folder.community is None:
         return [Part([redirect_to_network])]
     parts = [section.build_part(folder.community) for section in _SECTIONS]
-    handlers = [handler for part in parts for handler in part.handlers]
-    router = Router(
+    handlers = tuple(handler for part in parts for handler in part.handlers)
+    router = _build_router(handlers, is_demo=folder.is_demo)
+    pages = Part([router, show_history], state={"task_board": board})
+    return [pages, *(Part([], part.running) for part in parts)]
+
+
+@cache
+def _build_router(handlers: tuple[ControllerRouterHandler, ...], *, is_demo: bool) -> Router:
+    return Router(
         "/office",
-        route_handlers=[build_overview_route(board), show_job, *handlers],
-        guards=[*_GUARDS, _limit_guest_uploads] if folder.is_demo else _GUARDS,
+        route_handlers=[show_overview, show_job, *handlers],
+        guards=[*_GUARDS, _limit_guest_uploads] if is_demo else _GUARDS,
         # InputError is listed explicitly to override the application's handler for it.
         exception_handlers={GridpactError: explain_rejection, InputError: explain_rejection},
     )
-    return [Part([router, show_history]), *(Part([], part.running) for part in parts)]
 
 
 def _limit_guest_uploads(connection: ASGIConnection[Any, Any, Any, Any], _: object) -> None:

@@ -4,12 +4,11 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 import pytest
-from litestar.testing import TestClient
+from tests.support.site_client import connect
 from tests.unit.apps.web.history.conftest import DAYS, ZONE
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.api.household import PATH
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.data.expected_prices import ExpectedPrices
 from gridpact.apps.web.data.forecast import ForecastHour, find_best_hours, forecast
 from gridpact.apps.web.sites import open_site
@@ -79,7 +78,7 @@ def served(office):
     """A client without a session, the accounts, Ada's account and her token."""
     site = replace(open_site(office.folder), now_s=lambda: int(NOW.timestamp()))
     account = site.accounts.guest("ada", Role.MEMBER, "m1")
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         yield client, site.accounts, account, site.accounts.create_token(account, 5)
     site.accounts.close()
 

@@ -2,11 +2,10 @@
 
 import numpy as np
 import pytest
-from litestar.testing import TestClient
 from tests.support.community_folder import join as register
 from tests.support.community_folder import take, with_sender
+from tests.support.site_client import connect
 
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
 from gridpact.community.creation import create
 from gridpact.community.office import Office
@@ -70,7 +69,7 @@ def import_day(office, day, first_kwh=2):
 
 def read_home(office):
     site = open_site(office.folder)
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         text = client.get("/").text
     site.accounts.close()
     return text.replace("\N{NO-BREAK SPACE}", " ")

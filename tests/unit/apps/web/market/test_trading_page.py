@@ -7,12 +7,11 @@ from contextlib import contextmanager
 from datetime import datetime
 
 import pytest
-from litestar.testing import TestClient
 from tests.support import trading_community as small
+from tests.support.site_client import connect
 from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import run, scenario_in, with_feeder
 
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.demo.scenario_site import live_site
 from gridpact.apps.web.market import reader
 from gridpact.apps.web.market.auction import read_auction
@@ -31,7 +30,7 @@ CLEARED_S = int(datetime(2026, 6, 30, 8, 15, tzinfo=ZONE).timestamp())
 
 @contextmanager
 def visit(site):
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         client.headers["accept-language"] = "en"
         yield client
     site.accounts.close()

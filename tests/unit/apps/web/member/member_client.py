@@ -13,9 +13,9 @@ import lxml.html
 from httpx import Response
 from litestar.testing import TestClient
 from tests.support.community_folder import KEY, TODAY, unlock
+from tests.support.site_client import connect
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
 
 
@@ -27,7 +27,7 @@ def browse(
     site = open_site(folder, unlock(folder / KEY) if can_write else None, is_demo=is_demo)
     noon = datetime.combine(today, time(12), ZoneInfo("Europe/Vienna"))
     site = replace(site, now_s=lambda: int(noon.timestamp()))
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         client.headers["accept-language"] = "en"
         switch_member(client, member)
         yield client

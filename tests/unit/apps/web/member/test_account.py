@@ -9,14 +9,13 @@ from email import message_from_bytes, policy
 from threading import Thread
 
 import pytest
-from litestar.testing import TestClient
 from tests.support.community_folder import SUN, set_email
 from tests.support.mail_server import USER, MailServer
+from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import PASSWORD, join, sign_in
 from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.web.accounts import FILE, RESET_S, Role
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
 from gridpact.community.office import SETTINGS
 
@@ -49,7 +48,7 @@ def client(folder, tmp_path, mail, clock):
     join(site.accounts, "ada", Role.MEMBER, "m1")
     join(site.accounts, "sun", Role.MEMBER, "m2")
     mail.taken.clear()
-    with TestClient(make_app(site, ["testserver.local"], ADDRESS)) as client:
+    with connect(site, address=ADDRESS) as client:
         client.headers["accept-language"] = "en"
         yield client
     site.accounts.close()

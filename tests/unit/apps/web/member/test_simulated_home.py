@@ -5,14 +5,13 @@ from __future__ import annotations
 import re
 
 import pytest
-from litestar.testing import TestClient
+from tests.support.site_client import connect
 from tests.unit.apps.web.member.member_client import read_form
 from tests.unit.apps.web.office_client import words_of
 from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import scenario_in
 
 from gridpact.apps.api.verification import verify_bill
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.demo.scenario_site import live_site
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.simulation.live import LiveMarket
@@ -33,7 +32,7 @@ def guest(tmp_path_factory, clocks):
 
     folder = tmp_path_factory.mktemp("simulated")
     site = live_site(folder, scenario_in(folder), clock_at)
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         client.headers["accept-language"] = "en"
         while client.get("/").status_code == 503 or not clocks:
             pass

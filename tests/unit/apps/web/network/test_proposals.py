@@ -6,12 +6,11 @@ from html import unescape
 from urllib.parse import urlsplit
 
 import pytest
-from litestar.testing import TestClient
 from tests.support.consortium import found_consortium, key_of
+from tests.support.site_client import connect
 from tests.support.trading_community import admit, day, run
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.sites import open_site
 from gridpact.community.office import KEY
@@ -57,7 +56,7 @@ def test_a_fellow_votes_from_its_own_folder(folder):
     shutil.copytree(folder / "ledger", home / "ledger")
     assert "network_fee=5" in run("community", "terms", home)
     site = open_site(home)
-    with TestClient(make_app(site, ["testserver.local"])) as client:
+    with connect(site) as client:
         page = client.post(urlsplit(link).path, data={"password": "a long enough password"})
         assert (page.url.path, site.name) == ("/network", "validator-2")
         assert len(TaskBoard(site.folder).list_tasks(0)["/network"]) == 1
