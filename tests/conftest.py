@@ -59,7 +59,7 @@ def pytest_collection() -> Generator[None, object, object]:
         return (yield)
     finally:
         gc.freeze()
-        gc.set_threshold(50_000, 20, 50)  # as `gridpact.apps.cli.main` does for every command
+        gc.set_threshold(50_000, 20, 50)  # as `tune_process` does for every command
         gc.enable()
 
 

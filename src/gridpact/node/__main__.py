@@ -1,7 +1,6 @@
 """Entry point of a validator process: `python -m gridpact.node FOLDER`."""
 
 import asyncio
-import gc
 import os
 import signal
 import sys
@@ -10,8 +9,7 @@ from collections.abc import Coroutine
 from pathlib import Path
 
 from gridpact.core.errors import GridpactError
-from gridpact.node.devnet import CHILD, serve_home
-from gridpact.node.runtime.logs import log_as_json
+from gridpact.core.startup import tune_process
 
 
 def end_with_parent() -> None:
@@ -22,8 +20,11 @@ def end_with_parent() -> None:
 
 def run_process(validator: Coroutine[None, None, None]) -> None:
     """Run a validator as this process, and exit with a message if it fails."""
+    tune_process()
+    from gridpact.node.devnet import CHILD
+    from gridpact.node.runtime.logs import log_as_json
+
     log_as_json()
-    gc.set_threshold(50_000, 20, 50)  # as in the commands: blocks allocate much, but few cycles
     if CHILD in sys.argv:
         threading.Thread(target=end_with_parent, daemon=True).start()
     try:
@@ -34,4 +35,7 @@ def run_process(validator: Coroutine[None, None, None]) -> None:
 
 
 if __name__ == "__main__":
+    tune_process()
+    from gridpact.node.devnet import serve_home
+
     run_process(serve_home(Path(sys.argv[1])))

@@ -14,6 +14,7 @@ import sys
 import typer
 
 from gridpact.apps.cli.layout import LazyGroup
+from gridpact.core.startup import tune_process
 
 __all__ = ["app", "main"]
 
@@ -60,7 +61,8 @@ def _interrupt(*_: object) -> None:
 def main() -> None:
     """Run the CLI; expected errors print a message and exit, while bugs keep their traceback."""
     signal.signal(signal.SIGTERM, _interrupt)
-    gc.set_threshold(50_000, 20, 50)  # ledgers allocate many objects but few cycles
+    if sys.argv[1:] != ["--version"]:  # which needs no logging
+        tune_process()
     atexit.register(gc.freeze)  # skips the final collections, which would visit every object
     try:
         app()

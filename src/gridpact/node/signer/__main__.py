@@ -2,7 +2,10 @@
 
 import sys
 
-from gridpact.node.signer.process import main
+from gridpact.core.startup import tune_process
 
 if __name__ == "__main__":
+    tune_process()
+    from gridpact.node.signer.process import main
+
     sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,21 @@
+"""Settings for a process that gridpact owns, as opposed to a program that imports it."""
+
+from __future__ import annotations
+
+import gc
+import sys
+from importlib import import_module
+
+
+def tune_process() -> None:
+    """Shorten the start of a command, validator or signer. Call it before importing their code."""
+    gc.set_threshold(50_000, 20, 50)  # Imports and ledgers allocate many objects, but few cycles.
+    if "rich" in sys.modules:
+        return
+    # structlog imports rich for coloured tracebacks, which no log of ours has. That takes a
+    # quarter of a signer's start. An entry of None makes the import fail.
+    sys.modules["rich"] = None  # type: ignore[assignment]
+    try:
+        import_module("structlog")
+    finally:
+        del sys.modules["rich"]
