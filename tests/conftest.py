@@ -82,25 +82,25 @@ def _log_as_at_first() -> Iterator[None]:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def _cheap_password_hashes() -> Iterator[None]:
-    """Hash passwords with Argon2id at its lowest cost, which saves 0.1 s for each sign-in."""
+def _cheap_argon2() -> Iterator[None]:
+    """Use Argon2id at its lowest cost, which saves 0.1 s for a password and a second for a key."""
     from nacl.pwhash import argon2id
 
+    from gridpact.node.signer import keyfile
+
     cheap = partial(argon2id.str, opslimit=argon2id.OPSLIMIT_MIN, memlimit=argon2id.MEMLIMIT_MIN)
+    effort = keyfile.Effort(argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(argon2id, "str", cheap)
+        patch.setattr(keyfile, "Effort", lambda: effort)
         yield
 
 
 @pytest.fixture
 def quick_keys(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A passphrase that nobody asks for, and keys that it opens at once."""
-    from nacl.pwhash import argon2id
+    """A passphrase that nobody asks for."""
+    from gridpact.node.signer.keyfile import PASSPHRASE
 
-    from gridpact.node.signer.keyfile import PASSPHRASE, Effort
-
-    quick = Effort(argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN)
-    monkeypatch.setattr("gridpact.node.signer.keyfile.Effort", lambda: quick)
     monkeypatch.setenv(PASSPHRASE, "a long secret sentence")
 
 

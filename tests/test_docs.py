@@ -13,7 +13,6 @@ from pathlib import Path
 from textwrap import dedent
 
 import pytest
-from nacl.pwhash import argon2id
 from tests.support.community_folder import TODAY, day_file, new_office
 from tests.support.ledger_harness import genesis_with
 from tests.unit.apps.cli.small_run import call, write_scenario
@@ -27,7 +26,7 @@ from gridpact.ledger.rules.keys import ballot_key
 from gridpact.ledger.rules.transactions import Ballot
 from gridpact.node import EmbeddedEngine, LedgerStore, SimulatedKeys
 from gridpact.node.rpc import LocalApi, NodeStatus, door_path
-from gridpact.node.signer.keyfile import PASSPHRASE, Effort
+from gridpact.node.signer.keyfile import PASSPHRASE
 
 ROOT = Path(__file__).resolve().parent.parent
 SEED = 20160609
@@ -182,8 +181,6 @@ def test_a_master_chain_of_ones_own(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv(PASSPHRASE, "secret")
     monkeypatch.setattr("getpass.getpass", lambda: "secret")
-    quick = Effort(argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN)
-    monkeypatch.setattr("gridpact.node.signer.keyfile.Effort", lambda: quick)
     making, founding, moving = examples(
         "how-to/child-chains.md", "## Three communities on four computers"
     )

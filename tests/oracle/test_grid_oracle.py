@@ -11,13 +11,14 @@ from __future__ import annotations
 import sys
 import warnings
 from copy import deepcopy
+from functools import cache
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
 import numpy as np
 import pytest
-from tests.support.searches import cases
+from tests.support.searches import cases, search, sized
 from tests.unit.energy.grid.small_grids import power_flow
 
 from gridpact.core.errors import InputError
@@ -38,19 +39,19 @@ VOLTAGE_PU = 1e-9
 """Voltage tolerance; the project promises 1e-6, and the largest observed error is 6.3e-11."""
 NAMES = (
     "create_kerber_landnetz_freileitung_1",
-    "create_kerber_landnetz_kabel_1",
     "create_cigre_network_lv",
     "create_cigre_network_mv",
-    "create_synthetic_voltage_control_lv_network",
-    "create_dickert_lv_network",
     "simple_four_bus_system",
-    "panda_four_load_branch",
-    "four_loads_with_branches_out",
     "ieee_european_lv_asymmetric",
     "case33bw",
 )
 """pandapower networks without PV buses, that is, without voltage-controlling generators."""
 MORE_NAMES = (
+    "four_loads_with_branches_out",
+    "panda_four_load_branch",
+    "create_dickert_lv_network",
+    "create_synthetic_voltage_control_lv_network",
+    "create_kerber_landnetz_kabel_1",
     "create_kerber_landnetz_freileitung_2",
     "create_kerber_landnetz_kabel_2",
     "create_kerber_dorfnetz",
@@ -59,6 +60,16 @@ MORE_NAMES = (
     "mv_oberrhein",
     "lv_schutterwald",
 )
+
+
+@cache
+def _build_once(build: Any) -> Any:
+    return build()
+
+
+def build_network(build: Any) -> Any:
+    """Return a network of pandapower, which is much quicker to copy than to build."""
+    return deepcopy(_build_once(build))
 
 
 def solve(net: Any) -> None:
@@ -110,7 +121,7 @@ def test_networks_of_pandapower(name: str, tmp_path: Path) -> None:
 
 def test_voltage_dependent_loads(tmp_path: Path) -> None:
     """ZIP loads have different shares for active and for reactive power."""
-    net = networks.mv_oberrhein()
+    net = build_network(networks.mv_oberrhein)
     shares = {"const_z_p": 30.0, "const_i_p": 50.0, "const_z_q": 100.0, "const_i_q": 0.0}
     for name, percent in shares.items():
         net.load.loc[::2, f"{name}_percent"] = percent
@@ -124,7 +135,7 @@ def test_voltage_dependent_loads(tmp_path: Path) -> None:
 
 def substation(**tap: Any) -> Any:
     """Build a loaded transformer with the given tap changer settings."""
-    net = pandapower.create_empty_network()
+    net = build_network(pandapower.create_empty_network)
     high, low = pandapower.create_bus(net, 20), pandapower.create_bus(net, 0.4)
     pandapower.create_ext_grid(net, high)
     pandapower.create_transformer_from_parameters(
@@ -189,10 +200,11 @@ def test_unequal_leakage_error_is_within_the_reported_bound(tmp_path: Path) -> N
     assert 5e-5 < np.abs(flow.vm_pu[0] - net.res_bus.vm_pu.to_numpy()).max() < 9e-5
 
 
+@search
 def test_every_switch_of_a_real_grid_opened_in_turn(tmp_path: Path) -> None:
     """Toggle switches of mv_oberrhein one at a time, comparing energisation and all voltages."""
-    net = networks.mv_oberrhein()
-    for switch in net.switch.index[::23]:
+    net = build_network(networks.mv_oberrhein)
+    for switch in net.switch.index[:: sized(69, 23)]:
         net.switch.loc[switch, "closed"] = not net.switch.loc[switch, "closed"]
         pandapower.to_json(net, str(tmp_path / "net.json"))
         network = load_network("pandapower:net.json", tmp_path)
@@ -230,7 +242,7 @@ def test_grids_of_the_simbench_package(monkeypatch: pytest.MonkeyPatch) -> None:
 
     They return a pandapower network whose transformers, like simbench's, have no tap changer type.
     """
-    net = networks.mv_oberrhein()
+    net = build_network(networks.mv_oberrhein)
     net.trafo["tap_changer_type"] = None
     package = ModuleType("simbench")
     package.collect_all_simbench_codes = lambda: ["1-MV-somewhere--0-sw"]

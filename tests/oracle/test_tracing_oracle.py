@@ -12,6 +12,7 @@ from typing import Any
 
 import numpy as np
 import pytest
+from tests.support.searches import cases
 from tests.unit.energy.carbon.flows import solve_dense
 
 from gridpact.core.model.carbon import SolvedFlow
@@ -92,7 +93,7 @@ def assert_traced(flow: SolvedFlow, t_per_mwh: np.ndarray, losses_mw: float | No
     assert allocate(result, 1.0).residual_ug == 0
 
 
-@pytest.mark.parametrize("name", LOSSES_MW)
+@cases("name", ["case9", "case118"], ["case14", "case30"])
 def test_published_cases(name: str, tmp_path: Path) -> None:
     net = getattr(networks, name)()
     solve(net)
@@ -100,7 +101,7 @@ def test_published_cases(name: str, tmp_path: Path) -> None:
     assert_traced(traceable.flow, traceable.low_t_per_mwh, LOSSES_MW[name])
 
 
-@pytest.mark.parametrize("pv_mw", [(0.0, 0.0), (1.5, 1.0), (4.0, 3.0)])
+@cases("pv_mw", [(1.5, 1.0), (4.0, 3.0)], [(0.0, 0.0)])
 def test_radial_feeder_with_pv(pv_mw: tuple[float, float], tmp_path: Path) -> None:
     """With 1.5 and 1.0 MW of PV some flows reverse; with 4 and 3 MW the feeder exports."""
     net = networks.case33bw()

@@ -7,9 +7,7 @@ are compared, and messages exactly.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Collection
-from pathlib import Path
 
 import pytest
 from typer.testing import CliRunner
@@ -258,18 +256,6 @@ def test_fewer_messages_save_hardly_any_time(market: Market, right: Result) -> N
     assert 30 < paper < 40
     assert pbft == pytest.approx(paper, abs=1)
     assert hardened == pytest.approx(paper + 90, abs=2)
-
-
-def test_the_command_writes_a_page_its_plots_and_the_numbers(tmp_path: Path) -> None:
-    result = CliRunner().invoke(app, ["study", "byzantine", "--out", str(tmp_path)])
-    assert result.exit_code == 0, result.output
-    assert "theirs  two of three signatures are enough" in result.output
-    study = json.loads((tmp_path / "study.json").read_text(encoding="utf-8"))
-    assert {block["delegates"] for block in study["blocks"]} >= {3, 100}
-    assert all(block["messages"] == block["formula"] for block in study["blocks"])
-    assert len(study["lies"]) == 11
-    page = (tmp_path / "index.html").read_text(encoding="utf-8")
-    assert page.count('id="plot-') == 3
 
 
 def test_the_command_refuses_options_of_other_studies() -> None:

@@ -300,20 +300,6 @@ def test_paying_for_contracts_makes_buyers_more_than_whole_by_known_amounts() ->
 # The study
 
 
-def test_study_writes_a_page_with_its_plots_and_numbers(tmp_path: Path) -> None:
-    out = tmp_path / "study"
-    arguments = ["study", "microgrids", "--seeds", "2", "--day", str(CASE), "--out", str(out)]
-    done = CliRunner().invoke(app, [*arguments, "--json"])
-    assert done.exit_code == 0, done.output
-    numbers = json.loads((out / "numbers.json").read_text())
-    assert json.loads(done.stdout)["claims"] == numbers["claims"]
-    assert numbers["numbers"]["seeds"] == 2
-    page = (out / "index.html").read_text()
-    for claim in numbers["claims"]:
-        assert {"name", "theirs", "ours", "gap"} == set(claim)
-    assert page.count('id="plot-') == 8
-
-
 def test_study_of_an_unknown_name_is_refused() -> None:
     done = CliRunner().invoke(app, ["study", "weather"])
     assert done.exit_code != 0

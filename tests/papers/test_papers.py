@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections import Counter
 from pathlib import Path
 
 import pytest
+from tests.support.searches import search, sized
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.lab.studies.chains import study as chains
-from gridpact.lab.studies.community.study import run_study as community
+from gridpact.lab.studies.community import study as community
 from gridpact.lab.studies.consensus import study as consensus
-from gridpact.lab.studies.delegates.study import run_study as delegates
-from gridpact.lab.studies.microgrids.study import run_study as microgrids
 from gridpact.lab.studies.page import Claim, Study
 from gridpact.lab.studies.papers.claims import (
     Control,
@@ -95,20 +95,64 @@ def test_the_command_rejects_the_seeds_option() -> None:
     assert call("study", "papers", "--seeds", 3).code == 2
 
 
-def test_all_claims_are_answered_as_documented(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Uses fewer samples than the command, which changes the numbers but none of the verdicts."""
-    monkeypatch.setattr(consensus, "SWEEP_MS", (1,))
-    monkeypatch.setattr(consensus, "WANTED", (1.0,))
-    monkeypatch.setattr(chains, "COMMUNITIES", (1, 16))
-    fewer = {
-        "community": lambda: community(seeds=1),
-        "consensus": lambda: consensus.run_study(seeds=2),
-        "delegates": lambda: delegates(seeds=20),
-        "microgrids": lambda: microgrids(seeds=3),
-    }
-    study = study_of({name: (fewer.get(name) or run)() for name, run in STUDIES.items()})
+@pytest.fixture(scope="module")
+def studies() -> dict[str, Study]:
+    """Run each study with fewer samples, which changes the numbers but none of the verdicts."""
+    fewer = {"community": 1, "consensus": 2, "delegates": 20, "microgrids": 3}
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(consensus, "SWEEP_MS", (1,))
+        patch.setattr(consensus, "WANTED", (1.0,))
+        patch.setattr(chains, "COMMUNITIES", (1, 16))
+        patch.setattr(community, "SHARES", sized((10, 30, 50, 70, 90), community.SHARES))
+        patch.setattr(community, "GATES", sized(2, community.GATES))
+        return {
+            name: run(seeds=fewer[name]) if name in fewer else run()
+            for name, run in STUDIES.items()
+        }
+
+
+@pytest.fixture
+def report(studies, tmp_path, monkeypatch):
+    """Return a function that passes a finished study through the command, with its options."""
+
+    def run_command(name, *options):
+        module = f"gridpact.lab.studies.{name}.study"
+        monkeypatch.setattr(f"{module}.run_study", lambda **_: studies[name])
+        result = call("study", name, "--out", tmp_path, *options)
+        assert result.code == 0, result.err
+        numbers = json.loads(next(tmp_path.glob("*.json")).read_bytes())
+        return result, numbers, (tmp_path / "index.html").read_text("utf-8").count('id="plot-')
+
+    return run_command
+
+
+def test_the_report_on_weighted_raft(report):
+    result, study, plots = report("consensus", "--seeds", 2)
+    assert "theirs  146 / 24 / 30" in result.out
+    assert (len(study["claims"]) > 20, plots) == (True, 11)
+    printed = {"146 / 24 / 30", "about equal", "about 9 %"}
+    assert {claim["theirs"] for claim in study["claims"]} == {*printed, "not given"}
+    assert [lie["harm"] for lie in study["lies"]].count(False) == 3
+
+
+def test_the_report_on_sdbft(report):
+    result, study, plots = report("byzantine")
+    assert "theirs  two of three signatures are enough" in result.out
+    assert {block["delegates"] for block in study["blocks"]} >= {3, 100}
+    assert all(block["messages"] == block["formula"] for block in study["blocks"])
+    assert (len(study["lies"]), plots) == (11, 3)
+
+
+def test_the_report_on_microgrids(report):
+    result, study, plots = report("microgrids", "--json")
+    assert result.json["claims"] == study["claims"]
+    assert (study["numbers"]["seeds"], plots) == (3, 8)
+    assert all(set(claim) == {"name", "theirs", "ours", "gap"} for claim in study["claims"])
+
+
+@search
+def test_all_claims_are_answered_as_documented(studies: dict[str, Study], tmp_path: Path) -> None:
+    study = study_of(studies)
     by_paper: dict[str, list[EvaluatedClaim]] = {key: [] for key in read_documented_counts()}
     for claim in study.numbers["claims"]:
         by_paper[claim.paper].append(claim)

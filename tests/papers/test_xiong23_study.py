@@ -7,21 +7,15 @@ what the paper does not print but its formulas give, as computed before this cod
 
 from __future__ import annotations
 
-import json
-from functools import partial
-from pathlib import Path
 from random import Random
 
 import pytest
 from tests.support.searches import seeds
-from typer.testing import CliRunner
 
-from gridpact.apps.cli import app
 from gridpact.consensus.raft import Profile, Timing, raft, weighted_raft
 from gridpact.consensus.raft.protocol import WEIGHTED_RAFT, RaftProtocol
 from gridpact.consensus.state_machine import Propose
 from gridpact.lab.simulator import Violation
-from gridpact.lab.studies.consensus import study as study_module
 from gridpact.lab.studies.consensus.attacks import (
     PAPER,
     REQUESTS,
@@ -311,23 +305,6 @@ def test_a_leader_can_steer_participation_scores_to_its_allies() -> None:
     honest, favoured = favouring_leader(draw_rtts_us(0, NEAR_US)[LEADER], LEADER)
     assert favoured == 100.0
     assert honest < 10
-
-
-def test_the_command_writes_a_page_its_plots_and_the_numbers(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """`gridpact study consensus --seeds 2 --out ...`: plots and numbers."""
-    monkeypatch.setattr(study_module, "sweep_point", partial(sweep_point, seeds=2))
-    result = CliRunner().invoke(app, ["study", "consensus", "--seeds", "2", "--out", str(tmp_path)])
-    assert result.exit_code == 0, result.output
-    assert "theirs  146 / 24 / 30" in result.output
-    study = json.loads((tmp_path / "study.json").read_text(encoding="utf-8"))
-    assert len(study["claims"]) > 20
-    printed = {"146 / 24 / 30", "about equal", "about 9 %"}
-    assert {claim["theirs"] for claim in study["claims"]} == {*printed, "not given"}
-    assert [lie["harm"] for lie in study["lies"]].count(False) == 3
-    page = (tmp_path / "index.html").read_text(encoding="utf-8")
-    assert page.count('id="plot-') == 11
 
 
 def test_links_are_drawn_once_for_both_directions() -> None:

@@ -16,7 +16,7 @@ from gridpact.community.periods.facts import BillingFacts
 from gridpact.community.periods.office_rows import OfficeRows
 
 
-@seeds(2, 12)
+@seeds(1, 12)
 @pytest.mark.parametrize("kind", KINDS)
 def test_invoiced_totals_follow_the_final_facts(kind, seed):
     run_sequence(seed, Counter(), kind)

@@ -29,13 +29,14 @@ def cometbft() -> None:
 
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
-    """Launch Debian's Chromium (`apt-get install chromium`) without background networking.
+    """Launch Debian's Chromium without background networking.
 
     While it runs, this thread has an event loop, so create ledgers first.
     """
-    program = shutil.which("chromium")
+    # The shell has the same engine, but draws no window and so needs less processor time.
+    program = shutil.which("chromium-headless-shell") or shutil.which("chromium")
     if program is None:
-        pytest.skip("chromium is missing; install it")
+        pytest.skip("Chromium is missing; install chromium-headless-shell")
     quiet = ["--disable-background-networking", "--disable-component-update", "--disable-sync"]
     with sync_playwright() as driver:
         chromium = driver.chromium.launch(executable_path=program, args=quiet, timeout=HANG_MS)

@@ -7,14 +7,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from tests.support.participation_day import DAYS, HOMES, expected_scores, scenario_in, took_part
+from tests.support.searches import cases
 
 from gridpact.node import audit_ledger
 from gridpact.simulation.runner.run import run_scenario
 
 
-@pytest.mark.parametrize("voting", ["fixed", "scores"])
+@cases("voting", ["scores"], ["fixed"])
 def test_a_run_credits_those_whom_the_leader_waited_for(tmp_path: Path, voting: str) -> None:
     scenario = scenario_in(tmp_path, f'participation_permille = 300\nvoting = "{voting}"')
     ledger = tmp_path / "run" / "ledger"

@@ -49,7 +49,7 @@ from gridpact.node.verification.audit import AuditReport
 
 pytestmark = search
 
-FLIPS = sized(96, 408)
+FLIPS = sized(48, 408)
 """Number of random single-bit flips in rows; each costs one audit."""
 BYTE_FLIPS, VALUE_FLIPS = sized((40, 60), (120, 160))
 GENESIS_FLIPS = 150

@@ -32,7 +32,7 @@ from gridpact.lab.simulator.mutants import BROKEN, BrokenTwin
 from gridpact.lab.simulator.network import NetworkPlan
 
 HARDENED = Profile.HARDENED
-SEEDS = sized(6, 40)
+SEEDS = sized(4, 40)
 REGRESSION_SEEDS = [
     ("raft", 115, "a KeyError on the reply with which a member left"),
     ("weighted-raft", 5, "the same"),
@@ -50,7 +50,7 @@ REGRESSION_SEEDS = [
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_safety_and_liveness_hold(protocol: str) -> None:
     is_like_pbft = protocol.endswith("dpos") or protocol == "improved-pbft"
-    seeds = 10 if is_like_pbft else SEEDS
+    seeds = sized(5, 10) if is_like_pbft else SEEDS
     outcomes = [run_plan(plan_of(protocol, HARDENED, seed)) for seed in range(seeds)]
     assert [(result.seed, result.rule, result.words) for result in outcomes if result.rule] == []
     # SDBFT waits for each block, and DPoS for the next proposer.

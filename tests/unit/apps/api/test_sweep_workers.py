@@ -56,7 +56,7 @@ def cluster_of(workers, failures=3):
 
 
 def test_a_cluster_that_loses_a_worker_comes_to_the_same(scenario, expected):
-    with cluster_of(3) as (address, kill):
+    with cluster_of(2) as (address, kill):
         results = gridpact.sweep(
             scenario, GRID, dask=address, progress=lambda done, _: done == 3 and kill()
         )

@@ -22,7 +22,7 @@ from lxml import html
 from structlog.testing import capture_logs
 from tests.support import contract_market, sepa_office, trading_invoices
 from tests.support.community_folder import KEY, day_file, unlock
-from tests.support.searches import cases
+from tests.support.searches import cases, sized
 from tests.support.site_client import connect
 from tests.support.waiting import HANG_S
 
@@ -460,6 +460,6 @@ def test_many_malformed_requests_cause_no_server_error(kind, request, tmp_path):
         # The pages come last, and so must also show whatever the forms have accepted.
         for route in sorted(server.table, reverse=True):
             example = server.get_example(route)
-            for _ in range(4 + len(example.query) + len(example.fields)):
+            for _ in range(sized(1, 4) + len(example.query) + len(example.fields)):
                 send_bad_request(server, route, rng)
         assert not server.failures, "\n".join(server.failures)

@@ -20,7 +20,6 @@ from gridpact.community.office import KEY, LEDGER, OFFICE, Office
 from gridpact.core.model import Party
 from gridpact.ledger.rules.keys import party_key
 from gridpact.node import audit_ledger
-from gridpact.node.signer import keyfile
 from gridpact.node.signer.keyfile import SigningKey, public_key, unlock
 
 
@@ -37,8 +36,6 @@ def code_in(text: str) -> str:
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Two members; the passphrase is `old`, and trying one costs little."""
-    cheap = keyfile.Effort(keyfile.argon2id.OPSLIMIT_MIN, keyfile.argon2id.MEMLIMIT_MIN)
-    monkeypatch.setattr(keyfile, "Effort", lambda: cheap)
     (tmp_path / "members.csv").write_text(TABLE, encoding="utf-8")
     made = run("init", tmp_path / "c", "--name", "Sonnfeld", answers="old\nold\n")
     (tmp_path / "code").write_text(code_in(made.output))

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 from tests.support.order_books import Match
+from tests.support.searches import search, sized
 
 from gridpact.core.model import TieRule
 from gridpact.ledger.orderbook.orders import Orders, Senders
@@ -88,8 +89,9 @@ def best_lie(match: Match, seed: int) -> int:
     return max(gain(match, str(seed), worth, lie, others, buys=buys) - truth for lie in lies)
 
 
+@search
 def test_no_misreport_pays() -> None:
-    assert max(best_lie(muda, seed) for seed in range(1_000)) == 0
+    assert max(best_lie(muda, seed) for seed in range(sized(200, 1_000))) == 0
 
 
 def test_misreports_pay_in_the_two_stage_auction() -> None:

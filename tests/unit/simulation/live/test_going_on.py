@@ -17,6 +17,7 @@ from pathlib import Path
 
 import pytest
 from structlog.testing import capture_logs
+from tests.support.searches import cases
 from tests.support.waiting import HANG_S
 from tests.unit.markets.microgrid.test_trading import cut
 from tests.unit.simulation.live.stepped_clock import Clocks, live
@@ -149,6 +150,7 @@ INTERRUPTIONS = {
     "microgrid": (lambda _: cut(microgrid_scenario(None), 10, 13), (5, 6, 16)),
 }
 """Scenarios, with the heights of blocks in the middle of a slot's or a day's steps."""
+SAMPLE = ("sealed", "day-ahead", "blocks")
 
 
 @pytest.mark.parametrize("name", INTERRUPTIONS)
@@ -161,7 +163,7 @@ def test_failures_between_blocks_change_no_result(tmp_path: Path, name: str) -> 
     assert root_after(tmp_path / "live") == expected
 
 
-@pytest.mark.parametrize("name", INTERRUPTIONS)
+@cases("name", SAMPLE, [name for name in INTERRUPTIONS if name not in SAMPLE])
 def test_a_ledger_of_an_earlier_release_resumes_and_loses_no_slot(
     tmp_path: Path, name: str
 ) -> None:
