@@ -7,7 +7,10 @@ from __future__ import annotations
 
 import hashlib
 import re
+from bisect import bisect_left, bisect_right
 from typing import TYPE_CHECKING
+
+import numpy as np
 
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.readings.import_log import hash_file
@@ -20,6 +23,8 @@ if TYPE_CHECKING:
     from datetime import date
     from pathlib import Path
 
+    from gridpact.community.member_types import Member
+    from gridpact.community.readings.series import Readings
     from gridpact.energy.metering.types import FileFormat
 
 COMMUNITY_IDS = "operator-community-ids.json"
@@ -35,7 +40,7 @@ def list_archived(folder: Path, points: Collection[str], days: Collection[date])
         for path in (folder / INBOX / IMPORTED).glob("message_*")
         if (match := _NAME.match(path.name))
         and match[3] in labels
-        and any(match[1] <= day <= match[2] for day in names)
+        and bisect_left(names, match[1]) < bisect_right(names, match[2])
     )
 
 
@@ -69,6 +74,22 @@ def describe_other_communities(folder: Path, formats: Sequence[FileFormat]) -> I
 def is_community_unclear(folder: Path, ids: Collection[str]) -> bool:
     """Tell whether a community's first messages have several ids, so that a person must choose."""
     return len(ids) > 1 and not read_list(folder / COMMUNITY_IDS, str)
+
+
+def list_whole_days(readings: Readings, members: Sequence[Member]) -> list[date]:
+    """Return the days on which the readings are complete for all metering points that take part."""
+    has_gaps = np.logical_or.reduceat(readings.unread, readings.firsts, axis=1).tolist()
+    gaps = dict(zip(readings.points, has_gaps, strict=True))
+    holdings = [holding for member in members for holding in member.holdings]
+    return [
+        day
+        for index, day in enumerate(readings.days)
+        if all(
+            holding.point in gaps and not gaps[holding.point][index]
+            for holding in holdings
+            if holding.first_day <= day <= holding.last_day
+        )
+    ]
 
 
 def _label_point(point: str) -> str:

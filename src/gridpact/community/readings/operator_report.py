@@ -103,7 +103,8 @@ def differences(readings: Readings, rules: SharingRules, zone: tzinfo) -> Iterat
     taken, allocated, fed_in, _ = readings.wh
     computed, _ = split(rules, readings.points, readings.starts_s, taken, fed_in)
     differs = np.abs(computed - allocated) > ROUNDING_WH
-    for slot, row in np.argwhere(differs.T).tolist():
+    for slot in np.flatnonzero(differs.any(axis=0)).tolist():
         start = local_text(int(readings.starts_s[slot]), zone)
-        operator_wh, computed_wh = int(allocated[row, slot]), int(computed[row, slot])
-        yield Difference(start, readings.points[row], operator_wh, computed_wh)
+        for row in np.flatnonzero(differs[:, slot]).tolist():
+            operator_wh, computed_wh = int(allocated[row, slot]), int(computed[row, slot])
+            yield Difference(start, readings.points[row], operator_wh, computed_wh)

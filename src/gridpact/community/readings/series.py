@@ -124,9 +124,9 @@ def split(
     """
     community = Community(rules, points)
     allocated, shared = (np.zeros_like(taken_wh) for _ in range(2))
-    intervals = zip(starts_s.tolist(), fed_in_wh.T.tolist(), taken_wh.T.tolist(), strict=True)
+    intervals = zip(starts_s.tolist(), fed_in_wh.T, taken_wh.T, strict=True)
     for slot, (start_s, fed_in, taken) in enumerate(intervals):
-        allocation = community.split(start_s, fed_in, taken)
+        allocation = community.split(start_s, fed_in.tolist(), taken.tolist())
         allocated[:, slot], shared[:, slot] = allocation.allocated_wh, allocation.shared_wh
     return allocated, shared
 

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.errors import Problem
     from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.messages.types import LoadCurve
     from gridpact.energy.metering.profile import FormatProfile
 
 Basis = Literal["bundled", "confirmed", "chosen", "detected"]
@@ -60,6 +61,8 @@ class ReadOptions:
     """Whether a day without any reading is a gap to fill and report, or stays flagged missing."""
     list_earlier: Callable[[Collection[str], Collection[date]], Sequence[Path]] | None = None
     """Returns the grid operator's messages that were imported for these points and days."""
+    parsed: Mapping[Path, Sequence[LoadCurve]] = field(default_factory=dict)
+    """The content of messages that the caller has already read."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

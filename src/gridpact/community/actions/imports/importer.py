@@ -30,6 +30,7 @@ from gridpact.community.readings.deliveries import (
     archive_messages,
     describe_other_communities,
     list_archived,
+    list_whole_days,
 )
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.formats import load_formats, remember_formats
@@ -69,6 +70,7 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
+    from gridpact.energy.metering.messages.types import LoadCurve
     from gridpact.energy.metering.profile import FormatProfile
     from gridpact.ledger.days.types import MarkedEnergy
 
@@ -164,6 +166,7 @@ def import_of(
     *,
     estimates: bool,
     mapped: Sequence[FormatProfile] = (),
+    parsed: Mapping[Path, Sequence[LoadCurve]] | None = None,
 ) -> Import:
     """Read meter files and plan the ledger transactions for them.
 
@@ -172,6 +175,7 @@ def import_of(
         form: keys of [profiles] for format details that cannot be detected.
         estimates: whether to fill gaps and members' missing days from the previous week.
         mapped: profiles that the user has just defined; they precede the stored ones.
+        parsed: the content of messages that the caller has already read.
 
     Raises:
         InputError: a file cannot be read, or no series belongs to a member.
@@ -184,7 +188,9 @@ def import_of(
     digests = [hash_file(path) for path in files if path.is_file()]
     confirmed = [*mapped, *load_formats(office.folder).values()]
     options = ReadOptions(office.settings.time_zone, form, confirmed, fill_whole_days=False)
-    options = replace(options, list_earlier=partial(list_archived, office.folder))
+    options = replace(
+        options, list_earlier=partial(list_archived, office.folder), parsed=parsed or {}
+    )
     readings, formats, about_files, skipped = read_member_readings(files, members, options)
     # Only chosen and detected profiles are remembered.
     formats = [replace(f, basis="chosen") if f.profile in mapped else f for f in formats]
@@ -196,7 +202,12 @@ def import_of(
     if readings.stated:
         reported = points_of(readings)
         warnings.extend(contradictions(reported, members, is_partial=is_partial))
-        differing = mode.compare_allocation(readings, members)
+        if not is_partial:
+            differing = mode.compare_allocation(readings, members)
+        elif whole := set(map(str, list_whole_days(readings, members))):
+            # A key's allocation depends on all metering points, and messages may have only some.
+            compared = mode.compare_allocation(readings, members)
+            differing = [item for item in compared if item.start[:10] in whole]
     energies, ignored = find_updates(office, people, readings, estimates=estimates)
     ended = {day for day in {day for _, day in energies} if has_ended(office, day)}
     if late := {day for day in ended if not _matches_settled_sums(office, day, energies)}:

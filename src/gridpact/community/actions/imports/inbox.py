@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date
+from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
 
@@ -32,6 +33,7 @@ from gridpact.community.readings.inbox import (
 from gridpact.core.errors import InputError
 from gridpact.core.files import make_folder
 from gridpact.energy.metering.messages.files import is_message_file, read_message_file
+from gridpact.energy.metering.messages.types import LoadCurve
 from gridpact.energy.metering.types import AmbiguousFormatError
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.node.storage.errors import store_errors
@@ -77,7 +79,7 @@ def process_inbox(
             inbox_pass.import_table(path, state)
     inbox_pass.import_messages(messages)
     still_held = [*report.held, *(held for held in held_before if held.name in report.arriving)]
-    if still_held != held_before:
+    if still_held != read_list(folder / HELD, HeldFile):
         write_list(folder / HELD, still_held)
     return report
 
@@ -99,12 +101,15 @@ class _InboxPass:
         self._states: dict[Path, FileState] = {}
         self._digests: dict[Path, str] = {}
         self.held_before = read_list(office.folder / HELD, HeldFile)
+        self._held_by_name = {held.name: held for held in self.held_before}
+        self._stored_count = len(self.held_before)
+        self._parsed: dict[Path, list[LoadCurve]] = {}
         self.report = InboxReport({}, [], [], [])
 
     def import_table(self, path: Path, state: FileState) -> None:
         """Import or hold a file that is not a grid operator's message."""
         if self._register(path, state, read_imported(self._office.folder)):
-            outcome = _examine(self._office, [path], self._today)
+            outcome = _examine(self._office, [path], self._today, {})
             was_held = any(held.sha256 == self._digests[path] for held in self.held_before)
             if was_held and isinstance(outcome, Import) and outcome.replaces:
                 outcome = _Hold(Reason.OVERTAKEN, [])
@@ -121,33 +126,34 @@ class _InboxPass:
         for path, state in states.items():
             if self._register(path, state, imported):
                 try:
-                    key = frozenset((c.point, c.community) for c in read_message_file(path))
+                    curves = self._parsed[path] = read_message_file(path)
                 except InputError as error:
                     self._conclude([path], _Hold(Reason.UNREADABLE, str(error).splitlines()))
                     continue
-                if key:
+                if key := frozenset((curve.point, curve.community) for curve in curves):
                     batches[self._digests[path] in held].setdefault(key, []).append(path)
                 else:  # It has only series that are not billed, such as reactive energy.
                     move_file(path, self._office.folder / INBOX / IMPORTED)
         for groups in filter(None, batches.values()):
-            paths = [path for group in groups.values() for path in group]
-            outcome = _examine(self._office, paths, self._today)
             ids = {community for key in groups for _, community in key if community}
-            if (
-                isinstance(outcome, Import)
-                or outcome.concerns_all
-                or len(groups) == 1
-                or is_community_unclear(self._office.folder, ids)
-            ):
-                self._conclude(paths, outcome)
-                continue
-            for group in groups.values():
-                self._conclude(group, _examine(self._office, group, self._today))
+            is_unclear = is_community_unclear(self._office.folder, ids)
+            lists = list(groups.values())
+            self._import_groups([list(chain(*lists))] if is_unclear else lists, is_batch=True)
         imported = read_imported(self._office.folder)
         for path, state in states.items():
             if self._digests[path] in imported and read_file_state(path) == state:
                 with store_errors(path):
                     path.unlink()  # Its import has copied it to the archive.
+
+    def _import_groups(self, groups: Sequence[Sequence[Path]], *, is_batch: bool = False) -> None:
+        """Import groups of messages, and find the unusual ones by halving their list."""
+        paths = [path for group in groups for path in group]
+        outcome = _examine(self._office, paths, self._today, self._parsed)
+        if isinstance(outcome, Import) or len(groups) == 1 or (is_batch and outcome.concerns_all):
+            self._conclude(paths, outcome)
+        else:
+            self._import_groups(groups[: len(groups) // 2])
+            self._import_groups(groups[len(groups) // 2 :])
 
     def _register(self, path: Path, state: FileState, imported: set[str]) -> bool:
         """Note a file's state and digest, and return whether it has to be examined."""
@@ -179,12 +185,14 @@ class _InboxPass:
             details = outcome.details[:_BATCH_DETAILS_MAX] if paths[1:] else outcome.details
             files = [HeldFile(p.name, self._digests[p], outcome.reason, details) for p in paths]
             report.held.extend(files)
-            known = {held.name: held for held in self.held_before}
-            if new := [held for held in files if known.get(held.name) != held]:
-                # Recorded before a newer file is imported, so that a crash cannot hide the delay.
-                self.held_before += new
-                write_list(office.folder / HELD, self.held_before)
+            self.held_before += [
+                held for held in files if self._held_by_name.get(held.name) != held
+            ]
         else:
+            if len(self.held_before) > self._stored_count:
+                # Recorded before a newer file is imported, so that a crash cannot hide the delay.
+                write_list(office.folder / HELD, self.held_before)
+                self._stored_count = len(self.held_before)
             if outcome.tasks:
                 office.write(outcome.tasks, self._unlock())
             importer.keep_findings(office, outcome)
@@ -192,10 +200,12 @@ class _InboxPass:
             report.imported[paths[0].name + others] = outcome
 
 
-def _examine(office: Office, paths: Sequence[Path], today: date) -> Import | _Hold:
+def _examine(
+    office: Office, paths: Sequence[Path], today: date, parsed: Mapping[Path, Sequence[LoadCurve]]
+) -> Import | _Hold:
     """Return the import of some files, or the reason to hold them."""
     try:
-        result = importer.import_of(office, paths, {}, estimates=False)
+        result = importer.import_of(office, paths, {}, estimates=False, parsed=parsed)
         importer.require_past(result, today, paths)
     except InputError as error:
         reason = Reason.FORMAT if isinstance(error, AmbiguousFormatError) else Reason.UNREADABLE

@@ -54,7 +54,7 @@ def read_messages(files: Sequence[Path], options: ReadOptions) -> MeterData:
     problems: list[Problem] = []
     for path in files:
         try:
-            own = read_message_file(path)
+            own = options.parsed.get(path) or read_message_file(path)
         except InputError as error:
             problems += error.problems
             continue

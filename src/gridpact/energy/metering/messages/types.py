@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from datetime import datetime
 from decimal import Decimal
+from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import numpy as np
@@ -102,6 +103,7 @@ def look_up(field: str, code: str, meanings: Mapping[str, Meaning]) -> Meaning:
     return meanings[code]
 
 
+@lru_cache(maxsize=2**14)
 def parse_kwh(field: str, text: str) -> int:
     """Convert kWh to Wh, rounding half to even."""
     if not _NUMBER.fullmatch(text) or (wh := round(Decimal(text) * 1000)) > QUANTITY_MAX:
@@ -109,6 +111,7 @@ def parse_kwh(field: str, text: str) -> int:
     return wh
 
 
+@lru_cache(maxsize=2**14)  # The messages of all metering points repeat the same times.
 def parse_time(field: str, text: str) -> float:
     """Convert an ISO 8601 time with a UTC offset to Unix seconds."""
     try:

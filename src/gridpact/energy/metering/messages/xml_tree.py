@@ -54,4 +54,6 @@ def parse_xml(data: bytes) -> Element:
 def get_text(element: Element, path: str) -> str:
     """Return the text within the first element at a path; empty if there is none."""
     child = element.find(path)
-    return "" if child is None else "".join(child.itertext()).strip()
+    if child is None:
+        return ""
+    return ("".join(child.itertext()) if len(child) else child.text or "").strip()
