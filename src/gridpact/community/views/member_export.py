@@ -8,6 +8,7 @@ import msgspec
 
 from gridpact.community.database.manual_rows import read_manual_rows
 from gridpact.community.database.supplier_prices import read_supplier_prices
+from gridpact.community.eda.events import read_events
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_approved
 from gridpact.community.membership.predecessors import export_from_predecessors
@@ -53,6 +54,8 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         records["manual_rows"] = rows
     if prices := read_supplier_prices(office.folder).get(person.id):
         records["supplier_prices"] = prices._asdict()
+    if events := read_events(office.folder, person.id):
+        records["eda_messages"] = events
     records |= get_mode(office).export_records(person)
     if earlier := export_from_predecessors(office, person.id):
         records["earlier_ledgers"] = earlier

@@ -21,6 +21,7 @@ from gridpact.community.eda.events import EVENTS, find_states, read_events
 from gridpact.community.membership.directory import read_people
 from gridpact.community.readings.inbox import list_held
 from gridpact.community.views.eda import check_points
+from gridpact.community.views.member_export import export_member
 from gridpact.core.errors import InputError
 
 LATER = date(2027, 2, 1)
@@ -184,9 +185,11 @@ def test_a_request_whose_acceptance_is_unknown_is_marked(community, server):
     assert get_state(community).is_unconfirmed
 
 
-def test_erasure_removes_the_members_messages(office, community):
+def test_export_and_erasure_reach_the_members_messages(office, community):
     join(office, f"{TABLE}Ben Kern;{BEN};Verbrauch;\n")
     receive(community, write_list("SENDEN_ECP", ADA, BEN))
+    exported = export_member(office, read_people(office.folder)[2])["eda_messages"]
+    assert [(item["point"], item["code"]) for item in exported] == [(BEN, "SENDEN_ECP")]
     community.apply(EraseMember("m3"))
     for path in (office.folder / EVENTS, office.folder / "inbox/imported/0.xml"):
         assert (ADA in path.read_text(), BEN in path.read_text()) == (True, False)
