@@ -225,7 +225,7 @@ def _describe(draft: Draft) -> Message:
             "Register {point} for {direction} in the community {community} from {first}, with a "
             "participation factor of {percent} %.",
             point=draft.point,
-            direction=Message("Consumption") if holding.takes else Message("Generation"),
+            direction=Message("consumption") if holding.takes else Message("generation"),
             community=draft.eda.community_id,
             first=first,
             percent=holding.percent,

@@ -15,6 +15,7 @@ import msgspec
 
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.member_types import key_of
+from gridpact.community.readings.deliveries import CANCELLATIONS
 from gridpact.community.readings.import_log import hash_file
 from gridpact.community.readings.inbox import IMPORTED, INBOX, REJECTED
 from gridpact.core.errors import InputError
@@ -98,7 +99,11 @@ def _list_inbox(folder: Path) -> list[Path]:
 
 
 def _is_archived(folder: Path, path: Path) -> bool:
-    return path.parent in {folder / INBOX / IMPORTED, folder / INBOX / REJECTED}
+    return path.parent in {
+        folder / INBOX / IMPORTED,
+        folder / INBOX / REJECTED,
+        folder / CANCELLATIONS,
+    }
 
 
 def _redact_messages(

@@ -10,8 +10,6 @@ import re
 from bisect import bisect_left, bisect_right
 from typing import TYPE_CHECKING
 
-import numpy as np
-
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.readings.import_log import hash_file
 from gridpact.community.readings.inbox import IMPORTED, INBOX
@@ -28,6 +26,7 @@ if TYPE_CHECKING:
     from gridpact.energy.metering.types import FileFormat
 
 COMMUNITY_IDS = "operator-community-ids.json"
+CANCELLATIONS = f"{INBOX}/{IMPORTED}/cancellations"
 _NAME = re.compile(r"message_([0-9-]{10})_([0-9-]{10})_([0-9a-z]+)_")
 _SEVERAL = "several"
 
@@ -60,6 +59,14 @@ def archive_messages(folder: Path, formats: Sequence[FileFormat]) -> None:
         write_list(folder / COMMUNITY_IDS, sorted(known | new))
 
 
+def archive_cancellation(folder: Path, path: Path) -> None:
+    """Copy a cancellation to the archive, where it stays whatever happens to the held file."""
+    target = folder / CANCELLATIONS / f"{hash_file(path)[:24]}{path.suffix[:8]}"
+    if not target.exists():
+        make_folder(target.parent)
+        write_atomically(target, path.read_bytes(), OWNER_ONLY)
+
+
 def describe_other_communities(folder: Path, formats: Sequence[FileFormat]) -> Iterator[Message]:
     """Warn of community ids that differ from those of earlier messages, or from each other."""
     ids, known = _list_ids(formats), set(read_list(folder / COMMUNITY_IDS, str))
@@ -78,14 +85,14 @@ def is_community_unclear(folder: Path, ids: Collection[str]) -> bool:
 
 def list_whole_days(readings: Readings, members: Sequence[Member]) -> list[date]:
     """Return the days on which the readings are complete for all metering points that take part."""
-    has_gaps = np.logical_or.reduceat(readings.unread, readings.firsts, axis=1).tolist()
-    gaps = dict(zip(readings.points, has_gaps, strict=True))
+    ends = [*readings.firsts[1:], len(readings.starts_s)]
+    unread = dict(zip(readings.points, readings.unread, strict=True))
     holdings = [holding for member in members for holding in member.holdings]
     return [
         day
-        for index, day in enumerate(readings.days)
+        for day, first, end in zip(readings.days, readings.firsts, ends, strict=True)
         if all(
-            holding.point in gaps and not gaps[holding.point][index]
+            holding.point in unread and not unread[holding.point][first:end].any()
             for holding in holdings
             if holding.first_day <= day <= holding.last_day
         )

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.community.member_types import key_of
+from gridpact.community.readings.directions import require_directions
 from gridpact.community.readings.operator_report import map_report
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings
 from gridpact.core.errors import InputError, Problem
@@ -43,6 +44,8 @@ class MeterFiles(NamedTuple):
     """Sentences on how the files were read."""
     warnings: list[Message]
     """Sentences on energy that was skipped."""
+    absent: dict[str, Role]
+    """The direction that no message has, by metering point with both directions."""
 
 
 def read_member_readings(
@@ -63,10 +66,14 @@ def read_member_readings(
         notes[: len(data.formats)] = [
             Message("{number} files with messages of a grid operator", number=len(data.formats))
         ]
+    absent: dict[str, Role] = {}
+    if is_message := any(file_format.delivery for file_format in data.formats):
+        data, absent = require_directions(data, members)
     if report := map_report(data, members, parse_zone(options.time_zone)):
-        return MeterFiles(report, data.formats, notes, [])
+        return MeterFiles(report, data.formats, notes, [], absent)
     readings, warnings = _assign_series(data, members, finder)
-    if readings.unread.all():
+    # A member's message may complete no interval, because its other direction comes later.
+    if readings.unread.all() and not (is_message and any(map(finder.find_holdings, data.series))):
         message = Message(
             "No series belongs to a member. The files have {meters}; the member table has {points}",
             meters=", ".join(list(dict.fromkeys(series.meter for series in data.series))[:5]),
@@ -82,7 +89,7 @@ def read_member_readings(
             "column 'Richtung' or 'direction' with consumption or generation to the member table"
         )
         raise InputError([Problem(files[0].name, message)])
-    return MeterFiles(readings, data.formats, notes, warnings)
+    return MeterFiles(readings, data.formats, notes, warnings, absent)
 
 
 def _assign_series(

@@ -14,6 +14,7 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.statement_balances import list_discrepancies
+from gridpact.community.readings.cancellations import describe_cancelled
 from gridpact.community.readings.gaps import find_market_estimates
 from gridpact.community.readings.quality import describe_market_estimates, find_marks
 from gridpact.community.views.completeness import assess_days
@@ -142,6 +143,7 @@ def _check_readings(
     office: Office, people: Sequence[Person], period: str, today: date
 ) -> Iterator[Finding]:
     span = DayRange(*office.settings.days_of(period))
+    yield from list_findings("cancelled_readings", Level.CONFIRM, describe_cancelled(office, *span))
     coverage = [item for item in assess_days(office, people, *span, today) if item.estimated]
     if not coverage:
         return

@@ -15,6 +15,7 @@ from gridpact.community.member_types import key_of
 from gridpact.community.membership.table import read_members
 from gridpact.community.periods.billing import Billing, Outcome, Prices
 from gridpact.community.readings.amounts import Comparison, compare_amounts, sum_readings
+from gridpact.community.readings.directions import describe_absent
 from gridpact.community.readings.meter_files import read_member_readings
 from gridpact.community.readings.operator_report import Difference, differences
 from gridpact.community.readings.series import ALLOCATED, FED_IN, SHARED, by_day, rules_for
@@ -126,9 +127,10 @@ def preview(  # noqa: PLR0913 (the options of the command)
     if unpriced := sorted(tariffs - prices.tariffs.keys()):
         remedy = f"add --price NAME={profile.currency}"
         findings.append(f"tariffs without a price: {', '.join(unpriced)}; {remedy}")
-    readings, _, about_files, skipped = read_member_readings(
+    readings, _, about_files, skipped, absent = read_member_readings(
         listed(files, besides=table), members, ReadOptions(time_zone, form or {})
     )
+    skipped += describe_absent(absent)
     comparison = compare_amounts(members, sum_readings(readings), {})
     remarks = list(map(str, [*describe_skipped(files), *skipped, *member_table.warnings]))
     remarks += [str(item.doubt) for item in member_table.questions if item.field == "to"]

@@ -26,6 +26,7 @@ from gridpact.community.readings.inbox import (
 from gridpact.community.readings.meter_files import PointFinder
 from gridpact.community.readings.quality import describe_preliminary, find_marks
 from gridpact.community.readings.settlement import awaits_files
+from gridpact.energy.metering.messages.files import is_message_file
 
 __all__ = [
     "FORMATS",
@@ -44,6 +45,7 @@ __all__ = [
     "first_unbilled_day",
     "hash_file",
     "is_complete",
+    "is_message_file",
     "list_format_files",
     "list_held",
     "load_formats",

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import gzip
+import io
 import zipfile
+import zlib
 from datetime import UTC, date, datetime
 
 import pytest
@@ -17,7 +19,7 @@ from tests.support.operator_messages import (
 )
 
 from gridpact.core.errors import InputError
-from gridpact.energy.metering.messages.files import MESSAGE_BYTES_MAX
+from gridpact.energy.metering.messages import files, xml_tree
 from gridpact.energy.metering.reader import read_meter_files
 from gridpact.energy.metering.types import Flag, ReadOptions
 
@@ -60,8 +62,6 @@ def test_different_values_of_the_same_age_are_rejected(tmp_path):
         (consumption_record, b"P.01", b"X.99"),
         (consumption_record, b"KWH", b"MWH"),
         (consumption_record, b"<BQ>", b"<BQ>-"),
-        (consumption_record, b"<Cons", b'<!DOCTYPE a [<!ENTITY e "x">]><Cons'),
-        (consumption_record, b"<Energy>", b"<a>" * 40 + b"</a>" * 40 + b"<Energy>"),
         (sdat_e66, b"<Status>9", b"<Status>1"),
         (sdat_e66, b"8716867000030", b"8716867000031"),
         (sdat_e66, b"<Sequence>2<", b"<Sequence>1<"),
@@ -76,7 +76,47 @@ def test_a_message_that_must_not_be_billed_is_rejected(tmp_path, write, old, new
         read(tmp_path, write("P1", VALUES, CREATED).replace(old, new))
 
 
-def test_the_size_is_limited_after_unpacking(tmp_path):
-    data = sdat_e66("P1", VALUES, CREATED) + b" " * MESSAGE_BYTES_MAX
-    with pytest.raises(InputError):
-        read(tmp_path, gzip.compress(data, 1))
+def compress_zip(*contents):
+    with zipfile.ZipFile(buffer := io.BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
+        for index, data in enumerate(contents):
+            archive.writestr(f"{index}.xml", data)
+    return buffer.getvalue()
+
+
+def list_limits(folder, data):
+    """Return the values that the rejection of a file names."""
+    with pytest.raises(InputError) as error:
+        read(folder, data)
+    return set(error.value.problems[0].message_source.parameters)
+
+
+@pytest.mark.parametrize("pack", [bytes, gzip.compress, compress_zip])
+def test_reading_stops_at_a_limit_and_never_reaches_the_damage_behind_it(
+    tmp_path, monkeypatch, pack
+):
+    message = consumption_record("P1", VALUES, CREATED)
+    monkeypatch.setattr(files, "MESSAGE_BYTES_MAX", 2 * len(message))
+    monkeypatch.setattr(xml_tree, "ELEMENTS_MAX", 1000)
+    large = message + b" " * 10**6
+    checksum = zlib.crc32(large).to_bytes(4, "little")
+    assert "size" in list_limits(tmp_path, pack(large).replace(checksum, bytes(4)))
+    for elements in (b"<a>" * xml_tree.DEPTH_MAX, b"<a/>" * 1000):
+        nested = message.replace(b"<Energy>", elements + b"<<")
+        assert "depth" in list_limits(tmp_path, pack(nested))
+
+
+@pytest.mark.parametrize(("limit", "value"), [("FILES", 2), ("BYTES", 30_000)])
+def test_an_archive_is_limited_before_any_of_its_messages_is_read(
+    tmp_path, monkeypatch, limit, value
+):
+    monkeypatch.setattr(files, f"ARCHIVE_{limit}_MAX", value)
+    message = consumption_record("P1", VALUES, CREATED)
+    assert read(tmp_path, compress_zip(message, message))
+    assert "total" in list_limits(tmp_path, compress_zip(message[:-9], message, message))
+
+
+@pytest.mark.parametrize("pack", [bytes, gzip.compress, compress_zip])
+def test_entities_are_never_expanded(tmp_path, pack):
+    """The message would be valid if its entity were expanded."""
+    message = b'<!DOCTYPE a [<!ENTITY e "P1">]>' + consumption_record("&e;", VALUES, CREATED)
+    assert list_limits(tmp_path, pack(message)) == set()

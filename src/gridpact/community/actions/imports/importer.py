@@ -32,6 +32,7 @@ from gridpact.community.readings.deliveries import (
     list_archived,
     list_whole_days,
 )
+from gridpact.community.readings.directions import describe_unseen_directions
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.gaps import (
@@ -191,11 +192,12 @@ def import_of(
     options = replace(
         options, list_earlier=partial(list_archived, office.folder), parsed=parsed or {}
     )
-    readings, formats, about_files, skipped = read_member_readings(files, members, options)
+    readings, formats, about_files, skipped, absent = read_member_readings(files, members, options)
     # Only chosen and detected profiles are remembered.
     formats = [replace(f, basis="chosen") if f.profile in mapped else f for f in formats]
     warnings: list[str | Message] = [*skipped_files, *skipped]
     warnings += describe_other_communities(office.folder, formats)
+    warnings += describe_unseen_directions(office, people, absent)
     is_partial = any(file_format.delivery for file_format in formats)
     differing: list[Difference] = []
     reported = None

@@ -15,7 +15,7 @@ from gridpact.community.actions.imports.importer import Import
 from gridpact.community.findings import Level
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import Office
-from gridpact.community.readings.deliveries import is_community_unclear
+from gridpact.community.readings.deliveries import archive_cancellation, is_community_unclear
 from gridpact.community.readings.import_log import hash_file, read_imported
 from gridpact.community.readings.inbox import (
     HELD,
@@ -32,13 +32,19 @@ from gridpact.community.readings.inbox import (
 )
 from gridpact.core.errors import InputError
 from gridpact.core.files import make_folder
-from gridpact.energy.metering.messages.files import is_message_file, read_message_file
+from gridpact.energy.metering.messages.files import (
+    is_message_file,
+    read_cancellations,
+    read_message_file,
+)
 from gridpact.energy.metering.messages.types import LoadCurve
 from gridpact.energy.metering.types import AmbiguousFormatError
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.node.storage.errors import store_errors
 
 _BATCH_DETAILS_MAX = 10
+_Batch = dict[frozenset[tuple[str, str]], list[Path]]
+"""Messages, grouped by the metering points and community ids that they name."""
 
 
 class InboxReport(NamedTuple):
@@ -122,28 +128,40 @@ class _InboxPass:
         imported = read_imported(self._office.folder)
         held = {item.sha256 for item in self.held_before}
         # Held messages form their own batch, so that new ones neither hide nor share their fault.
-        batches: dict[bool, dict[frozenset[tuple[str, str]], list[Path]]] = {False: {}, True: {}}
+        batches: dict[bool, _Batch] = {False: {}, True: {}}
         for path, state in states.items():
             if self._register(path, state, imported):
                 try:
                     curves = self._parsed[path] = read_message_file(path)
                 except InputError as error:
+                    if read_cancellations(path):
+                        archive_cancellation(self._office.folder, path)
                     self._conclude([path], _Hold(Reason.UNREADABLE, str(error).splitlines()))
                     continue
                 if key := frozenset((curve.point, curve.community) for curve in curves):
                     batches[self._digests[path] in held].setdefault(key, []).append(path)
                 else:  # It has only series that are not billed, such as reactive energy.
                     move_file(path, self._office.folder / INBOX / IMPORTED)
-        for groups in filter(None, batches.values()):
-            ids = {community for key in groups for _, community in key if community}
-            is_unclear = is_community_unclear(self._office.folder, ids)
-            lists = list(groups.values())
-            self._import_groups([list(chain(*lists))] if is_unclear else lists, is_batch=True)
+        self._import_batch(batches[False])
+        # A message that has just been held may be the missing piece of those held before.
+        waiting = {item.name: item for item in self.report.held}
+        for key, paths in batches[False].items():
+            if key in batches[True]:
+                batches[True][key] += [path for path in paths if waiting.pop(path.name, None)]
+        self.report.held[:] = waiting.values()
+        self._import_batch(batches[True])
         imported = read_imported(self._office.folder)
         for path, state in states.items():
             if self._digests[path] in imported and read_file_state(path) == state:
                 with store_errors(path):
                     path.unlink()  # Its import has copied it to the archive.
+
+    def _import_batch(self, batch: _Batch) -> None:
+        ids = {community for key in batch for _, community in key if community}
+        if is_community_unclear(self._office.folder, ids):
+            self._import_groups([list(chain(*batch.values()))])
+        elif batch:
+            self._import_groups(list(batch.values()), is_batch=True)
 
     def _import_groups(self, groups: Sequence[Sequence[Path]], *, is_batch: bool = False) -> None:
         """Import groups of messages, and find the unusual ones by halving their list."""
@@ -193,6 +211,8 @@ class _InboxPass:
                 # Recorded before a newer file is imported, so that a crash cannot hide the delay.
                 write_list(office.folder / HELD, self.held_before)
                 self._stored_count = len(self.held_before)
+            for path in paths:  # The ledger needs the memory now.
+                self._parsed.pop(path, None)
             if outcome.tasks:
                 office.write(outcome.tasks, self._unlock())
             importer.keep_findings(office, outcome)

@@ -7,17 +7,17 @@ import gzip
 import re
 import zipfile
 import zlib
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import IO, TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.messages import consumption_record, mscons, sdat
-from gridpact.energy.metering.messages.types import LoadCurve, MessageError
+from gridpact.energy.metering.messages.types import Cancellation, LoadCurve, MessageError
 from gridpact.energy.metering.messages.xml_tree import parse_xml
 
 if TYPE_CHECKING:
-    from collections.abc import Generator, Iterable
+    from collections.abc import Generator, Iterable, Sequence
     from pathlib import Path
 
 MESSAGE_BYTES_MAX, ARCHIVE_BYTES_MAX, ARCHIVE_FILES_MAX = 32_000_000, 500_000_000, 50_000
@@ -47,28 +47,43 @@ def read_message_file(path: Path) -> list[LoadCurve]:
     Raises:
         InputError: the file is damaged or too large, or has a message that must not be billed.
     """
-    curves: list[LoadCurve] = []
-    total = 0
     try:
-        with closing(_open_parts(path)) as parts:
-            for count, stream in enumerate(parts, 1):
-                data = stream.read(MESSAGE_BYTES_MAX + 1)
-                total += len(data)
-                _check_size(len(data), total, count)
-                curves += _parse(data.removeprefix(codecs.BOM_UTF8))
+        with closing(_read_parts(path)) as parts:
+            return [curve for data in parts for curve in _parse(data)]
     except MessageError as error:
         raise InputError([Problem(path.name, error.text)]) from error
     except _UNPACK_ERRORS as error:
         text = Message("The file is damaged: {error}. Ask for it again.", error=str(error))
         raise InputError([Problem(path.name, text)]) from error
-    return curves
 
 
-def _check_size(message_bytes: int, archive_bytes: int, files: int) -> None:
+def read_cancellations(path: Path) -> list[Cancellation]:
+    """Return the cancellations in a file, as far as it can be read."""
+    cancellations: list[Cancellation] = []
+    with suppress(MessageError, *_UNPACK_ERRORS), closing(_read_parts(path)) as parts:
+        for data in parts:
+            with suppress(MessageError):
+                if _EDIFACT.match(data[:_HEAD_BYTES]):
+                    cancellations += mscons.read_cancellations(data)
+                elif _XML.match(data[:_HEAD_BYTES]):
+                    cancellations += sdat.read_cancellations(parse_xml(data))
+    return cancellations
+
+
+def _read_parts(path: Path) -> Generator[bytes, None, None]:
+    """Yield the unpacked messages of a file, and stop unpacking at the limits."""
+    with closing(_open_parts(path, checks_size=True)) as parts:
+        for stream in parts:
+            data = stream.read(MESSAGE_BYTES_MAX + 1)
+            _check_sizes([len(data)])
+            yield data.removeprefix(codecs.BOM_UTF8)
+
+
+def _check_sizes(sizes: Sequence[int]) -> None:
     if (
-        message_bytes > MESSAGE_BYTES_MAX
-        or archive_bytes > ARCHIVE_BYTES_MAX
-        or files > ARCHIVE_FILES_MAX
+        max(sizes, default=0) > MESSAGE_BYTES_MAX
+        or sum(sizes) > ARCHIVE_BYTES_MAX
+        or len(sizes) > ARCHIVE_FILES_MAX
     ):
         raise MessageError(
             Message(
@@ -91,7 +106,9 @@ def _parse(data: bytes) -> Iterable[LoadCurve]:
     return curves
 
 
-def _open_parts(path: Path) -> Generator[IO[bytes] | gzip.GzipFile, None, None]:
+def _open_parts(
+    path: Path, *, checks_size: bool = False
+) -> Generator[IO[bytes] | gzip.GzipFile, None, None]:
     """Yield the file's content as streams. Archives within archives are not unpacked."""
     with path.open("rb") as file:
         magic = file.read(4)
@@ -100,6 +117,8 @@ def _open_parts(path: Path) -> Generator[IO[bytes] | gzip.GzipFile, None, None]:
             yield gzip.GzipFile(fileobj=file) if magic.startswith(b"\x1f\x8b") else file
             return
         with zipfile.ZipFile(file) as archive:
+            if checks_size:  # `zipfile` never unpacks more than the stated size.
+                _check_sizes([item.file_size for item in archive.infolist() if not item.is_dir()])
             for item in archive.infolist():
                 if item.is_dir() or item.filename.rpartition("/")[2].startswith("."):
                     continue

@@ -10,6 +10,7 @@ from gridpact.core.text.translation import Message
 from gridpact.energy.metering.messages.types import (
     CANCELLATION,
     TEST,
+    Cancellation,
     LoadCurve,
     MessageError,
     build_curve,
@@ -66,6 +67,29 @@ def read_curves(data: bytes) -> Iterator[LoadCurve]:
                 if role := _ROLES.get(match[1]):
                     values = list(map(_read_value, _split_groups(item, "QTY")))
                     yield build_curve(point, role, version_s, "", values)
+
+
+def read_cancellations(data: bytes) -> Iterator[Cancellation]:
+    """Yield the locations whose values an interchange cancels."""
+    segments = _split_segments(data.decode("latin-1").lstrip())
+    for message in _split_groups(segments, "UNH") if _get(segments[0], 11) != "1" else ():
+        if _get(_find(message, "BGM"), 3) != "1":
+            continue
+        created_s = _read_time(message, "137")
+        for location in _split_groups(message, "LOC"):
+            starts_s, ends_s = (
+                [_read_time([item], code) for item in location if _find([item], "DTM", code)]
+                for code in ("163", "164")
+            )
+            span_s = min(starts_s, default=0), max(ends_s, default=created_s)
+            codes = [_get(item, 2) for item in location if _find([item], "PIA", "5")]
+            roles = {
+                _ROLES.get(m[1], Role.UNUSED) for m in map(_LOAD_PROFILE.fullmatch, codes) if m
+            }
+            if codes and not roles:  # It cancels register readings.
+                continue
+            role = roles.pop() if len(roles) == 1 else None
+            yield Cancellation(_get(location[0], 2), role, created_s, *span_s)
 
 
 def _read_value(group: Sequence[str]) -> tuple[float, float, int, Flag]:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.energy.metering.messages.types import (
     CANCELLATION,
+    Cancellation,
     LoadCurve,
     MessageError,
     build_curve,
@@ -62,3 +63,20 @@ def read_curves(root: Element) -> Iterator[LoadCurve]:
             flag = look_up("Condition", get_text(item, "Condition"), _CONDITIONS)
             values.append((end_s - step_s, end_s, wh, flag))
         yield build_curve(point, role, created_s, get_text(data, "Community/CommunityID"), values)
+
+
+def read_cancellations(root: Element) -> Iterator[Cancellation]:
+    """Yield the series that a document cancels."""
+    if get_text(root, "*/InstanceDocument/Status") != "1":
+        return
+    created_s = parse_time("Creation", get_text(root, "*/InstanceDocument/Creation"))
+    for data in root.iterfind("MeteringData"):
+        producer = get_text(data, "ProductionMeteringPoint/VSENationalID")
+        point = producer or get_text(data, "ConsumptionMeteringPoint/VSENationalID")
+        roles = _PRODUCTS.get(get_text(data, "Product/ID"))
+        start, end = (get_text(data, f"Interval/{side}DateTime") for side in ("Start", "End"))
+        start_s = parse_time("StartDateTime", start) if start else 0
+        end_s = parse_time("EndDateTime", end) if end else created_s
+        yield Cancellation(
+            point, roles[bool(producer)] if roles else None, created_s, start_s, end_s
+        )

@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 
     from gridpact.core.quantize import IntArray
     from gridpact.energy.metering.profile import Role
-    from gridpact.energy.metering.types import Flag
 
 Meaning = TypeVar("Meaning")
 INTERVALS_S = {900, 1800, 3600}
@@ -57,14 +56,26 @@ class LoadCurve(NamedTuple):
     flags: NDArray[np.uint8]
 
 
+class Cancellation(NamedTuple):
+    """The withdrawal of a metering point's values in the messages that were created earlier."""
+
+    point: str
+    role: Role | None
+    """None for all of the point's series."""
+    created_s: float
+    start_s: float
+    """Start of the cancelled time in Unix seconds; 0 if the message names no time."""
+    end_s: float
+
+
 def build_curve(
     point: str,
     role: Role,
     created_s: float,
     community: str,
-    values: Sequence[tuple[float, float, int, Flag]],
+    values: Sequence[tuple[float, float, int, int]],
 ) -> LoadCurve:
-    """Return a curve from the start, end, energy in Wh and quality of each interval."""
+    """Return a curve from the start, end, energy in Wh and `Flag` of each interval."""
     if not point or not values:
         raise MessageError(Message("A series lacks its metering point or its values."))
     starts_s, ends_s, wh, flags = np.array(sorted(values), dtype=np.int64).T
@@ -81,8 +92,14 @@ def build_curve(
                 point=shown(point),
             )
         )
-    arrays = starts_s.copy(), wh.copy(), flags.astype(np.uint8)
+    arrays = _share_starts(starts_s.tobytes()), wh.copy(), flags.astype(np.uint8)
     return LoadCurve(point, role, created_s, community, interval_s, *arrays)
+
+
+@lru_cache(maxsize=1024)
+def _share_starts(data: bytes) -> IntArray:
+    """Return one read-only array for all curves with the same intervals, to save memory."""
+    return np.frombuffer(data, np.int64)
 
 
 def reject_value(field: str, text: str) -> MessageError:

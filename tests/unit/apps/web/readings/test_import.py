@@ -72,6 +72,14 @@ def test_an_uploaded_message_is_not_replaced_by_an_older_one(own, office, tmp_pa
     assert consumption_wh(own) == 96 * 250
 
 
+def test_a_day_is_uploaded_in_two_messages(own, office, tmp_path):
+    starts, path = list_starts(DAY), tmp_path / "message.xml"
+    for piece in (starts[:40], starts[40:]):
+        path.write_bytes(sdat_e66(ADA, dict.fromkeys(piece, 250), starts[-1]))
+        press(office, send_files(office, PATH, path), IMPORT)
+    assert consumption_wh(own) == 96 * 250
+
+
 def test_days_that_are_not_over_are_not_estimated(own, office):
     days = {"first": "2026-12-02", "last": "2026-12-03"}
     assert "Choose days that are over" in office.get(f"{PATH}/estimates", params=days).text

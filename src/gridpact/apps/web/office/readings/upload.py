@@ -31,7 +31,13 @@ from gridpact.community.actions.execution import apply_plan, require_seen
 from gridpact.community.actions.imports.importer import Import
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.types import Plan, Progress
-from gridpact.community.views.readings import DayTotals, compare_meters, spans_of, sum_ledger
+from gridpact.community.views.readings import (
+    DayTotals,
+    compare_meters,
+    is_message_file,
+    spans_of,
+    sum_ledger,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message
 from gridpact.energy.metering.types import AmbiguousFormatError
@@ -114,6 +120,7 @@ def preview_import(request: WebRequest, key: FromPath[str]) -> Response[str]:
             status=200 if answers else 422,
             problems=error.problems,
             answers=answers,
+            has_tables=not all(map(is_message_file, upload.paths)),
             **values,
         )
     plan = planned.preview

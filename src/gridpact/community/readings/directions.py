@@ -1,0 +1,101 @@
+"""Completeness of metering points whose consumption and feed-in come in separate messages."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.community.ledger_days import energy_of
+from gridpact.community.member_types import key_of
+from gridpact.community.membership.terms import point_id
+from gridpact.core.text.translation import Message
+from gridpact.energy.metering.profile import Role
+from gridpact.energy.metering.types import Flag, MeterSeries
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from gridpact.community.member_types import Holding, Member, Person
+    from gridpact.community.office import Office
+    from gridpact.energy.metering.types import MeterData
+
+_FEED_IN_ROLES = (Role.EXPORT, Role.SURPLUS)
+NAMED_MAX = 5
+
+
+def require_directions(
+    data: MeterData, members: Sequence[Member]
+) -> tuple[MeterData, dict[str, Role]]:
+    """Flag a direction as missing on exactly the days for which the member table needs it.
+
+    Returns:
+        The data, and the role that no message has, for each such point with both directions.
+    """
+    holdings: defaultdict[str, list[Holding]] = defaultdict(list)
+    for holding in (holding for member in members for holding in member.holdings):
+        holdings[key_of(holding.point)].append(holding)
+    meters: defaultdict[str, list[MeterSeries]] = defaultdict(list)
+    for series in data.series:
+        meters[series.meter].append(series)
+    counts = np.diff([*data.first_slots, len(data.starts_s)])
+    days, added, absent = np.repeat([day.toordinal() for day in data.days], counts), [], {}
+    for meter, own in meters.items():
+        takes, gives = np.zeros((2, len(days)), np.bool_)
+        for holding in holdings[key_of(meter)]:
+            is_held = (holding.first_day.toordinal() <= days) & (
+                days <= holding.last_day.toordinal()
+            )
+            takes[is_held], gives[is_held] = holding.takes, holding.gives
+        for role, is_needed in ((Role.IMPORT, takes), (Role.EXPORT, gives)):
+            side = [item for item in own if (item.role in _FEED_IN_ROLES) == (role is Role.EXPORT)]
+            if not side and is_needed.any():
+                wh, flags = (
+                    np.zeros(len(days), np.int64),
+                    np.full(len(days), Flag.MISSING, np.uint8),
+                )
+                side = [replace(own[0], role=role, energy_wh=wh, flags=flags)]
+                added += side
+                if (takes & gives & (own[0].flags < Flag.FILLED)).any():
+                    absent[holdings[key_of(meter)][0].point] = role
+            for series in side:
+                is_spare = (takes | gives) & ~is_needed & (series.flags >= Flag.FILLED)
+                series.energy_wh[is_spare], series.flags[is_spare] = 0, Flag.MEASURED
+    return replace(data, series=[*data.series, *added]), absent
+
+
+def describe_unseen_directions(
+    office: Office, people: Sequence[Person], absent: Mapping[str, Role]
+) -> Iterator[Message]:
+    """Warn of absent directions that never had energy, for which a day might wait forever."""
+    seen = {
+        holding.point
+        for person in people
+        for holding in person.member.holdings
+        if holding.point in absent
+        and _has_energy(office, person.id, point_id(holding.point), absent[holding.point])
+    }
+    return describe_absent(absent.keys() - seen)
+
+
+def describe_absent(absent: Collection[str]) -> Iterator[Message]:
+    """Warn of metering points of which the messages lack one direction."""
+    if points := sorted(absent):
+        yield Message(
+            "The messages have only one direction of {points}, but the member table expects "
+            "consumption and feed-in. Wait for the other direction. If there is none, first enter "
+            "the only direction in the table.",
+            points=", ".join(points[:NAMED_MAX]) + (", …" if points[NAMED_MAX:] else ""),
+        )
+
+
+def _has_energy(office: Office, member: str, point: str, role: Role) -> bool:
+    return any(
+        any(item.taken_wh if role is Role.IMPORT else item.given_wh)
+        for day in office.entries.list_days("energy")
+        if (energy := energy_of(office, member, day))
+        for item in energy.points
+        if item.point == point
+    )
