@@ -2,19 +2,18 @@
 
 import json
 import os
-import random
 import shutil
 import signal
 from dataclasses import replace
-from datetime import UTC, date, datetime, timedelta
+from datetime import date, timedelta
 from itertools import count
 from multiprocessing import get_context
-from zoneinfo import ZoneInfo
 
 import pytest
 from tests.support.community_folder import new_office
 from tests.support.imap_server import PASSWORD, run_imap_server
-from tests.support.mailbox_cases import OPERATOR, build_mail, set_mailbox
+from tests.support.mailbox_cases import OPERATOR, SENT, build_mail, set_mailbox
+from tests.support.operator_messages import list_deliveries, list_starts, mscons, write_clean_table
 from tests.support.waiting import extend_deadlines
 from typer.testing import CliRunner
 
@@ -27,15 +26,17 @@ from gridpact.community.mailbox import fetching, imap
 from gridpact.community.office import Office
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.readings.inbox import list_held, reject_file
+from gridpact.ledger.days.types import DayEnergy
 
-FORKS, ZONE = get_context("forkserver"), ZoneInfo("Europe/Vienna")
-POINTS = [f"AT{number:031}" for number in range(1, 21)]
-PLANTS = POINTS[-3:]
+FORKS = get_context("forkserver")
+POINTS = {f"AT{number:031}": number % 7 == 6 for number in range(1, 21)}
+"""Whether each metering point feeds in."""
+LATE_POINTS = dict(list(POINTS.items())[-2:])
 DAYS = [date(2025, 10, number) for number in range(1, 32)]
 """A month in which the clocks go back."""
 TABLE = "Name;Zählpunkt;Richtung;von\n" + "".join(
-    f"Member {point[-2:]};{point};{'Erzeugung' if point in PLANTS else 'Verbrauch'};01.10.2025\n"
-    for point in POINTS
+    f"Member {point[-2:]};{point};{'Erzeugung' if feeds_in else 'Verbrauch'};01.10.2025\n"
+    for point, feeds_in in POINTS.items()
 )
 
 
@@ -70,56 +71,12 @@ def fetch(folder, password=""):
     return receipt.result.files, [finding.code for finding in receipt.findings]
 
 
-def measure(point, day, error_wh=0):
-    """Return a point's energy in Wh by the start of each hour."""
-    first = datetime(day.year, day.month, day.day, tzinfo=ZONE).astimezone(UTC)
-    starts = [(first + timedelta(hours=hour)).astimezone(ZONE) for hour in range(25)]
-    rng = random.Random(f"{point}{day}")
+def build_mails(files):
+    """Return e-mails with several messages each. The operator repeats the files' names."""
     return [
-        (
-            start,
-            (rng.randrange(200, 900) + error_wh)
-            * (5 * (8 <= start.hour < 16) if point in PLANTS else 1),
-        )
-        for start in starts
-        if start.date() == day
+        build_mail(*((f"{n}.dat", data) for n, (_, data) in enumerate(files[first : first + 20])))
+        for first in range(0, len(files), 20)
     ]
-
-
-def write_table(days, error_wh=0):
-    rows = [";".join(["Zeit", *(f"{point} (kWh)" for point in POINTS)])]
-    for day in days:
-        for cells in zip(*(measure(point, day, error_wh) for point in POINTS), strict=True):
-            values = (f"{wh / 1000:.3f}" for _, wh in cells)
-            rows.append(";".join([cells[0][0].isoformat(), *values]))
-    return "\n".join([*rows, ""]).encode()
-
-
-def write_delivery(day, sent, error_wh=0):
-    """Return the files in which the operator sends a day. Nothing else depends on their format.
-
-    The result is a list of e-mails, each a list of names and contents. All tables have one name.
-    """
-    return [[("readings.csv", write_table([day], error_wh))]]
-
-
-def build_month():
-    """Return a month's e-mails in their order of arrival, with duplicates and corrections."""
-    rng, mails, corrections = random.Random(56), [], []
-
-    def send(day, delay_days, error_wh=0):
-        sent = datetime(day.year, day.month, day.day, 6, tzinfo=ZONE) + timedelta(delay_days)
-        return [build_mail(*files, sent=sent) for files in write_delivery(day, sent, error_wh)]
-
-    for day in DAYS:
-        is_wrong = day.day % 9 == 0
-        mails += send(day, 1, 40 * is_wrong)
-        corrections += send(day, 3) if is_wrong else []
-    # The operator also sends a wrong version again, in a new e-mail after its correction.
-    repeated = [*rng.sample(mails, 5), *send(DAYS[8], 5, 40)[:1]]
-    forged = build_mail(("readings.csv", write_table(DAYS[:1], 9)), sender="data@other.example")
-    rng.shuffle(mails)
-    return [*mails, forged, *corrections, *repeated]
 
 
 def run_until_killed(folder, environment, target, number):
@@ -132,7 +89,7 @@ def run_until_killed(folder, environment, target, number):
         if destination.parent.name == target and next(counter) == number:
             os.kill(os.getpid(), signal.SIGKILL)
 
-    os.replace, fetching.BATCH, imap.TIMEOUT_S = move_and_die, 10, None
+    os.replace, fetching.BATCH, imap.TIMEOUT_S = move_and_die, 2, None
     run("inbox", folder, "--min-age", 0)
 
 
@@ -145,22 +102,36 @@ def test_a_month_of_mail_with_two_kills_gives_the_invoices_of_one_file(
     server, tmp_path, monkeypatch
 ):
     monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    # Hourly values take a quarter of the time to send and to read.
+    monkeypatch.setattr("tests.support.operator_messages.STEP", timedelta(hours=1))
     clean = new_office(tmp_path, TABLE).folder
     folder = shutil.copytree(clean, tmp_path / "by-mail")
-    (path := tmp_path / "readings.csv").write_bytes(write_table(DAYS))
-    Community(clean).apply(ImportReadings([path]))
-    shutil.copytree(clean / "formats", folder / "formats")  # A person has confirmed it once.
+    Community(clean).apply(ImportReadings([write_clean_table(tmp_path / "all.csv", POINTS, DAYS)]))
     set_mailbox(folder, port=server.port, user="month")
-    server.deliver("month", build_month())
-    for target, number in (("inbox", 14), ("imported", 7)):
+    late = list_deliveries(LATE_POINTS, DAYS)
+    files = list_deliveries({p: POINTS[p] for p in POINTS if p not in LATE_POINTS}, DAYS)
+    early = build_mails(files[:120])
+    wrong = mscons(next(iter(POINTS)), dict.fromkeys(list_starts(DAYS[0]), 99), SENT)
+    server.deliver("month", [*early, build_mail(("0.dat", wrong), sender="data@other.example")])
+    # One kill comes during the fetch, and one between the ledger and the log of imported files.
+    for target, number in (("inbox", 50), ("imported", 7)):
         process = FORKS.Process(
             target=run_until_killed, args=(folder, dict(os.environ), target, number)
         )
         process.start()
         process.join()
         assert process.exitcode == -signal.SIGKILL
-    run("inbox", folder, "--min-age", 0)
-    assert (list_held(folder), list(folder.glob("inbox/*.*"))) == ([], [])
+    for mails, settled in (
+        (early[:1], []),
+        (build_mails(files[120:]), []),
+        ([*build_mails(late), early[1]], DAYS),
+    ):
+        server.deliver("month", mails)
+        assert json.loads(run("inbox", folder, "--min-age", 0, "--json"))["held"] == []
+        assert list(Office.open(folder).entries.days) == settled
+    assert list(folder.glob("inbox/*.*")) == []
+    stored = Office.open(folder).entries.select("energy", DayEnergy).values()
+    assert max(energy.version for energy in stored) > 1  # Outdated values were on the ledger.
     invoices = read_invoices(folder)
     assert (len(invoices), invoices) == (len(POINTS), read_invoices(clean))
 

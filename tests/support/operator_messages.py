@@ -11,7 +11,7 @@ ZONE, STEP = ZoneInfo("Europe/Vienna"), timedelta(minutes=15)
 
 
 def list_starts(day):
-    """Return the starts of a local day's quarter-hours, in UTC."""
+    """Return the starts of a local day's intervals, in UTC."""
     first, end = (
         datetime.combine(day + timedelta(n), time(), ZONE).astimezone(UTC) for n in (0, 1)
     )
@@ -61,7 +61,7 @@ def sdat_e66(point, values, created, *, feeds_in=False, product="8716867000030")
         "</ValidatedMeteredData_HeaderInformation><MeteringData><Interval>"
         f"<StartDateTime>{first.isoformat()}</StartDateTime>"
         f"<EndDateTime>{(max(values) + STEP).isoformat()}</EndDateTime></Interval>"
-        "<Resolution><Resolution>15</Resolution><Unit>MIN</Unit></Resolution>"
+        f"<Resolution><Resolution>{STEP.seconds // 60}</Resolution><Unit>MIN</Unit></Resolution>"
         f"<{side}><VSENationalID>{point}</VSENationalID></{side}>"
         f"<Product><ID><ebIXCode>{product}</ebIXCode></ID><MeasureUnit>KWH</MeasureUnit></Product>"
         f"{body}</MeteringData></ValidatedMeteredData_16>"
@@ -121,7 +121,7 @@ def list_deliveries(points, days, seed=1, writers=WRITERS):
         for day in days:
             values = invent_day(point, day, feeds_in=feeds_in)
             items, created, chance = list(values.items()), max(values) + 20 * STEP, rng.random()
-            pieces = [dict(items[:40]), dict(items[40:])] if chance < 0.2 else [values]
+            pieces = [dict(items[:10]), dict(items[10:])] if chance < 0.2 else [values]
             contents += [write(point, piece, created, feeds_in=feeds_in) for piece in pieces]
             if 0.1 < chance < 0.4:
                 outdated = {start: wh * 5 // 4 for start, wh in items}
