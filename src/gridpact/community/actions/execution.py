@@ -146,7 +146,8 @@ def apply_plan(
     if outcome.is_idle:
         delete_request(folder, number)
     else:
-        finish_request(folder, number, outcome.summary, [*plan.findings, *outcome.findings])
+        kept = [item for item in outcome.findings if item.code not in outcome.private_codes]
+        finish_request(folder, number, outcome.summary, [*plan.findings, *kept])
     return outcome
 
 

@@ -214,7 +214,9 @@ class EraseMember(Action[Person, Erasure]):
                 "By law, the member's invoices must be kept until {day}.", day=erasure.until
             )
             findings.append(Finding("documents_retained", Level.NOTE, text))
-        return Outcome(erasure, Message("The member was erased."), findings)
+        summary = Message("The member was erased.")
+        # The names of the remaining files may have the member's name or metering point.
+        return Outcome(erasure, summary, findings, private_codes=["erasure_progress"])
 
 
 def _read_fields(office: Office, member_id: str) -> Fields:

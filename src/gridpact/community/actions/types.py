@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, ClassVar, Generic, TypeVar
@@ -51,6 +51,8 @@ class Outcome(Generic[Result]):
     """Findings that the plan did not have."""
     is_idle: bool = False
     """Whether a routine check found nothing to do, which the history leaves out."""
+    private_codes: Collection[str] = ()
+    """Codes of the findings that the history must not keep."""
 
 
 @dataclass

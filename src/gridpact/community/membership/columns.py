@@ -17,7 +17,10 @@ if TYPE_CHECKING:
 COLUMNS = {
     "id": (("mitgliedsnummer", "mitgliedsnr", "mit nr", "nr"), ("member number",)),
     "point": (
-        ("zählpunkt", "zählpunktnummer", "zählpunktbezeichnung", "zähler", "zp"),
+        (
+            *("zählpunkt", "zählpunktnummer", "zählpunktbezeichnung"),
+            *("messpunkt", "messpunktnummer", "messpunktbezeichnung", "zähler", "zp"),
+        ),
         ("metering point", "meteringpointid", "meter"),
     ),
     "name": (("mitglied", "teilnehmer", "firma", "name"), ("name", "member")),

@@ -152,8 +152,11 @@ def read_members(
         _check_overlaps(point_terms)
     if not entries and not problem_log.count:
         problem_log.note_file(Message("has no members; give a row for each metering point"))
+    unused = [name for name in table.header if name not in {*columns.values(), *mapping.fields}]
+    questions = list(ask_about_columns(table, unused, columns))
     if problem_log.count:
-        problems = problem_log.problems()
+        # An unused leaving date makes two holders of a metering point overlap.
+        problems = [*problem_log.problems(), *(Problem(path.name, q.message) for q in questions)]
         has_points = "point" in columns or point_columns
         if not has_points and any(len(point_terms) > 1 for point_terms in terms.values()):
             message = Message(
@@ -163,8 +166,6 @@ def read_members(
             )
             problems.insert(0, Problem(path.name, message))
         raise InputError(problems)
-    unused = [name for name in table.header if name not in {*columns.values(), *mapping.fields}]
-    questions = list(ask_about_columns(table, unused, columns))
     return MemberTable(entries, language, unused, warnings, mapping, questions)
 
 

@@ -10,7 +10,9 @@ from functools import partial
 import pytest
 from tests.support.community_folder import ADA, BEN, FIRST, TABLE, day_file, join
 
+from gridpact import Community
 from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.members import EraseMember
 from gridpact.community.database.migration import ARCHIVE, MEMBERS
 from gridpact.community.database.versions import DATABASE
 from gridpact.community.json_lists import write_list
@@ -79,6 +81,15 @@ def test_the_members_own_files_are_deleted_and_shared_ones_are_listed(office):
     reject_file(office.folder, "waiting.csv")
     forget(office, "m3", unlock(office.folder / KEY))
     assert list_named() == ["inbox/rejected/waiting.csv"]
+
+
+def test_the_history_does_not_keep_the_name_of_a_remaining_file(office):
+    join(office, f"{TABLE}Ben Kern;{BEN};Verbrauch;\n")
+    (inbox := office.folder / "inbox").mkdir(exist_ok=True)
+    day_file(inbox, FIRST, ben=True).rename(inbox / f"{BEN}.csv")
+    receipt = Community(office.folder).apply(EraseMember("Ben Kern"))
+    assert any(BEN in str(finding) for finding in receipt.findings)
+    assert BEN.encode() not in (office.folder / "requests.sqlite").read_bytes()
 
 
 def test_comparisons_with_the_grid_operator_lose_only_the_members_rows(office):

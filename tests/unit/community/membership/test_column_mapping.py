@@ -35,6 +35,13 @@ def test_a_column_on_which_money_may_depend_is_asked_about(tmp_path, column, cel
     assert (ben.holdings[0].last_day.year == 2026) == (field == "to")
 
 
+def test_an_overlap_names_the_unused_leaving_date_that_would_end_it(tmp_path):
+    text = f"Name;Messpunkt;von;Gekündigt per\nAda;{ADA};;30.11.2026\nBen;{ADA};01.12.2026;"
+    with pytest.raises(InputError, match="Gekündigt per=to"):
+        read_table(tmp_path, text)
+    assert len(read_table(tmp_path, text, chosen={"Gekündigt per": "to"}).members) == 2
+
+
 def test_a_remembered_choice_overrides_a_known_name_only_in_the_same_table(tmp_path):
     fields = {"Wer": "name", "Ort": "ignore", "Contract": "price"}
     remembered = [ColumnMapping(list(fields), fields)]
