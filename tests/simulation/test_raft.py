@@ -50,7 +50,7 @@ REGRESSION_SEEDS = [
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_safety_and_liveness_hold(protocol: str) -> None:
     is_like_pbft = protocol.endswith("dpos") or protocol == "improved-pbft"
-    seeds = sized(5, 10) if is_like_pbft else SEEDS
+    seeds = 10 if is_like_pbft else SEEDS
     outcomes = [run_plan(plan_of(protocol, HARDENED, seed)) for seed in range(seeds)]
     assert [(result.seed, result.rule, result.words) for result in outcomes if result.rule] == []
     # SDBFT waits for each block, and DPoS for the next proposer.
