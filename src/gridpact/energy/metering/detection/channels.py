@@ -12,7 +12,7 @@ from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.layout import combine_codes
 from gridpact.energy.metering.numbers import BLOCK_CELLS
-from gridpact.energy.metering.plausibility import register_in
+from gridpact.energy.metering.plausibility import find_dropouts, register_in
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.rows import concatenate
 from gridpact.energy.tables import fixed_point
@@ -191,6 +191,8 @@ def _find_trend(values: FloatArray, steps: FloatArray, text: str, *, several_met
     # Interval values fall about as often as they rise. A counter falls only when it is reset,
     # which some do every night. A ramp of equal steps is no evidence either way.
     is_counter = rises >= 20 and falls * 8 <= rises and np.ptp(steps[steps > 0].round(6)) > 0
+    if is_counter and not several_meters and (np.diff(values[~find_dropouts(values)]) >= 0).all():
+        return "register"  # It only drops and returns, which the reader reports.
     was_reset = not several_meters and register_in(values) is not None
     return "mostly_rising" if is_counter or was_reset else "varying"
 

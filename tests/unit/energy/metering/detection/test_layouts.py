@@ -66,7 +66,8 @@ def test_a_register_that_drops_and_returns_is_an_error_or_a_gap(tmp_path, first,
     path = write(tmp_path, {"Zeit": times(1), "Zählerstand Bezug (kWh)": readings})
     with pytest.raises(InputError):
         read(path, {"values": "total"})
-    data = read(path, {"values": "total", "absurd": "substitute"})
+    # Neither answer to a question about a replaced meter would be right.
+    data = read(path, {"absurd": "substitute"} | ({} if first else {"values": "total"}))
     assert sums(data) == {"/import": sum(HOME[1:first]) + sum(HOME[first + count + 1 :])}
 
 
