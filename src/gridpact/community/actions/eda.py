@@ -157,8 +157,8 @@ class SendEdaRequest(Action[Draft, str]):
         return Outcome(message_id, Message("The mail server accepted the request."), findings)
 
 
-def read_answers(office: Office, now_s: float, min_age_s: int) -> tuple[int, list[Finding]]:
-    """Record and archive the inbox's EDA answers; return their number, and findings.
+def read_answers(office: Office, now_s: float, min_age_s: int) -> tuple[int, dict[str, Finding]]:
+    """Record and archive the inbox's EDA answers; return their number, and findings by file name.
 
     An answer that cannot be used stays in the inbox, which then holds it for a person.
     """
@@ -170,17 +170,17 @@ def read_answers(office: Office, now_s: float, min_age_s: int) -> tuple[int, lis
         if is_complete(state, now_s, min_age_s) and (data := _read_if_answer(path))
     }
     if not contents:
-        return 0, []
+        return 0, {}
     holders = {point: member for point, (member, _) in _find_holdings(folder).items()}
     requests = {event.conversation_id: event for event in read_events(folder) if event.is_request}
-    answers, findings = {}, []
+    answers, findings = {}, {}
     for path, data in contents.items():
         try:
             answers[path] = parse_answer(data, eda, _get_mode(office), holders, requests)
         except InputError as error:
             head = Message("The EDA message {name} was not used.", name=path.name)
             text = join_messages(" ", head, list_stops(error)[0].message)
-            findings.append(Finding("eda_answer_unused", Level.WARNING, text))
+            findings[path.name] = Finding("eda_answer_unused", Level.WARNING, text)
     if answers:
         record_events(folder, [event for answer in answers.values() for event in answer.events])
     for path, answer in answers.items():
@@ -190,7 +190,7 @@ def read_answers(office: Office, now_s: float, min_age_s: int) -> tuple[int, lis
                 name=path.name,
                 number=answer.unknown_count,
             )
-            findings.append(Finding("eda_unknown_points", Level.WARNING, text))
+            findings[path.name] = Finding("eda_unknown_points", Level.WARNING, text)
         if answer.names_points:
             move_file(path, folder / INBOX / IMPORTED)
         else:  # It may have the member's name, and an erasure could not find it.

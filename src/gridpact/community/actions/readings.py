@@ -121,8 +121,11 @@ class ProcessInbox(DirectAction[InboxReport]):
 
     def apply(self, session: Session, preview: None) -> Outcome[InboxReport]:
         """Process the files."""
-        answers, findings = read_answers(session.office, self.now_s, self.min_age_s)
-        report = process_inbox(session.office, lambda: session.key, self.now_s, self.min_age_s)
+        answers, remarks = read_answers(session.office, self.now_s, self.min_age_s)
+        report = process_inbox(
+            session.office, lambda: session.key, self.now_s, self.min_age_s, remarks
+        )
+        findings = [*remarks.values(), *report.warnings]
         summary = Message(
             "Inbox checked. Imported: {imported}. Waiting for you: {held}. Still arriving: {new}.",
             imported=len(report.imported),

@@ -15,7 +15,7 @@ import msgspec
 
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.member_types import key_of
-from gridpact.community.readings.deliveries import CANCELLATIONS
+from gridpact.community.readings.deliveries import ARCHIVE, CANCELLATIONS
 from gridpact.community.readings.import_log import hash_file
 from gridpact.community.readings.inbox import IMPORTED, INBOX, REJECTED
 from gridpact.core.errors import InputError
@@ -46,7 +46,7 @@ def list_remaining(folder: Path) -> list[RemainingFile]:
     listed = read_list(folder / REMAINING, RemainingFile)
     names = {item.path.rpartition("/")[2] for item in listed}
     # The inbox moves a file to its archive when it is imported or rejected.
-    present = {hash_file(path): path for path in _list_inbox(folder) if path.name in names}
+    present = {hash_file(path): path for path in _list_files(folder) if path.name in names}
     return [
         RemainingFile(item.member, present[item.sha256].relative_to(folder).as_posix(), item.sha256)
         for item in listed
@@ -94,14 +94,16 @@ def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> No
         _erase_differences(path, person.member, others)
 
 
-def _list_inbox(folder: Path) -> list[Path]:
-    return sorted(path for path in (folder / INBOX).rglob("*") if path.is_file())
+def _list_files(folder: Path) -> list[Path]:
+    paths = (path for name in (INBOX, ARCHIVE) for path in (folder / name).rglob("*"))
+    return sorted(path for path in paths if path.is_file())
 
 
 def _is_archived(folder: Path, path: Path) -> bool:
     return path.parent in {
         folder / INBOX / IMPORTED,
         folder / INBOX / REJECTED,
+        folder / ARCHIVE,
         folder / CANCELLATIONS,
     }
 
@@ -113,7 +115,7 @@ def _redact_messages(
     from gridpact.community.readings.redaction import redact
 
     tables, messages = [], []
-    for path in _list_inbox(folder):
+    for path in _list_files(folder):
         with store_errors(path):
             data = path.read_bytes()
             result = redact(data, erased if _is_archived(folder, path) else set(), points)

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.readings.import_log import hash_file
-from gridpact.community.readings.inbox import IMPORTED, INBOX
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message
 
@@ -22,11 +21,13 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.member_types import Member
+    from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
     from gridpact.energy.metering.types import FileFormat
 
 COMMUNITY_IDS = "operator-community-ids.json"
-CANCELLATIONS = f"{INBOX}/{IMPORTED}/cancellations"
+ARCHIVE = "operator-messages"
+CANCELLATIONS = f"{ARCHIVE}/cancellations"
 _NAME = re.compile(r"message_([0-9-]{10})_([0-9-]{10})_([0-9a-z]+)_")
 _SEVERAL = "several"
 
@@ -36,7 +37,7 @@ def list_archived(folder: Path, points: Collection[str], days: Collection[date])
     names, labels = sorted(map(str, days)), {_SEVERAL, *map(_label_point, points)}
     return sorted(
         path
-        for path in (folder / INBOX / IMPORTED).glob("message_*")
+        for path in (folder / ARCHIVE).glob("message_*")
         if (match := _NAME.match(path.name))
         and match[3] in labels
         and bisect_left(names, match[1]) < bisect_right(names, match[2])
@@ -45,7 +46,7 @@ def list_archived(folder: Path, points: Collection[str], days: Collection[date])
 
 def archive_messages(folder: Path, formats: Sequence[FileFormat]) -> None:
     """Copy the messages among imported files to the archive, and store their community's id."""
-    archive = folder / INBOX / IMPORTED
+    archive = folder / ARCHIVE
     for item in formats:
         if item.delivery:
             days = f"{item.delivery.first_day}_{item.delivery.last_day}"
@@ -55,7 +56,7 @@ def archive_messages(folder: Path, formats: Sequence[FileFormat]) -> None:
             make_folder(archive)
             write_atomically(archive / name, item.path.read_bytes(), OWNER_ONLY)
     known = set(read_list(folder / COMMUNITY_IDS, str))
-    if new := _list_ids(formats) - known:
+    if new := list_community_ids(formats) - known:
         write_list(folder / COMMUNITY_IDS, sorted(known | new))
 
 
@@ -67,20 +68,28 @@ def archive_cancellation(folder: Path, path: Path) -> None:
         write_atomically(target, path.read_bytes(), OWNER_ONLY)
 
 
-def describe_other_communities(folder: Path, formats: Sequence[FileFormat]) -> Iterator[Message]:
-    """Warn of community ids that differ from those of earlier messages, or from each other."""
-    ids, known = _list_ids(formats), set(read_list(folder / COMMUNITY_IDS, str))
-    if ids - known and len(ids | known) > 1:
+def read_own_ids(office: Office) -> set[str]:
+    """Return the community's id from the settings, or else the ids of the imported messages."""
+    own = office.settings.eda.community_id
+    return {own} if own else set(read_list(office.folder / COMMUNITY_IDS, str))
+
+
+def describe_other_communities(office: Office, ids: set[str]) -> Iterator[Message]:
+    """Warn of community ids that differ from the community's own, or from each other."""
+    known = read_own_ids(office)
+    if ids - known and office.settings.eda.community_id:
+        yield Message(
+            "The messages name the energy community {ids}, but the community ID in the settings "
+            "is {own}. Import only your own messages, or correct the setting.",
+            ids=", ".join(sorted(ids - known)),
+            own=office.settings.eda.community_id,
+        )
+    elif ids - known and len(ids | known) > 1:
         yield Message(
             "The messages name different energy communities: {ids}. Import only your own, because "
             "the ids of imported messages are accepted from then on.",
             ids=", ".join([*sorted(known), *sorted(ids - known)]),
         )
-
-
-def is_community_unclear(folder: Path, ids: Collection[str]) -> bool:
-    """Tell whether a community's first messages have several ids, so that a person must choose."""
-    return len(ids) > 1 and not read_list(folder / COMMUNITY_IDS, str)
 
 
 def list_whole_days(readings: Readings, members: Sequence[Member]) -> list[date]:
@@ -103,5 +112,6 @@ def _label_point(point: str) -> str:
     return hashlib.sha256(point.encode()).hexdigest()[:8]
 
 
-def _list_ids(formats: Sequence[FileFormat]) -> set[str]:
+def list_community_ids(formats: Sequence[FileFormat]) -> set[str]:
+    """Return the ids of the energy communities that the messages among some files name."""
     return {name for item in formats if item.delivery for name in item.delivery.communities}

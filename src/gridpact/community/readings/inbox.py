@@ -7,6 +7,7 @@ the inbox until the last one, so the next pass completes an interrupted one.
 
 from __future__ import annotations
 
+from datetime import date
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -17,7 +18,7 @@ from gridpact.community.office import command_line
 from gridpact.community.readings.import_log import hash_file, read_imported
 from gridpact.core.errors import StoreError
 from gridpact.core.files import make_folder
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import DayRange, Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -44,6 +45,11 @@ class Reason(StrEnum):
     GAPS = "gaps"
     INVOICED = "invoiced"
     OVERTAKEN = "overtaken"
+    FAULTY = "faulty"
+    TEST = "test"
+    CANCELLATION = "cancellation"
+    FOREIGN = "foreign"
+    EDA = "eda"
 
     def describe(self) -> Message:
         """Return the reason as a sentence."""
@@ -55,7 +61,22 @@ class Reason(StrEnum):
             Reason.GAPS: Message("Some days are incomplete; the file may be cut off."),
             Reason.INVOICED: Message("It corrects days that are already invoiced."),
             Reason.OVERTAKEN: Message("It would replace readings that may be newer."),
+            Reason.FAULTY: Message("It has a message that cannot be imported."),
+            Reason.TEST: Message("It is a test message."),
+            Reason.CANCELLATION: Message("It cancels earlier readings."),
+            Reason.FOREIGN: Message("It belongs to another energy community."),
+            Reason.EDA: Message("It is an EDA message without readings, and was not used."),
         }[self]
+
+
+_ADVICE = {
+    Reason.FAULTY: "delete the file when you have its readings from another one",
+    Reason.TEST: "delete the file",
+    Reason.CANCELLATION: "delete the file; `close` asks about the readings until they are replaced",
+    Reason.FOREIGN: "delete the file, unless that id is yours",
+    Reason.EDA: "look at the message in the EDA portal, and delete the file",
+}
+"""The remedies for files that `import` does not help with."""
 
 
 class HeldFile(msgspec.Struct, frozen=True):
@@ -66,6 +87,8 @@ class HeldFile(msgspec.Struct, frozen=True):
     reason: Reason
     details: list[str]
     """The errors or warnings behind the reason, in English."""
+    days: tuple[date, date] | None = None
+    """The first and the last day of its readings; None if they are unknown."""
 
 
 class FileState(NamedTuple):
@@ -121,7 +144,28 @@ def describe_held(folder: Path, files: Sequence[HeldFile]) -> Iterator[str]:
         yield from (f"    {detail}" for detail in held.details[:DETAILS_SHOWN])
         if held.details[DETAILS_SHOWN:]:
             yield f"    and {len(held.details) - DETAILS_SHOWN} more"
-        yield f"    run `{command_line('import', folder, path)}`, or delete the file"
+        advice = f"run `{command_line('import', folder, path)}`, or delete the file"
+        yield f"    {_ADVICE.get(held.reason, advice)}"
+
+
+def describe_held_days(folder: Path, period: DayRange) -> Iterator[Message]:
+    """Name the held files that have, or may have, readings of a period."""
+    first_day, last_day = period
+    if names := [
+        held.name
+        for held in list_held(folder)
+        if held.reason not in {Reason.TEST, Reason.FOREIGN}
+        and (held.days is None or (held.days[0] <= last_day and first_day <= held.days[1]))
+    ]:
+        yield Message(
+            "{period}: {count} file that waits in the inbox may change the readings: {files}. "
+            "Import or delete it first.",
+            "{period}: {count} files that wait in the inbox may change the readings: {files}. "
+            "Import or delete them first.",
+            count=len(names),
+            period=period,
+            files=", ".join(names[:DETAILS_SHOWN]) + (", …" if names[DETAILS_SHOWN:] else ""),
+        )
 
 
 def reject_file(folder: Path, name: str) -> None:

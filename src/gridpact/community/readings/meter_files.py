@@ -72,8 +72,11 @@ def read_member_readings(
     if report := map_report(data, members, parse_zone(options.time_zone)):
         return MeterFiles(report, data.formats, notes, [], absent)
     readings, warnings = _assign_series(data, members, finder)
+    is_known = any(map(finder.find_holdings, data.series))
     # A member's message may complete no interval, because its other direction comes later.
-    if readings.unread.all() and not (is_message and any(map(finder.find_holdings, data.series))):
+    if readings.unread.all() and not (is_message and is_known):
+        if is_known and warnings:  # They name the direction that the member table lacks.
+            raise InputError([Problem("", warning) for warning in warnings])
         message = Message(
             "No series belongs to a member. The files have {meters}; the member table has {points}",
             meters=", ".join(list(dict.fromkeys(series.meter for series in data.series))[:5]),

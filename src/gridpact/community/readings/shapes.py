@@ -257,13 +257,18 @@ def _check_silence(name: str, days: Days, new: Days, *, is_plant: bool) -> Itera
     for is_silent, group in groupby(sorted(days), lambda day: not days[day].energy_wh):
         run = [day for day in group if days[day].shape or day in new]
         if is_silent and len(run) >= SILENT_DAYS and not new.keys().isdisjoint(run):
-            message = Message(
-                "{name}: nothing was fed in during {days}. Unless the plant is under snow or "
-                "switched off, ask the member to check it.",
-                name=name,
-                days=DayRange(run[0], run[-1]),
-            )
-            yield Finding("silent_plant", Level.WARNING, message)
+            yield report_silence(name, run[0], run[-1])
+
+
+def report_silence(name: str, first_day: date, last_day: date) -> Finding:
+    """Return the warning that a plant has fed in nothing on a range of days."""
+    message = Message(
+        "{name}: nothing was fed in during {days}. Unless the plant is under snow or "
+        "switched off, ask the member to check it.",
+        name=name,
+        days=DayRange(first_day, last_day),
+    )
+    return Finding("silent_plant", Level.WARNING, message)
 
 
 def _describe(code: str, name: str, direction: int, ratios: Mapping[date, float]) -> Message:

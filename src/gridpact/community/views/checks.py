@@ -14,12 +14,15 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.statement_balances import list_discrepancies
+from gridpact.community.readings.allocation_balance import describe_imbalance
 from gridpact.community.readings.cancellations import describe_cancelled
 from gridpact.community.readings.gaps import find_market_estimates
+from gridpact.community.readings.inbox import describe_held_days
 from gridpact.community.readings.quality import describe_market_estimates, find_marks
 from gridpact.community.views.completeness import assess_days
 from gridpact.core.text.translation import DayRange, Message, Money
 from gridpact.core.units import NANO_PER_CENT, floor_divide
+from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from gridpact.community.banking import Batch
@@ -58,7 +61,11 @@ def check_drafts(
         for document in bill.documents:
             cents = document.owed_cents if document.kind == "invoice" else -document.owed_cents
             drafted[bill.member, period, cents > 0] += abs(cents)
-    return _check(office, {period: {member for member, *_ in drafted}}, drafted, today)
+    held = describe_held_days(office.folder, DayRange(*office.settings.days_of(period)))
+    return [
+        *list_findings("held_files", Level.CONFIRM, held),
+        *_check(office, {period: {member for member, *_ in drafted}}, drafted, today),
+    ]
 
 
 def check_batches(office: Office, batches: Iterable[Batch], today: date) -> list[Finding]:
@@ -144,6 +151,10 @@ def _check_readings(
 ) -> Iterator[Finding]:
     span = DayRange(*office.settings.days_of(period))
     yield from list_findings("cancelled_readings", Level.CONFIRM, describe_cancelled(office, *span))
+    stated = {day for day, sums in office.entries.days.items() if sums.stated}
+    billed = stated.union(get_mode(office).list_unbilled_days()).intersection(days_between(*span))
+    unequal = describe_imbalance(office, people, billed)
+    yield from list_findings("allocation_unbalanced", Level.CONFIRM, unequal)
     coverage = [item for item in assess_days(office, people, *span, today) if item.estimated]
     if not coverage:
         return

@@ -26,6 +26,7 @@ from gridpact.community.readings.inbox import (
 from gridpact.community.readings.meter_files import PointFinder
 from gridpact.community.readings.quality import describe_preliminary, find_marks
 from gridpact.community.readings.settlement import awaits_files
+from gridpact.community.readings.silent_plants import check_plants
 from gridpact.energy.metering.messages.files import is_message_file
 
 __all__ = [
@@ -35,6 +36,7 @@ __all__ = [
     "DayTotals",
     "PointFinder",
     "awaits_files",
+    "check_plants",
     "compare_meters",
     "days_with_readings",
     "describe_columns",

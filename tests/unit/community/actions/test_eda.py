@@ -160,7 +160,8 @@ def test_rejections_revocations_and_lists_are_compared_with_the_table(community)
 def test_an_answer_that_cannot_be_used_is_held(community, old, new):
     message = write_list("SENDEN_ECP", ADA).replace(old, new)
     assert receive(community, message) == ["eda_answer_unused"]
-    assert (read_events(community.folder), len(list_held(community.folder))) == ([], 1)
+    (held,) = list_held(community.folder)
+    assert (read_events(community.folder), held.reason, len(held.details)) == ([], "eda", 1)
 
 
 def test_nothing_is_sent_without_valid_values_and_a_confirmation(community, server):

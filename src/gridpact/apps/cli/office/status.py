@@ -24,6 +24,7 @@ def status(folder: Folder) -> None:
     from gridpact.community.views.members import holds_own_key, read_people
     from gridpact.community.views.money import open_lines
     from gridpact.community.views.readings import (
+        check_plants,
         days_with_readings,
         describe_held,
         find_marks,
@@ -47,6 +48,8 @@ def status(folder: Folder) -> None:
     provisional = find_marks(office, people, days).describe_provisional()
     for warning in (*waiting, *provisional, *not_yet_active(members), *describe_erasures(office)):
         typer.echo(f"! {warning}")
+    for finding in check_plants(office, members):
+        typer.echo(f"! {finding}")
     mailbox = office.settings.mailbox
     if mailbox.server:
         fetched = read_state(folder, mailbox).fetched

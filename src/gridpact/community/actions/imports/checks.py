@@ -18,6 +18,7 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *plan.shapes,
         *list_findings("format_not_confirmed", Level.NOTE, [_describe_withheld_format(plan)]),
         *list_findings("doubtful_readings", Level.WARNING, plan.doubts),
+        *list_findings("unknown_age", Level.WARNING, plan.unknown_age),
         *list_findings("gross_values", Level.WARNING, plan.gross_values),
         *list_findings("incomplete_days", Level.WARNING, plan.skipped_days),
         *list_findings("marked_values", Level.WARNING, plan.quality),

@@ -30,6 +30,7 @@ from gridpact.community.readings.deliveries import (
     archive_messages,
     describe_other_communities,
     list_archived,
+    list_community_ids,
     list_whole_days,
 )
 from gridpact.community.readings.directions import describe_unseen_directions
@@ -57,6 +58,7 @@ from gridpact.community.readings.quality import Marks, describe_ignored, find_ma
 from gridpact.community.readings.settlement import settling
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.updates import find_updates, plan_reports
+from gridpact.community.readings.versions import describe_unknown_age
 from gridpact.core.errors import Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message, Plain
@@ -118,6 +120,10 @@ class Import(NamedTuple):
     """The new or changed readings and the estimates, by metering point and day."""
     replaces: bool
     """Whether any stored readings change."""
+    unknown_age: list[Message]
+    """Warnings about stored readings that may be newer than the messages that change them."""
+    span: tuple[date, date]
+    """The first and the last day in the files."""
     formats: Sequence[FileFormat]
     digests: list[str]
     """SHA-256 digests of the files."""
@@ -126,7 +132,7 @@ class Import(NamedTuple):
     def left_out(self) -> list[str]:
         """Warnings about skipped or questionable readings."""
         warnings = *self.doubts, *self.gross_values, *self.comparison.outliers, *self.shapes
-        return list(map(str, (*warnings, *self.skipped_days)))
+        return list(map(str, (*warnings, *self.unknown_age, *self.skipped_days)))
 
     @property
     def withholds_format(self) -> bool:
@@ -196,7 +202,7 @@ def import_of(
     # Only chosen and detected profiles are remembered.
     formats = [replace(f, basis="chosen") if f.profile in mapped else f for f in formats]
     warnings: list[str | Message] = [*skipped_files, *skipped]
-    warnings += describe_other_communities(office.folder, formats)
+    warnings += describe_other_communities(office, list_community_ids(formats))
     warnings += describe_unseen_directions(office, people, absent)
     is_partial = any(file_format.delivery for file_format in formats)
     differing: list[Difference] = []
@@ -239,6 +245,7 @@ def import_of(
     updates = sum_updates(office, energies)
     history = sum_ledger(office, near=updates)
     comparison = compare_amounts(members, updates, history)
+    unknown_age = list(describe_unknown_age(office, members, formats, energies))
     energies |= aligned.stored
     silent = silent_days(office, people, {day for _, day in energies})
     if estimates and (span := days_with_readings(office, {day for _, day in energies})):
@@ -277,6 +284,8 @@ def import_of(
         shapes=check_shapes(members, updates, history),
         totals=sum_updates(office, new),
         replaces=_replaces_readings(office, energies),
+        unknown_age=unknown_age,
+        span=(readings.days[0], readings.days[-1]),
         formats=formats,
         digests=digests,
     )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from datetime import date
+from datetime import date, datetime
 from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
@@ -11,11 +11,21 @@ from typing import NamedTuple
 from gridpact.community import clock
 from gridpact.community.actions.imports import importer
 from gridpact.community.actions.imports.checks import check_import
+from gridpact.community.actions.imports.holds import (
+    Hold,
+    examine_files,
+    explain_rejection,
+    is_eda_message,
+)
 from gridpact.community.actions.imports.importer import Import
-from gridpact.community.findings import Level
+from gridpact.community.findings import Finding, Level
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import Office
-from gridpact.community.readings.deliveries import archive_cancellation, is_community_unclear
+from gridpact.community.readings.deliveries import (
+    archive_cancellation,
+    describe_other_communities,
+    read_own_ids,
+)
 from gridpact.community.readings.import_log import hash_file, read_imported
 from gridpact.community.readings.inbox import (
     HELD,
@@ -38,11 +48,12 @@ from gridpact.energy.metering.messages.files import (
     read_message_file,
 )
 from gridpact.energy.metering.messages.types import LoadCurve
-from gridpact.energy.metering.types import AmbiguousFormatError
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.node.storage.errors import store_errors
 
 _BATCH_DETAILS_MAX = 10
+_ROUTINE = {"incomplete_days", "marked_values"}
+"""Warnings that daily deliveries cause all the time, and whose days `status` lists."""
 _Batch = dict[frozenset[tuple[str, str]], list[Path]]
 """Messages, grouped by the metering points and community ids that they name."""
 
@@ -57,15 +68,22 @@ class InboxReport(NamedTuple):
     held: list[HeldFile]
     arriving: list[str]
     """Names of files that may still be being written."""
+    warnings: list[Finding]
+    """Warnings about the imported files, which were no reason to hold them."""
 
 
 def process_inbox(
-    office: Office, unlock: Callable[[], SigningKey], now_s: float, min_age_s: int = MIN_AGE_S
+    office: Office,
+    unlock: Callable[[], SigningKey],
+    now_s: float,
+    min_age_s: int = MIN_AGE_S,
+    unused: Mapping[str, Finding] | None = None,
 ) -> InboxReport:
     """Import the unremarkable files of the inbox and hold the others. The caller holds the lock.
 
     Args:
         unlock: returns the office's key; it is called only if there is something to write.
+        unused: the reasons why EDA answers were not used, by file name.
 
     Raises:
         InputError: the key cannot be opened, or the ledger rejected a transaction.
@@ -81,6 +99,8 @@ def process_inbox(
             report.arriving.append(path.name)
         elif is_message_file(path):
             messages[path] = state
+        elif is_eda_message(path):
+            inbox_pass.hold_eda_message(path, state, (unused or {}).get(path.name))
         else:
             inbox_pass.import_table(path, state)
     inbox_pass.import_messages(messages)
@@ -88,15 +108,6 @@ def process_inbox(
     if still_held != read_list(folder / HELD, HeldFile):
         write_list(folder / HELD, still_held)
     return report
-
-
-class _Hold(NamedTuple):
-    """The reason why some files wait for a person."""
-
-    reason: Reason
-    details: list[str]
-    concerns_all: bool = False
-    """Whether the reason would be overlooked if each metering point were checked alone."""
 
 
 class _InboxPass:
@@ -110,15 +121,20 @@ class _InboxPass:
         self._held_by_name = {held.name: held for held in self.held_before}
         self._stored_count = len(self.held_before)
         self._parsed: dict[Path, list[LoadCurve]] = {}
-        self.report = InboxReport({}, [], [], [])
+        self.report = InboxReport({}, [], [], [], [])
+
+    def hold_eda_message(self, path: Path, state: FileState, finding: Finding | None) -> None:
+        """Hold an ebUtilities message that has no readings, and that was not used as an answer."""
+        if self._register(path, state, set()):
+            self._conclude([path], Hold(Reason.EDA, [str(finding)] if finding else []))
 
     def import_table(self, path: Path, state: FileState) -> None:
         """Import or hold a file that is not a grid operator's message."""
         if self._register(path, state, read_imported(self._office.folder)):
-            outcome = _examine(self._office, [path], self._today, {})
+            outcome = examine_files(self._office, [path], self._today, {})
             was_held = any(held.sha256 == self._digests[path] for held in self.held_before)
             if was_held and isinstance(outcome, Import) and outcome.replaces:
-                outcome = _Hold(Reason.OVERTAKEN, [])
+                outcome = Hold(Reason.OVERTAKEN, [], outcome.span)
             self._conclude([path], outcome)
         if self._is_done(path):
             move_file(path, self._office.folder / INBOX / IMPORTED)
@@ -126,7 +142,7 @@ class _InboxPass:
     def import_messages(self, states: Mapping[Path, FileState]) -> None:
         """Import messages together, and hold only those of the metering points that are unusual."""
         imported = read_imported(self._office.folder)
-        held = {item.sha256 for item in self.held_before}
+        held, own_ids = {item.sha256 for item in self.held_before}, read_own_ids(self._office)
         # Held messages form their own batch, so that new ones neither hide nor share their fault.
         batches: dict[bool, _Batch] = {False: {}, True: {}}
         for path, state in states.items():
@@ -136,9 +152,13 @@ class _InboxPass:
                 except InputError as error:
                     if read_cancellations(path):
                         archive_cancellation(self._office.folder, path)
-                    self._conclude([path], _Hold(Reason.UNREADABLE, str(error).splitlines()))
+                    self._conclude([path], explain_rejection(path, error))
                     continue
-                if key := frozenset((curve.point, curve.community) for curve in curves):
+                ids = {curve.community for curve in curves}
+                if own_ids and ids and ids.isdisjoint({"", *own_ids}):
+                    details = list(map(str, describe_other_communities(self._office, ids)))
+                    self._conclude([path], Hold(Reason.FOREIGN, details))
+                elif key := frozenset((curve.point, curve.community) for curve in curves):
                     batches[self._digests[path] in held].setdefault(key, []).append(path)
                 else:  # It has only series that are not billed, such as reactive energy.
                     move_file(path, self._office.folder / INBOX / IMPORTED)
@@ -158,7 +178,7 @@ class _InboxPass:
 
     def _import_batch(self, batch: _Batch) -> None:
         ids = {community for key in batch for _, community in key if community}
-        if is_community_unclear(self._office.folder, ids):
+        if len(ids) > 1 and not read_own_ids(self._office):  # A person must choose the first id.
             self._import_groups([list(chain(*batch.values()))])
         elif batch:
             self._import_groups(list(batch.values()), is_batch=True)
@@ -166,7 +186,7 @@ class _InboxPass:
     def _import_groups(self, groups: Sequence[Sequence[Path]], *, is_batch: bool = False) -> None:
         """Import groups of messages, and find the unusual ones by halving their list."""
         paths = [path for group in groups for path in group]
-        outcome = _examine(self._office, paths, self._today, self._parsed)
+        outcome = examine_files(self._office, paths, self._today, self._parsed)
         if isinstance(outcome, Import) or len(groups) == 1 or (is_batch and outcome.concerns_all):
             self._conclude(paths, outcome)
         else:
@@ -179,7 +199,7 @@ class _InboxPass:
         try:
             self._digests[path] = hash_file(path)
         except InputError as error:
-            self._conclude([path], _Hold(Reason.UNREADABLE, str(error).splitlines()))
+            self._conclude([path], Hold(Reason.UNREADABLE, str(error).splitlines()))
             return False
         if self._digests[path] not in imported:
             return True
@@ -191,17 +211,32 @@ class _InboxPass:
         is_imported = path.name in self.report.imported or path.name in self.report.repeated
         return is_imported and read_file_state(path) == self._states[path]
 
-    def _conclude(self, paths: Sequence[Path], outcome: Import | _Hold | None) -> None:
+    def _find_days(self, path: Path) -> tuple[date, date] | None:
+        """Return the first and the last day of a file's messages, if they have been read."""
+        times_s = [int(c.starts_s[end]) for c in self._parsed.get(path, ()) for end in (0, -1)]
+        days = [datetime.fromtimestamp(item, self._office.settings.zone).date() for item in times_s]
+        return (min(days), max(days)) if days else None
+
+    def _conclude(self, paths: Sequence[Path], outcome: Import | Hold | None) -> None:
         """Import or hold files, or report them as repeated if the outcome is None."""
         office, report = self._office, self.report
         if any(read_file_state(path) != self._states[path] for path in paths):
             report.arriving.extend(path.name for path in paths)
         elif outcome is None:
             report.repeated.extend(path.name for path in paths)
-        elif isinstance(outcome, _Hold):
+        elif isinstance(outcome, Hold):
             # Every file stores the details, and a batch can have thousands of both.
             details = outcome.details[:_BATCH_DETAILS_MAX] if paths[1:] else outcome.details
-            files = [HeldFile(p.name, self._digests[p], outcome.reason, details) for p in paths]
+            files = [
+                HeldFile(
+                    p.name,
+                    self._digests[p],
+                    outcome.reason,
+                    details,
+                    self._find_days(p) or outcome.days,
+                )
+                for p in paths
+            ]
             report.held.extend(files)
             self.held_before += [
                 held for held in files if self._held_by_name.get(held.name) != held
@@ -213,46 +248,13 @@ class _InboxPass:
                 self._stored_count = len(self.held_before)
             for path in paths:  # The ledger needs the memory now.
                 self._parsed.pop(path, None)
+            report.warnings.extend(
+                finding
+                for finding in check_import(office, outcome)
+                if finding.level is Level.WARNING and finding.code not in _ROUTINE
+            )
             if outcome.tasks:
                 office.write(outcome.tasks, self._unlock())
             importer.keep_findings(office, outcome)
             others = f" (+{len(paths) - 1})" if paths[1:] else ""
             report.imported[paths[0].name + others] = outcome
-
-
-def _examine(
-    office: Office, paths: Sequence[Path], today: date, parsed: Mapping[Path, Sequence[LoadCurve]]
-) -> Import | _Hold:
-    """Return the import of some files, or the reason to hold them."""
-    try:
-        result = importer.import_of(office, paths, {}, estimates=False, parsed=parsed)
-        importer.require_past(result, today, paths)
-    except InputError as error:
-        reason = Reason.FORMAT if isinstance(error, AmbiguousFormatError) else Reason.UNREADABLE
-        return _Hold(reason, str(error).splitlines())
-    unconfirmed = [
-        str(file_format.description)
-        for file_format in result.formats
-        if file_format.basis not in {"bundled", "confirmed"}
-    ]
-    issued = office.issued_periods()
-    invoiced = [day for day in result.days if office.settings.period(day) in issued]
-    findings = check_import(office, result)
-    if any(file_format.delivery for file_format in result.formats):
-        # A message cannot be cut off unnoticed, and the archive keeps it until the rest arrives.
-        findings = [finding for finding in findings if finding.code != "incomplete_days"]
-
-    def describe(code: str) -> list[str]:
-        return [str(finding) for finding in findings if finding.code == code]
-
-    for reason, details in (
-        (Reason.FORMAT, unconfirmed),
-        (Reason.OUTLIER, [str(item) for item in findings if item.level is Level.CONFIRM]),
-        (Reason.DOUBT, describe("doubtful_readings")),
-        (Reason.GAPS, describe("incomplete_days")),
-        (Reason.INVOICED, describe("correction") or list(map(str, invoiced))),
-    ):
-        if details:
-            is_shifted = any("factor" in item.parameters for item in result.comparison.outliers[:1])
-            return _Hold(reason, details, concerns_all=is_shifted)
-    return result

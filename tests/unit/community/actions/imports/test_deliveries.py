@@ -3,21 +3,24 @@
 from __future__ import annotations
 
 import gzip
+import json
 import shutil
 import zlib
 from dataclasses import replace
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, timedelta
 
 import pytest
 from tests.support import trading_community
 from tests.support.community_folder import KEY, TODAY, join, new_office, take, unlock
 from tests.support.contract_market import new_market, sign_contract
+from tests.support.mailbox_cases import COMMUNITY_ID, set_eda
 from tests.support.node_runs import advance, at
 from tests.support.operator_messages import (
     STEP,
     consumption_record,
     invent_day,
     list_deliveries,
+    list_starts,
     mscons,
     sdat_e66,
     write_clean_table,
@@ -25,14 +28,21 @@ from tests.support.operator_messages import (
 
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.billing import ClosePeriod
+from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.imports.inbox import process_inbox
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.ledger_days import energy_of, settled_day
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.readings.cancellations import describe_cancelled
-from gridpact.community.readings.inbox import Reason
+from gridpact.community.readings.deliveries import ARCHIVE
+from gridpact.community.readings.inbox import HELD, Reason, describe_held_days
+from gridpact.community.readings.silent_plants import check_plants
 from gridpact.community.restore import confirm_restore
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import DayRange
 
 ADA, BEN, SUN = (f"AT{number:031}" for number in (1, 2, 3))
 POINTS = {ADA: False, BEN: False, SUN: True}
@@ -59,6 +69,22 @@ def list_held(folder, *contents):
 
 def plan_close(folder):
     return ClosePeriod("2026-11").plan(Office.open(folder), TODAY)
+
+
+def list_close_codes(folder):
+    return [finding.code for finding in plan_close(folder).findings if finding.level == "confirm"]
+
+
+def write_allocation(point, day, wh, created=CREATED, community=""):
+    """Return a message that shares `wh` in each interval in which the plant feeds in."""
+    sunny = invent_day(SUN, day, feeds_in=True)
+    values, shared = (
+        invent_day(point, day, feeds_in=POINTS[point]),
+        {s: wh * bool(sunny[s]) for s in sunny},
+    )
+    return consumption_record(
+        point, values, created, feeds_in=POINTS[point], shared=shared, community=community
+    )
 
 
 def found_contracts(parent, table):
@@ -155,7 +181,9 @@ def test_a_direction_is_needed_only_from_the_day_on_which_the_table_has_it(tmp_p
 def test_close_asks_about_cancelled_readings_until_they_are_replaced(tmp_path, write, old, new):
     folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
     cancellation = gzip.compress(write(ADA, values, CREATED).replace(old, new))
-    assert [held.name for held in deliver(folder, [("x.gz", cancellation)]).held] == ["x.gz"]
+    assert [held.reason for held in deliver(folder, [("x.gz", cancellation)]).held] == [
+        Reason.CANCELLATION
+    ]
     (folder / "inbox/x.gz").unlink()
     deliver(folder, list_deliveries(POINTS, DAYS, writers=[write]))
     items = list(values.items())
@@ -197,8 +225,8 @@ def test_only_the_messages_that_are_not_ours_are_held(tmp_path):
         "stranger.xml": write("AT0099", DAYS[0]),
     }
     expected = {
-        "test.xml": Reason.UNREADABLE,
-        "other.xml": Reason.DOUBT,
+        "test.xml": Reason.TEST,
+        "other.xml": Reason.FOREIGN,
         "stranger.xml": Reason.DOUBT,
     }
     for batch in (files.items(), ()):
@@ -206,3 +234,87 @@ def test_only_the_messages_that_are_not_ours_are_held(tmp_path):
     office = Office.open(folder)
     assert settled_day(office, snowy) is not None
     assert [energy_of(office, member, DAYS[0]) for member in ("m1", "m2")] == [None, None]
+
+
+def test_a_message_waits_if_the_archive_lacks_the_readings_that_it_changes(tmp_path):
+    folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
+    old, new, newest = ({start: wh + more for start, wh in values.items()} for more in range(3))
+    assert list_held(folder, mscons(ADA, new, CREATED + STEP)) == []
+    shutil.rmtree(folder / "inbox")
+    assert list_held(folder, mscons(ADA, old, CREATED)) == []
+    assert list_held(folder, mscons(ADA, newest, CREATED + 2 * STEP)) == []
+    shutil.rmtree(folder / ARCHIVE)
+    # The first piece is archived, but says nothing about the age of the stored readings.
+    pieces = [mscons(ADA, dict(list(old.items())[half::2]), CREATED) for half in (0, 1)]
+    assert [list_held(folder, piece) for piece in pieces] == [[], [Reason.OVERTAKEN]]
+    office = Office.open(folder)
+    assert energy_of(office, "m1", DAYS[0]).points[0].taken_wh == list(newest.values())
+    plan = ImportReadings(list(folder.glob("inbox/*.dat"))).plan(office, TODAY)
+    assert "unknown_age" in [finding.code for finding in plan.findings]
+
+
+def test_an_erasure_reaches_the_archive(tmp_path):
+    office = new_office(tmp_path, TABLE)
+    cancellation = mscons(BEN, {}, CREATED).replace(b"BGM+7+1+9", b"BGM+7+1+1")
+    before = DAYS[0] - timedelta(1)
+    list_held(
+        office.folder, cancellation, mscons(BEN, dict.fromkeys(list_starts(before), 0), CREATED)
+    )
+    assert len(list((office.folder / ARCHIVE).rglob("*.dat"))) == 2
+    forget(Office.open(office.folder), "Ben", unlock(office.folder / KEY))
+    assert list((office.folder / ARCHIVE).rglob("*.dat")) == []
+
+
+@pytest.mark.parametrize("found", [new_office, found_contracts, found_trading])
+def test_close_asks_about_an_unbalanced_allocation_and_about_held_files(tmp_path, found):
+    folder, ours = found(tmp_path, TABLE).folder, {"allocation_unbalanced", "held_files"}
+    shares = {ADA: 20, BEN: 0, SUN: 21}  # Rounding explains this difference.
+    files = [write_allocation(point, day, wh) for point, wh in shares.items() for day in DAYS]
+    test = files[0].replace(b"PROD", b"SIMU")
+    december = mscons("DE99", invent_day(ADA, date(2026, 12, 1)), CREATED)
+    assert sorted(list_held(folder, *files, test, december)) == [Reason.TEST, Reason.UNREADABLE]
+    assert ours.isdisjoint(list_close_codes(folder))
+    stranger = mscons("DE98", invent_day(ADA, DAYS[1]), CREATED)
+    list_held(folder, write_allocation(SUN, DAYS[0], 30, CREATED + STEP), stranger)
+    assert ours <= set(list_close_codes(folder))
+
+
+def test_a_held_file_whose_days_are_unknown_concerns_every_period(tmp_path):
+    (tmp_path / "inbox").mkdir()
+    (tmp_path / "inbox/a.csv").touch()
+    stored = {"name": "a.csv", "sha256": "0", "reason": "outlier", "details": []}  # as in 0.2.0
+    (tmp_path / HELD).write_text(json.dumps([stored]))
+    assert len(list(describe_held_days(tmp_path, DayRange(*DAYS)))) == 1
+
+
+def test_the_setting_decides_which_community_is_ours(tmp_path):
+    folder = new_office(tmp_path, TABLE).folder
+    set_eda(folder, 25, "office")
+    theirs, ours = (
+        write_allocation(ADA, DAYS[0], 5, community=name) for name in ("X", COMMUNITY_ID)
+    )
+    assert list_held(folder, theirs) == [Reason.FOREIGN]
+    assert list_held(folder, ours) == [Reason.FOREIGN]
+    assert energy_of(Office.open(folder), "m1", DAYS[0])
+    master_data = b"<MasterData><MarketParticipantDirectory/></MasterData>"
+    assert Reason.EDA in list_held(folder, master_data)
+
+
+def test_a_silent_plant_is_reported_until_it_feeds_in_again(tmp_path):
+    folder = new_office(tmp_path, f"Name;Zählpunkt;Richtung\nSun;{SUN};Erzeugung\n").folder
+    days = [DAYS[0] - timedelta(back) for back in range(14, -1, -1)]
+    zeros = {start: 0 for day in days[:-1] for start in list_starts(day)}
+    for values, codes in (
+        (zeros, ["silent_plant"]),
+        (invent_day(SUN, days[-1], feeds_in=True), []),
+    ):
+        report = deliver(folder, [("a.txt", mscons(SUN, values, CREATED, feeds_in=True))])
+        standing = check_plants(Office.open(folder), read_people(folder))
+        assert [item.code for item in report.warnings] == [item.code for item in standing] == codes
+
+
+def test_a_table_with_the_wrong_direction_is_rejected_for_that_reason(tmp_path):
+    table = write_clean_table(tmp_path / "swapped.csv", {ADA: True}, DAYS[:1])
+    with pytest.raises(InputError) as caught:
+        import_of(new_office(tmp_path, TABLE), [table], {}, estimates=False)
+    assert caught.value.problems[0].message_source.parameters["point"] == ADA

@@ -10,7 +10,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.completeness import assess_days, find_first_day
 from gridpact.community.views.eda import check_points
 from gridpact.community.views.mailbox import check_mailbox
-from gridpact.community.views.readings import awaits_files, list_held
+from gridpact.community.views.readings import awaits_files, check_plants, list_held
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -36,6 +36,12 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         tasks.append(
             Task(title, held[0].reason.describe(), Message("Check files"), f"{PATH}#inbox", "meter")
         )
+    if findings := check_plants(office, snapshot.members):
+        title = Message(
+            "{count} plant feeds in nothing", "{count} plants feed in nothing", count=len(findings)
+        )
+        action = Message("Check members")
+        tasks.append(Task(title, findings[0].message, action, "/office/members", "meter"))
     if findings := check_mailbox(office.folder, office.settings.mailbox):
         title, action = Message("E-mail was not fetched"), Message("Check mailbox")
         tasks.append(Task(title, findings[0].message, action, "/office/settings/mailbox", "mail"))

@@ -1,0 +1,91 @@
+"""The reasons for which the inbox leaves files to a person."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+from zipfile import is_zipfile
+
+from gridpact.community.actions.imports import importer
+from gridpact.community.actions.imports.checks import check_import
+from gridpact.community.eda.answers import HEAD_BYTES
+from gridpact.community.findings import Level
+from gridpact.community.readings.inbox import Reason
+from gridpact.core.errors import InputError
+from gridpact.energy.metering.messages.types import CANCELLATION, TEST
+from gridpact.energy.metering.types import AmbiguousFormatError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from datetime import date
+    from pathlib import Path
+
+    from gridpact.community.actions.imports.importer import Import
+    from gridpact.community.office import Office
+    from gridpact.energy.metering.messages.types import LoadCurve
+
+
+class Hold(NamedTuple):
+    """The reason why some files wait for a person."""
+
+    reason: Reason
+    details: list[str]
+    days: tuple[date, date] | None = None
+    """The first and the last day in the files, if they could be read."""
+    concerns_all: bool = False
+    """Whether the reason would be overlooked if each metering point were checked alone."""
+
+
+def explain_rejection(path: Path, error: InputError) -> Hold:
+    """Return the reason to hold a file whose messages cannot be read."""
+    reasons = {str(TEST): Reason.TEST, str(CANCELLATION): Reason.CANCELLATION}
+    # The other messages of a ZIP archive may have readings that must be billed.
+    reason = None if is_zipfile(path) else reasons.get(error.problems[0].message)
+    return Hold(reason or Reason.FAULTY, str(error).splitlines())
+
+
+def is_eda_message(path: Path) -> bool:
+    """Tell whether a file has the header that all ebUtilities messages share."""
+    try:
+        with path.open("rb") as file:
+            return b"MarketParticipantDirectory" in file.read(HEAD_BYTES)
+    except OSError:  # The reader of tables reports why the file cannot be opened.
+        return False
+
+
+def examine_files(
+    office: Office, paths: Sequence[Path], today: date, parsed: Mapping[Path, Sequence[LoadCurve]]
+) -> Import | Hold:
+    """Return the import of some files, or the reason to hold them."""
+    try:
+        result = importer.import_of(office, paths, {}, estimates=False, parsed=parsed)
+        importer.require_past(result, today, paths)
+    except InputError as error:
+        reason = Reason.FORMAT if isinstance(error, AmbiguousFormatError) else Reason.UNREADABLE
+        return Hold(reason, str(error).splitlines())
+    unconfirmed = [
+        str(file_format.description)
+        for file_format in result.formats
+        if file_format.basis not in {"bundled", "confirmed"}
+    ]
+    issued = office.issued_periods()
+    invoiced = [day for day in result.days if office.settings.period(day) in issued]
+    findings = check_import(office, result)
+    if any(file_format.delivery for file_format in result.formats):
+        # A message cannot be cut off unnoticed, and the archive keeps it until the rest arrives.
+        findings = [finding for finding in findings if finding.code != "incomplete_days"]
+
+    def describe(code: str) -> list[str]:
+        return [str(finding) for finding in findings if finding.code == code]
+
+    for reason, details in (
+        (Reason.FORMAT, unconfirmed),
+        (Reason.OUTLIER, [str(item) for item in findings if item.level is Level.CONFIRM]),
+        (Reason.DOUBT, describe("doubtful_readings")),
+        (Reason.GAPS, describe("incomplete_days")),
+        (Reason.OVERTAKEN, describe("unknown_age")),
+        (Reason.INVOICED, describe("correction") or list(map(str, invoiced))),
+    ):
+        if details:
+            is_shifted = any("factor" in item.parameters for item in result.comparison.outliers[:1])
+            return Hold(reason, details, result.span, concerns_all=is_shifted)
+    return result

@@ -1,0 +1,123 @@
+"""Detection of messages that would replace readings of an unknown age.
+
+The ledger does not know when a reading was created. Only the archived messages do, so a stored
+value that they do not reproduce may be newer than the message that replaces it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.community.ledger_days import energy_of
+from gridpact.community.membership.terms import point_id
+from gridpact.community.readings.deliveries import list_archived
+from gridpact.community.readings.meter_files import PointFinder
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import DayRange, Message
+from gridpact.energy.metering.messages.assembly import read_messages
+from gridpact.energy.metering.messages.files import read_message_file
+from gridpact.energy.metering.profile import Role
+from gridpact.energy.metering.types import ReadOptions
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from datetime import date
+
+    from gridpact.community.member_types import Member
+    from gridpact.community.office import Office
+    from gridpact.energy.metering.types import FileFormat
+    from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint
+
+
+def describe_unknown_age(
+    office: Office,
+    members: Sequence[Member],
+    formats: Sequence[FileFormat],
+    energies: Mapping[tuple[str, date], MarkedEnergy],
+) -> Iterator[Message]:
+    """Name the metering points of which messages change readings that the archive does not have."""
+    points = {point for item in formats if item.delivery for point in item.delivery.points}
+    replaced = dict(_list_replaced(office, energies)) if points else {}
+    if not replaced:
+        return
+    archived_wh = _sum_archived(office, members, points, {day for _, day in replaced})
+    days = defaultdict(list)
+    for (point, day), stored in replaced.items():
+        for role, values in _list_registers(stored).items():
+            stored_wh = sum(values) - sum(values[index] for index in stored.estimated)
+            if archived_wh.get((point, day, role)) != stored_wh:
+                days[point].append(day)
+    names = {point_id(held.point): held.point for member in members for held in member.holdings}
+    for point, own in days.items():
+        yield Message(
+            "The messages change readings of {point} ({days}) that come from no archived message, "
+            "so those may be newer. Import the messages only if they are the latest version.",
+            point=names.get(point, point),
+            days=DayRange(min(own), max(own)),
+        )
+
+
+def _list_replaced(
+    office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]
+) -> Iterator[tuple[tuple[str, date], MarkedPoint]]:
+    """Yield the stored readings that lose a value, by metering point and day."""
+    for (member, day), energy in energies.items():
+        if stored := energy_of(office, member, day):
+            new = {point.point: point for point in energy.points}
+            for old in stored.points:
+                if _loses_values(old, new.get(old.point, old)):
+                    yield (old.point, day), old
+
+
+def _loses_values(old: MarkedPoint, new: MarkedPoint) -> bool:
+    # Any value outranks an estimate, and a final value outranks a provisional one.
+    outranked = {*old.estimated, *set(old.provisional).difference(new.provisional)}
+    registers = _list_registers(new)
+    for role, old_wh in _list_registers(old).items():
+        kept, new_wh = set(range(len(old_wh))) - outranked, registers.get(role, [])
+        if len(old_wh) != len(new_wh):
+            if kept and sum(old_wh) != sum(new_wh):
+                return True
+        elif any(old_wh[index] != new_wh[index] for index in kept):
+            return True
+    return False
+
+
+def _list_registers(point: MarkedPoint) -> dict[Role, list[int]]:
+    """Return a point's values as the series that messages have."""
+    registers = {
+        Role.IMPORT: point.taken_wh,
+        Role.EXPORT: point.given_wh,
+        Role.ALLOCATED: point.allocated_wh,
+        Role.SURPLUS: [a - b for a, b in zip(point.given_wh, point.sold_wh, strict=False)],
+    }
+    return {role: values for role, values in registers.items() if values}
+
+
+def _sum_archived(
+    office: Office, members: Sequence[Member], points: Collection[str], days: Collection[date]
+) -> dict[tuple[str, date, Role], int]:
+    """Return the archive's daily energy in Wh, by the ledger's name of the metering point."""
+    parsed = {
+        path: curves
+        for path in list_archived(office.folder, points, days)
+        if (curves := [curve for curve in read_message_file(path) if curve.point in points])
+    }
+    if not parsed:
+        return {}
+    try:
+        data = read_messages(list(parsed), ReadOptions(office.settings.time_zone, parsed=parsed))
+    except InputError:  # They may disagree on other days, which must not prevent this import.
+        return {}
+    finder = PointFinder(members)
+    return {
+        (point_id(holding.point), day, series.role): wh
+        for series in data.series
+        for holding in finder.find_holdings(series)
+        for day, wh in zip(
+            data.days, np.add.reduceat(series.energy_wh, data.first_slots).tolist(), strict=True
+        )
+    }
