@@ -17,6 +17,7 @@ HEAD_ROWS = 100
 UNIT_WORDS = {"kwh", "wh", "kw", "w", "date", "time", "datetime", "datum", "zeit", "utc", "-"}
 _OTHER_UNIT = re.compile(r"mwh|%|°c|v|a|hz|k?va(?:rh?)?|(?:dd|mm|yyyy|jjjj|tt|hh)[dmyjths ./:-]+")
 """Further cells of a row of units: other quantities, and the pattern of the dates."""
+_CAPTION = re.compile(r"[^\d:]+: +\S")
 _DECIMAL = re.compile(r"[+-]?\d+[.,]\d+")
 _NUMBER = re.compile(r"[+-]?\d[\d.,]*")
 
@@ -44,7 +45,9 @@ def find_header(rows: Sequence[list[str]], known_columns: Iterable[str]) -> int:
         if _is_text(names) and max(map(_count_filled, above)) < _count_filled(names):
             header = start - 1
     if header > 0 and (
-        is_units_row(rows[header], rows[header - 1]) or _is_invalid_reading(rows, header)
+        is_units_row(rows[header], rows[header - 1])
+        or is_caption(rows, header)
+        or _is_invalid_reading(rows, header)
     ):
         return header - 1
     return header
@@ -91,6 +94,20 @@ def _is_invalid_reading(rows: Sequence[list[str]], index: int) -> bool:
     row, above = rows[index], rows[index - 1]
     has_values = any(_DECIMAL.fullmatch(cell.strip()) for cell in row)
     return has_values and _is_text(above) and _count_filled(above) >= _count_filled(row)
+
+
+def is_caption(rows: Sequence[list[str]], index: int) -> bool:
+    """Return whether a row such as "Meter: 17" stands alone between the header and the readings."""
+    if not 0 < index < len(rows) - 1:
+        return False
+    above, row, below = rows[index - 1 : index + 2]
+    return (
+        _count_filled(row) == 1
+        and _CAPTION.match(row[0]) is not None
+        and _is_text(above)
+        and _count_filled(above) >= _count_filled(below) > 1
+        and any(map(looks_like_a_time, below))
+    )
 
 
 def _count_filled(row: Sequence[str]) -> int:

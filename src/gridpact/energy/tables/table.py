@@ -11,7 +11,13 @@ from typing import TYPE_CHECKING
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.energy.tables import limits
-from gridpact.energy.tables.header import find_header, is_units_row, normalise_name, number_repeats
+from gridpact.energy.tables.header import (
+    find_header,
+    is_caption,
+    is_units_row,
+    normalise_name,
+    number_repeats,
+)
 from gridpact.energy.tables.portal_report import portal_header
 from gridpact.energy.tables.problems import suggest
 
@@ -63,8 +69,12 @@ class Table(ABC):
             index += 1
             self.header_line, units = rows[index]
             above += units
+        elif not report and is_caption([row for _, row in rows], index + 1):
+            index += 1
+            self.header_line = rows[index][0]
+            above += below
         self.preamble = [cell.strip() for cell in above]
-        """Cells of the rows above the header, and of a units row below it."""
+        """Cells of the rows above the header, and of a units row or caption below it."""
         self.sample = [row for _, row in rows[index + 1 :]]
         """The first rows after the header."""
         self._field_count = len(names)

@@ -66,7 +66,10 @@ def choose_clock(
         is_skipped = np.isin(starts_s, skipped_starts)
         if starts_s[is_skipped].max() + axis.interval_s not in starts_s:
             return time  # The next hour may be mislabelled, which the reader reports.
-        if has_energy[is_skipped].any():
+        # 02:00 and 03:00 are the same end, so some senders write that interval's energy at both.
+        is_repeat = starts_s == starts_s[is_skipped].max()
+        is_repeat &= time.label == "end" and axis.interval_s < SECONDS_PER_HOUR
+        if has_energy[is_skipped & ~is_repeat].any():
             offset = _format_standard_offset(axis, zone)
             # UTC has no clock changes either. Whole days on the file's clock suggest the local one.
             if (

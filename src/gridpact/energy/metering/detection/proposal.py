@@ -116,6 +116,9 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     redundancy.discard_power_beside_energy(channels)
     redundancy.resolve_registers(channels, axis.interval_s, settings)
     redundancy.discard_solar_sums(channels)
+    if roles.names_both_directions(channels):
+        # One question settles an inverter's batteries and wallboxes, which would each need several.
+        roles.check_owners(table, channels, options)
     needs_file_name = roles.find_directions(table, channels, options)
     redundancy.discard_sums(channels, options)
     roles.check_owners(table, channels, options)
@@ -180,7 +183,10 @@ def _write_rule(table: Table, layout: Layout, channel: Channel) -> ColumnRule:
 
 def _sum_energy(channels: Sequence[Channel], interval_s: int) -> tuple[int, int]:
     import_wh = export_wh = 0.0
+    exporters = {channel.owner for channel in channels if channel.role is Role.EXPORT}
     for channel in channels:
+        if channel.role is Role.GENERATION and channel.owner in exporters:
+            continue  # The export is a part of it.
         factor = wh_per_unit(channel.unit or "wh", interval_s)
         if channel.role is Role.NET:
             import_wh += (channel.negative if channel.is_negated else channel.positive) * factor

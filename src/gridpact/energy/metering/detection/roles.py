@@ -58,7 +58,10 @@ def list_names(channels: Sequence[Channel]) -> str | Message:
 
 def choose(channels: Iterable[Channel], role: Role | None) -> dict[str, str]:
     """Return `columns.NAME` settings that give the channels `role`; None keeps detected roles."""
-    return {f"columns.{c.name}": role or c.role or Role.IMPORT for c in channels}
+    return {
+        f"columns.{c.name}": role or c.role or (Role.EXPORT if c.is_solar else Role.IMPORT)
+        for c in channels
+    }
 
 
 def ask_role(question: Message, channels: Sequence[Channel], *roles: Role) -> UndecidedError:
@@ -264,6 +267,11 @@ def _settle_gross_and_net(group: Sequence[Channel]) -> None:
                 channel.role = Role.IMPORT
 
 
+def names_both_directions(channels: Sequence[Channel]) -> bool:
+    """Test whether import and export are both named without an owner, as for one connection."""
+    return {c.role for c in by_owner(channels).get("", ())} >= {Role.IMPORT, Role.EXPORT}
+
+
 def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions) -> None:
     """Ask the user about columns whose names may describe a quantity rather than name a member.
 
@@ -272,15 +280,13 @@ def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions
     """
     groups = by_owner(channels)
     used = in_use(channels)
-    if len(groups) == 1:
-        return
     points = set(re.findall(r"\b[A-Z]{2}\d{11}\w{20}\b", " ".join(table.preamble)))
     is_one_meter = "" in groups or (len(points) == 1 and not table.points)
     has_units = any(words.units_in(channel.text) for channel in used)
     unknown = [
         channel
         for channel in used
-        if channel.owner
+        if ((channel.owner and len(groups) > 1) or (has_units and _is_unnamed(channel)))
         and not channel.is_chosen
         and not (options.meter_of and options.meter_of(channel.name))
         and (is_one_meter or (has_units and not _is_described(channel)))
@@ -295,6 +301,10 @@ def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions
                 _ANSWERS[opposite]: choose(unknown, opposite),
             },
         )
+
+
+def _is_unnamed(channel: Channel) -> bool:
+    return re.fullmatch(r"column \d+", channel.text) is not None
 
 
 def _is_described(channel: Channel) -> bool:

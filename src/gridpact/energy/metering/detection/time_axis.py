@@ -167,6 +167,9 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     rows = np.where(times_s >= 0, np.searchsorted(instants_s, times_s), -1)[codes]
     is_unix = any(map(timestamps.looks_like_seconds, labels[:3]))
     others = list_time_columns(table)
+    interval_s = _find_interval(table, instants_s, labels, len(rows))
+    for other in others:
+        _check_daily_sums(table, columns[-1], other, interval_s)
     return TimeAxis(
         data=data,
         columns=columns,
@@ -174,7 +177,7 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
         kind="numbered" if numbered else "unix" if is_unix else "timestamp",
         dates=dates,
         zone=zone,
-        interval_s=_find_interval(table, instants_s, labels, len(rows)),
+        interval_s=interval_s,
         labels=labels,
         instants_s=instants_s,
         rows=rows,
@@ -248,6 +251,30 @@ def _find_interval(table: Table, instants_s: IntArray, labels: Sequence[str], he
     return interval_s
 
 
+def _check_daily_sums(table: Table, first: str, second: str, interval_s: int) -> None:
+    """Reject a table whose two time columns show rows for whole days among the intervals."""
+    rows = list(zip(sample_cells(table, first), sample_cells(table, second), strict=False))
+    days = [row for row in rows if row[0] != row[1] and all(map(_MIDNIGHT.search, row))]
+    if days and _list_leads_s(table, first, second).count(interval_s) * 2 > len(rows):
+        message = Message(
+            "has rows for whole days among its intervals, such as {start} to {end}; remove them",
+            start=shown(days[0][0]),
+            end=shown(days[0][1]),
+        )
+        raise reject(table, message)
+
+
+def _list_leads_s(table: Table, first: str, second: str) -> list[int]:
+    """Return by how much the time of day in `second` is after that in `first`, for some rows."""
+
+    def read_clocks_s(column: str) -> list[int]:
+        clocks = (re.search(r"(\d\d?):(\d\d)", cell) for cell in sample_cells(table, column))
+        return [int(clock[1]) * SECONDS_PER_HOUR + int(clock[2]) * 60 for clock in clocks if clock]
+
+    pairs = zip(read_clocks_s(first), read_clocks_s(second), strict=False)
+    return [(theirs - ours) % SECONDS_PER_DAY for ours, theirs in pairs]
+
+
 def choose_time_format(
     table: Table, axis: TimeAxis, settings: Mapping[str, str], user_zone: str, *, registers: bool
 ) -> TimeFormat:
@@ -291,15 +318,8 @@ def find_stated_label(table: Table, columns: Sequence[str]) -> Label | None:
 
 def _compare_with_second_column(table: Table, axis: TimeAxis) -> Label | None:
     """Tell start times from end times by a second time column that is one interval apart."""
-
-    def read_clocks_s(column: str) -> list[int]:
-        clocks = (re.search(r"(\d\d?):(\d\d)", cell) for cell in sample_cells(table, column)[:20])
-        return [int(clock[1]) * SECONDS_PER_HOUR + int(clock[2]) * 60 for clock in clocks if clock]
-
-    own_s = read_clocks_s(axis.columns[-1])
     for other in axis.all_columns:
-        pairs = zip(own_s, read_clocks_s(other), strict=False)
-        leads_s = {(theirs - ours) % SECONDS_PER_DAY for ours, theirs in pairs}
+        leads_s = set(_list_leads_s(table, axis.columns[-1], other)[:20])
         # Some senders end an interval at its last minute.
         if leads_s in ({axis.interval_s}, {axis.interval_s - 60}) and leads_s != {0}:
             return "start"

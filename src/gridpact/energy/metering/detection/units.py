@@ -81,10 +81,13 @@ def infer_units(
     used = in_use(channels)
     _check_stated_units([channel for channel in used if channel.unit], interval_s)
     unknown = [channel for channel in used if channel.unit is None]
+    # Inverters list mean power under names such as "Netzbezug", beside one that says "Leistung".
+    lists_power = any(c.unit is None and c.text in words.POWER for c in channels)
     for is_power in (False, True):
         group = [c for c in unknown if (c.text in words.POWER and not c.is_register) == is_power]
         named = words.units_in(table.path.stem)
-        unit = _infer_unit(group, interval_s, named, is_power=is_power) if group else None
+        candidates = _list_candidates(group, interval_s, is_power=is_power, lists_power=lists_power)
+        unit = _infer_unit(group, interval_s, named, candidates) if group else None
         for channel in group:
             channel.unit = unit
 
@@ -120,8 +123,26 @@ def _check_stated_units(channels: Sequence[Channel], interval_s: int) -> None:
         raise _ask_unit(question, "wh", "kwh")
 
 
+def _list_candidates(
+    channels: Sequence[Channel], interval_s: int, *, is_power: bool, lists_power: bool
+) -> list[words.Unit]:
+    """Return the units that the channels' names allow. Only the first two may be inferred."""
+    if is_power:
+        return ["kw", "w"]
+    # Files that name metering points by their ids are for billing, and hold energy.
+    is_energy = any(
+        c.is_register or _POINT_ID.search(c.owner) or (c.text in words.ENERGY and not lists_power)
+        for c in channels
+    )
+    is_hourly = interval_s == SECONDS_PER_HOUR
+    return ["kwh", "wh"] if is_energy or is_hourly else ["kwh", "wh", "kw", "w"]
+
+
 def _infer_unit(
-    channels: Sequence[Channel], interval_s: int, named: set[words.Unit], *, is_power: bool
+    channels: Sequence[Channel],
+    interval_s: int,
+    named: set[words.Unit],
+    candidates: Sequence[words.Unit],
 ) -> words.Unit:
     """Return the only unit that gives the median channel a plausible household's daily energy.
 
@@ -131,15 +152,8 @@ def _infer_unit(
     active = [channel for channel in channels if channel.amount]
     # Consumption varies far less between households than generation does.
     typical = [channel for channel in active if channel.role not in OUTGOING] or active
-    candidates: list[words.Unit] = ["kw", "w"] if is_power else ["kwh", "wh"]
     if not typical:
         return candidates[0]
-    # Files that name metering points by their ids are for billing, and hold energy.
-    is_energy = any(
-        c.is_register or c.text in words.ENERGY or _POINT_ID.search(c.owner) for c in channels
-    )
-    if not is_power and not is_energy and interval_s != SECONDS_PER_HOUR:
-        candidates += ["kw", "w"]
     daily = median(daily_amount(channel, interval_s) for channel in typical)
     low, high = HOUSEHOLD_WH_A_DAY
     fitting = [unit for unit in candidates if low <= daily * wh_per_unit(unit, interval_s) < high]

@@ -86,7 +86,8 @@ OTHER_QUANTITY = Words(
     r"\btemp(?:\b|erat)|temperatur|°|preis|price|\bprix|precio|prijs|\bpris\b|\bcost[es]?\b|kosten"
     r"|\bcoût|betrag|\b(?:eur|euro|chf|gbp|[sdn]ek|ct|cents?|pence)\b|[€£$%]|/ ?kwh"
     r"|\bvolt(?:s?\b|age)"
-    r"|spannung|\bamp(?:s?\b|ere)|[\[(](?:v|a|hz|m3|m³)[\])]|\bk?va(?:rh?|h)?\b|blind|rea[ck]ti[vf]"
+    r"|spannung|\bamp(?:s?\b|ere)|\bk?va(?:rh?|h)?\b|blind|rea[ck]ti[vf]"
+    r"|(?<!wh )[\[(](?:v|a|hz|m3|m³)[\])]"  # In "Energy Wh (A)", the A is a phase.
     r"|réacti|indu[ck]ti|[ck]apa[cz]it|\b[3-8]\.(?:8|9|29)\.\d|(?<!\w)[qr][+-](?!\w)|co2|\bgas\b"
     r"|\bm3\b|m³|\bsoc\b|cos ?phi|frequen|forecast|prognose|post.?code|\bplz\b|\bmaxim|spitze"
     r"|\b(?:max|min)\b\W*(?:k?w\b|power|leistung|demand|$)(?<=.{5})|interval|\bdauer|duration"
@@ -99,7 +100,8 @@ METERING_POINT = Words(
     r"|\b(?:ean|cups|mpan|mprn|prm|pdl|pod|cpe|nmi|malo|gsrn|zp)\b"
 )
 IDENTIFIER = Words(
-    r"n(?:ummer|umber|úmero|uméro)|\b(?:id|nr|no)\b|serial|kunde|customer|account|konto|vertrag"
+    r"n(?:ummer|umber|úmero|uméro)|serial|kunde|customer|account|konto|vertrag"
+    r"|\b(?:id|nr|no)\b(?!\.? \d)"  # The column "Meter no. 2" holds that meter's values.
     r"|^(?:anlage|meter|z(?:ä|ae)hler|name|member|mitglied|household|home|haushalt)$"
 )
 STATUS = Words(
@@ -111,7 +113,7 @@ _FILLER = Words(
     r"energ|énerg|gemessen|measured|value|valeur|valor|waarde|\bwert|messwert|volume|menge|meter"
     r"|z(?:ä|ae)hler|\b[km]?wh?\b|a[ck]tiv|wirk|\bgrid\b|\bnetz?\b|\bfrom\b|\bto\b|\bin\b|\blt\b"
     r"|\bk wh\b|electricity|strom|\bmessung\b|gemeinschaft|lastprofil|lastgang"
-    r"|\b(?:ins|vom)\b|\btari(?:ff?|ef)\b|\bcolumn \d+|\b\d-\d:"
+    r"|\b(?:ins|vom)\b|\b(?:einheit|unit)(?=\W+[km]?wh?\b)|\btari(?:ff?|ef)\b|\bcolumn \d+|\b\d-\d:"
 )
 _NOT_OWNER = (
     *(SHARE, DERIVED, EXPORT, IMPORT, TWO_SIDED, GENERATION, PRODUCTION, CONSUMPTION),
@@ -119,6 +121,8 @@ _NOT_OWNER = (
 )
 _OBIS_PREFIX = re.compile(r"\b\d-\d:|\bP\.01\b|\bG\.0\d\b| \(\d+\)$")
 """Parts of OBIS codes, and the number that tells columns of the same name apart."""
+_DATE = re.compile(r"\b\d\d\.\d\d\.\d{4}\b(?: \d\d:\d\d)?")
+"""A date in a column's name, which is the exported period and changes with each file."""
 _UNITS: dict[Unit, str] = {
     "kwh": r"(?i)(?<![a-z])k ?wh(?![a-z])|(?-i:[a-z]Kwh|[a-z]KWh|[a-z]kWh)",
     "mwh": r"(?<![A-Za-z])(?:M[Ww][Hh]|mwh)(?![A-Za-z])",
@@ -171,7 +175,7 @@ def owner_in(name: str) -> str:
     >>> owner_in("Huber Import (K Wh)")
     'Huber'
     """
-    name = _OBIS_PREFIX.sub(" ", name)
+    name = _OBIS_PREFIX.sub(" ", _DATE.sub(" ", name))
     for words in _NOT_OWNER:
         name = words.remove(name)
     return re.sub(r"[^\w-]+", " ", name).strip(" -")

@@ -17,7 +17,7 @@ from tests.unit.energy.metering.detection.test_proposal import (
 )
 
 from gridpact.core.errors import InputError
-from gridpact.energy.metering.types import Flag
+from gridpact.energy.metering.types import AmbiguousFormatError, Flag
 
 
 @pytest.mark.parametrize("name", ["Messdatengüte", "Q"])
@@ -75,3 +75,43 @@ def test_a_replaced_register_is_no_dropout(tmp_path):
     readings = [*register(HOME)[:50], *kwh([sum(HOME[50 : i + 1]) for i in range(50, COUNT)])]
     path = write(tmp_path, {"Zeit": times(1), "Zählerstand Bezug (kWh)": readings})
     assert sums(read(path, {"values": "total"})) == {"/import": sum(HOME[1:])}
+
+
+def test_an_inverter_without_units_is_settled_by_two_questions(tmp_path):
+    columns = {
+        "Zeit": times(),
+        "Batterie (Laden)": SUN[::-1],
+        "Netzbezug": [4 * wh for wh in HOME],
+        "Netzeinspeisung": [4 * wh for wh in SUN],
+        "Solarproduktion": [8 * wh for wh in SUN],
+        "Wallbox (ID 1) Ladeleistung": [0, 1000] * (COUNT // 2),
+    }
+    path = write(tmp_path, columns)
+    with pytest.raises(AmbiguousFormatError) as caught:
+        read(path)
+    unused = caught.value.interpretations[0].settings
+    assert list(unused.values()) == ["unused", "unused"]
+    with pytest.raises(AmbiguousFormatError) as caught:
+        read(path, unused)
+    watts = next(i for i in caught.value.interpretations if i.settings == {"unit": "w"})
+    assert (watts.import_wh, watts.export_wh) == (sum(HOME), sum(SUN))
+    assert sums(read(path, {**unused, **watts.settings}))["/import"] == sum(HOME)
+
+
+def test_a_caption_below_the_header_is_skipped(tmp_path):
+    columns = {
+        "Zeit": ["Zählpunkt: AT001", *times(), *times()],
+        "Code": ["", *["1.8.0"] * COUNT, *["2.8.0"] * COUNT],
+        "Wert (kWh)": ["", *kwh(HOME), *kwh(SUN)],
+    }
+    assert sums(read(write(tmp_path, columns))) == {"/import": sum(HOME), "/export": sum(SUN)}
+
+
+def test_a_daily_sum_among_the_intervals_is_rejected_with_its_times(tmp_path):
+    columns = {
+        "Beginn": [times()[0], *times()],
+        "Ende": [times()[96], *times(1)],
+        "Bezug kWh": kwh([sum(HOME[:96]), *HOME]),
+    }
+    with pytest.raises(InputError, match=times()[96]):
+        read(write(tmp_path, columns))

@@ -112,6 +112,17 @@ CLEAR = {
         },
         LOAD,
     ),
+    "a phase named A": (
+        {"Energy Wh (A)": HOME, "Returned Wh (A)": SUN, "Current (A)": OTHER},
+        {"A/import": sum(HOME), "A/export": sum(SUN)},
+    ),
+    "a period and a unit in the name": (
+        {
+            "Ada (01.06.2024 - 30.06.2024) Verbrauch - Einheit kWh": kwh(HOME),
+            "Ada (01.06.2024 - 30.06.2024) Zählerstand": register(HOME),
+        },
+        {"Ada/load": sum(HOME)},
+    ),
     "peak tariffs": (
         {"On Peak (kWh)": kwh(HOME), "Super Off Peak (kWh)": kwh(OTHER)},
         {"/import": sum(BOTH)},
@@ -180,6 +191,12 @@ AMBIGUOUS = {
         "columns.Xyz kWh",
         "unused",
         IMPORT,
+    ),
+    "unnamed column": (
+        {"": kwh(OTHER), "Einspeisung kWh": kwh(SUN)},
+        "columns.column 2",
+        "unused",
+        {"/export": sum(SUN)},
     ),
     "unknown part": (
         {"Abc kWh": kwh(HOME), "Xyz kWh": kwh(REST)},
@@ -290,6 +307,11 @@ def write_spring_days(folder, energies_wh, label):
 def test_rows_without_energy_in_the_skipped_hour_mean_local_time(tmp_path, padding, label):
     data = read(write_spring_days(tmp_path, [*HOME[:104], *[padding] * 4, *HOME[108:]], label))
     assert data.series[0].energy_wh.tolist() == HOME[:104] + HOME[108:]
+
+
+def test_an_interval_at_both_names_of_its_end_does_not_mean_standard_time(tmp_path):
+    path = write_spring_days(tmp_path, [*HOME[:104], *[None] * 3, HOME[103], *HOME[108:]], "Ende")
+    assert propose(open_table(path), ReadOptions(ZONE)).time.zone == ""
 
 
 @pytest.mark.parametrize(("zone", "delay"), [(ZONE, 0), ("+01:00", 4)])
