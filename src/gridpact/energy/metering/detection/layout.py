@@ -112,6 +112,7 @@ def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> La
             ),
         )
     unused |= {name: "an identifier" for name in others if name != meter and kinds[name] == "id"}
+    unused |= {name: "" for name in others if settings.get(f"columns.{name}") == "unused"}
     return Layout(
         values=values,
         selectors=selectors,

@@ -19,6 +19,7 @@ from gridpact.energy.metering.detection.roles import (
     by_owner,
     choose,
     in_use,
+    list_answers,
     list_names,
 )
 from gridpact.energy.metering.profile import Role
@@ -263,9 +264,13 @@ def check_addends(channels: Sequence[Channel]) -> None:
                     | choose([channel for channel in active if channel is not kept], Role.UNUSED)
                     for kept in active[:PAIRWISE_MAX]
                 }
+                answers[Message("their sum")] = choose(active, active[0].role)
+                unsettled = [channel for channel in active if not channel.is_chosen]
+                if len(active) > 2 or unsettled != active:
+                    answers |= list_answers(unsettled[0])
                 raise UndecidedError(
                     Message(
                         "{columns} have the same meter and direction", columns=list_names(active)
                     ),
-                    answers | {Message("their sum"): choose(active, active[0].role)},
+                    answers,
                 )

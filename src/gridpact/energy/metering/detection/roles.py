@@ -70,6 +70,14 @@ def ask_role(question: Message, channels: Sequence[Channel], *roles: Role) -> Un
     return UndecidedError(question, {_ANSWERS[r]: choose(channels, r) for r in roles})
 
 
+def list_answers(channel: Channel) -> dict[Message, dict[str, str]]:
+    """Return the answers that settle one of several channels, and leave the others open."""
+    return {
+        join_messages(": ", shown(channel.name), _ANSWERS[role]): choose([channel], role)
+        for role in (Role.IMPORT, Role.EXPORT, Role.UNUSED)
+    }
+
+
 def read_names(channels: Sequence[Channel], layout: Layout, options: ReadOptions) -> None:
     """Set each channel's owner and role from the user's settings and from the channel's name."""
     settings = _column_settings(options.settings)
@@ -243,7 +251,12 @@ def _settle_gross_and_net(group: Sequence[Channel]) -> None:
         is_production = channel.text in words.PRODUCTION and channel.text not in words.EXPORT
         if exports and is_production and not channel.is_chosen:
             channel.role = Role.GENERATION
-    roles = {channel.role for channel in group}
+    # If the user calls one consumption column import, the others need not be gross consumption.
+    roles = {
+        channel.role
+        for channel in group
+        if not (channel.role is Role.IMPORT and words.role_in(channel.text) is Role.LOAD)
+    }
     for channel in group:
         if channel.role is None:
             is_gross = Role.GENERATION in roles and Role.EXPORT not in roles

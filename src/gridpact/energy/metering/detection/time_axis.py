@@ -36,7 +36,7 @@ Label = Literal["start", "end"]
 _START = Words(r"\b(?:from|start\w*|begin\w*|von|ab|van|fra|från|d[eé]but|desde|inicio|inizio)\b")
 _END = Words(r"\b(?:to|until|end(?:e|ing|datum|zeit|time|uhrzeit)?|bis|tot|till?|fine?|hasta)\b")
 _UTC = Words(r"\b(?:utc|gmt)\b(?! ?[+-])")
-_MIDNIGHT = re.compile(r"\b00:00(:00)?$")
+_MIDNIGHT = re.compile(r"(?<![\d:+])00:00(:00)?$")
 OFFSET = re.compile(r"(?<=\d)(?: ?(?:Z|UTC)|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d:?\d\d)$")
 _INTERVALS_PER_DAY = {24: 3600, 25: 3600, 48: 1800, 50: 1800, 96: 900, 100: 900}
 """Interval length in seconds, by the highest interval number in a day of 24 or 25 hours."""

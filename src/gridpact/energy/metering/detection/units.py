@@ -13,7 +13,7 @@ from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.metering.catalogue import matches
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.channels import daily_amount
-from gridpact.energy.metering.detection.questions import UndecidedError
+from gridpact.energy.metering.detection.questions import UndecidedError, reject
 from gridpact.energy.metering.detection.roles import OUTGOING, in_use, list_names
 from gridpact.energy.metering.detection.time_axis import sample_cells
 from gridpact.energy.metering.plausibility import LEAST_WH_A_DAY
@@ -30,6 +30,7 @@ HOUSEHOLD_WH_A_DAY = (1_000, 100_000)
 """Plausible range of a household's daily energy, in Wh. It spans less than a factor of 1000, so
 only one of Wh and kWh fits a file."""
 _POINT_ID = re.compile(r"[0-9]{11}")
+_MEGAWATT = re.compile(r"[\[(]mw[\])]|(?:^|_|in )mw$", re.IGNORECASE)
 _SYMBOLS: dict[words.Unit, str] = {"kwh": "kWh", "wh": "Wh", "mwh": "MWh", "kw": "kW", "w": "W"}
 
 
@@ -81,6 +82,9 @@ def infer_units(
     used = in_use(channels)
     _check_stated_units([channel for channel in used if channel.unit], interval_s)
     unknown = [channel for channel in used if channel.unit is None]
+    if megawatts := [channel for channel in unknown if _MEGAWATT.search(channel.text)]:
+        message = Message("{columns} is in MW; convert it to kW", columns=list_names(megawatts))
+        raise reject(table, message)
     # Inverters list mean power under names such as "Netzbezug", beside one that says "Leistung".
     lists_power = any(c.unit is None and c.text in words.POWER for c in channels)
     for is_power in (False, True):

@@ -11,15 +11,25 @@ from gridpact.energy.metering.profile import Role
 
 Unit = Literal["wh", "kwh", "mwh", "w", "kw"]
 Quality = Literal["measured", "substitute", "provisional", "missing"]
+_HUMP = re.compile(r"(?<=[a-z]{2})(?=[A-Z][a-z])")
 
 
 class Words:
-    """A set of words, given as a regular expression that ignores case and underscores."""
+    """A set of words, given as a regular expression that ignores case and underscores.
 
-    def __init__(self, pattern: str) -> None:
+    Args:
+        camel_case: whether `in` finds the words of a name such as `GasCosts`.
+    """
+
+    def __init__(self, pattern: str, *, camel_case: bool = False) -> None:
         words = re.compile(pattern, re.IGNORECASE)
+
+        def occurs_in(text: str) -> bool:
+            text = _separate(text)
+            return bool(words.search(text) or (camel_case and words.search(_HUMP.sub(" ", text))))
+
         # The daily files of a month ask about the same column names again and again.
-        self._occurs_in = lru_cache(maxsize=4096)(lambda text: bool(words.search(_separate(text))))
+        self._occurs_in = lru_cache(maxsize=4096)(occurs_in)
         self._whole_words = re.compile(rf"\w*(?:{pattern})\w*", re.IGNORECASE)
 
     def __contains__(self, text: str) -> bool:
@@ -54,7 +64,8 @@ TWO_SIDED = Words(r"lieferung|geliefert|abgabe|delivered|received")
 DATA_EXPORT = Words(r"export")
 """The word "export", which in a file's name or title usually means a download of data."""
 CONSUMPTION = Words(
-    r"verbrauch|consum|consom|\bconso\b|\bload|usage|demand|verbruik|f[oö]rbru[gk]|kulutus|zużyci"
+    r"verbrauch|consum|consom|\bconso\b|\bload|demand|verbruik|f[oö]rbru[gk]|kulutus|zużyci"
+    r"|(?<!production)(?<!production )usage"
 )
 PRODUCTION = Words(r"erzeug|produ|\bprod\b|opwek|tuotanto")
 """Words for production. DSOs cannot see behind the meter, and so use them for the export."""
@@ -92,7 +103,8 @@ OTHER_QUANTITY = Words(
     r"|\bm3\b|m³|\bsoc\b|cos ?phi|frequen|forecast|prognose|post.?code|\bplz\b|\bmaxim|spitze"
     r"|\b(?:max|min)\b\W*(?:k?w\b|power|leistung|demand|$)(?<=.{5})|interval|\bdauer|duration"
     r"|w ?/ ?m[²2]|\bm/s\b|km/h|\bhpa\b|\bdegrees\b|strahlung|radiation|irradian|humidity|rainfall"
-    r"|^(?:hora|hour|stunde|year|jahr|month|monat|week|woche|weekday|minutes?)$"
+    r"|^(?:hora|hour|stunde|year|jahr|month|monat|week|woche|weekday|minutes?)$",
+    camel_case=True,
 )
 """Words for quantities other than active electrical energy."""
 METERING_POINT = Words(
@@ -113,7 +125,8 @@ _FILLER = Words(
     r"energ|énerg|gemessen|measured|value|valeur|valor|waarde|\bwert|messwert|volume|menge|meter"
     r"|z(?:ä|ae)hler|\b[km]?wh?\b|a[ck]tiv|wirk|\bgrid\b|\bnetz?\b|\bfrom\b|\bto\b|\bin\b|\blt\b"
     r"|\bk wh\b|electricity|strom|\bmessung\b|gemeinschaft|lastprofil|lastgang"
-    r"|\b(?:ins|vom)\b|\b(?:einheit|unit)(?=\W+[km]?wh?\b)|\btari(?:ff?|ef)\b|\bcolumn \d+|\b\d-\d:"
+    r"|\b(?:ins|vom|usage)\b|\b(?:einheit|unit)(?=\W+[km]?wh?\b)"
+    r"|\btari(?:ff?|ef)\b|\bcolumn \d+|\b\d-\d:"
 )
 _NOT_OWNER = (
     *(SHARE, DERIVED, EXPORT, IMPORT, TWO_SIDED, GENERATION, PRODUCTION, CONSUMPTION),

@@ -115,3 +115,38 @@ def test_a_daily_sum_among_the_intervals_is_rejected_with_its_times(tmp_path):
     }
     with pytest.raises(InputError, match=times()[96]):
         read(write(tmp_path, columns))
+
+
+def test_hourly_intervals_with_seconds_are_no_daily_sums(tmp_path):
+    hours = times(form="%Y-%m-%d %H:%M:%S")[::4]
+    columns = {"From": hours[:24], "To": hours[1:25], "Import kWh": kwh(HOME[:24])}
+    assert sums(read(write(tmp_path, columns))) == {"/import": sum(HOME[:24])}
+
+
+def test_megawatts_are_not_taken_for_kilowatts(tmp_path):
+    with pytest.raises(InputError, match="MW"):
+        read(write(tmp_path, {"Zeit": times(), "Leistung [MW]": kwh(HOME)}))
+
+
+def test_a_column_of_text_with_some_numbers_can_be_skipped(tmp_path):
+    columns = {"Zeit": times(), "Import kWh": kwh(HOME), "Xyz": ["ab", "cd", "0"] * (COUNT // 3)}
+    assert sums(read(write(tmp_path, columns), {"columns.Xyz": "unused"})) == {"/import": sum(HOME)}
+
+
+def test_rival_columns_can_be_settled_one_by_one(tmp_path):
+    columns = {
+        "Zeit": times(),
+        "usage1": kwh(HOME),
+        "usage2": kwh(OTHER),
+        "usage3": kwh(HOME[::-1]),
+    }
+    path, settings = write(tmp_path, columns), {}
+    for answer in ("usage1=import", "usage2=export", "usage3=export"):
+        with pytest.raises(AmbiguousFormatError) as caught:
+            read(path, settings)
+        choice = dict([f"columns.{answer}".split("=")])
+        assert choice in [
+            interpretation.settings for interpretation in caught.value.interpretations
+        ]
+        settings |= choice
+    assert sums(read(path, settings)) == {"/import": sum(HOME), "/export": sum(HOME + OTHER)}

@@ -123,6 +123,15 @@ CLEAR = {
         },
         {"Ada/load": sum(HOME)},
     ),
+    "names without spaces": (
+        {
+            "ConsumptionUsageKwh": kwh(HOME),
+            "ProductionUsageKwh": kwh(-wh for wh in SUN),
+            "ProductionCostsWithTax": kwh(OTHER),
+            "GasUsageKwh": kwh(BOTH),
+        },
+        PROSUMER,
+    ),
     "peak tariffs": (
         {"On Peak (kWh)": kwh(HOME), "Super Off Peak (kWh)": kwh(OTHER)},
         {"/import": sum(BOTH)},
