@@ -103,6 +103,8 @@ def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> La
         and not (words.units_in(name) or words.role_in(name))
     ]
     meter = meter or _find_meter_column(table, axis, selectors, [*others, *integers], cells)
+    if not {"meter_column", "duplicates"} & settings.keys():
+        _check_repeated_times(axis, [*selectors, *filter(None, [meter])], others)
     values = [name for name in values if name != meter]
     if not values:
         raise reject(
@@ -206,6 +208,24 @@ def _find_meter_column(
             "a column with the meter's id"
         ),
     )
+
+
+def _check_repeated_times(axis: TimeAxis, known: Sequence[str], others: Sequence[str]) -> None:
+    """Ask about a column that tells apart the rows of a short second series, or of corrections."""
+    keys, is_timed = combine_codes(axis, known, axis.rows), axis.rows >= 0
+    share = _share_repeated(keys[is_timed])
+    if share * len(keys) * axis.interval_s < SECONDS_PER_DAY:
+        return  # So few may be the repeated hour in autumn.
+    for name in others:
+        is_key = len(axis.data.text(name).texts) * 20 <= len(keys)
+        if is_key and _share_repeated(combine_codes(axis, [name], keys)[is_timed]) < share / 10:
+            raise UndecidedError(
+                Message("some rows have the same time, and differ in {column}", column=shown(name)),
+                {
+                    Message("the energy of another meter"): {"meter_column": name},
+                    Message("corrections, of which the last counts"): {"duplicates": "last"},
+                },
+            )
 
 
 def combine_codes(axis: TimeAxis, columns: Sequence[str], keys: IntArray) -> IntArray:

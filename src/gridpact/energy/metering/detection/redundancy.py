@@ -84,7 +84,12 @@ def resolve_registers(
                     "{columns} rises like a counter and is reset in between",
                     columns=list_names(unsettled),
                 )
-                raise ask_role(question, unsettled, Role.UNUSED, counters[0].role or Role.IMPORT)
+                roles = ask_role(question, unsettled, Role.UNUSED, counters[0].role or Role.IMPORT)
+                others = [c for c in used if c.trend == "varying" and not c.is_chosen]
+                register = {"values": "total"} | choose(others, Role.UNUSED)
+                raise UndecidedError(
+                    question, {**roles.answers, Message("use the register"): register}
+                )
         else:
             raise UndecidedError(
                 Message(

@@ -306,14 +306,16 @@ def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions
     ]
     if unknown:
         opposite = Role.IMPORT if all(c.role in OUTGOING for c in unknown) else Role.EXPORT
-        raise UndecidedError(
-            Message("the meaning of {columns} is unknown", columns=list_names(unknown)),
-            {
-                _ANSWERS[Role.UNUSED]: choose(unknown, Role.UNUSED),
-                Message("the energy of another meter"): choose(unknown, None),
-                _ANSWERS[opposite]: choose(unknown, opposite),
-            },
-        )
+        answers = {
+            _ANSWERS[Role.UNUSED]: choose(unknown, Role.UNUSED),
+            Message("the energy of another meter"): choose(unknown, None),
+            _ANSWERS[opposite]: choose(unknown, opposite),
+        }
+        if others := [c for c in used if c not in unknown and not c.is_chosen]:
+            only = Message("only {column}", column=list_names(unknown))
+            answers[only] = choose(unknown, None) | choose(others, Role.UNUSED)
+        question = Message("the meaning of {columns} is unknown", columns=list_names(unknown))
+        raise UndecidedError(question, answers)
 
 
 def _is_unnamed(channel: Channel) -> bool:

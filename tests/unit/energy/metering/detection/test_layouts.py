@@ -150,3 +150,26 @@ def test_rival_columns_can_be_settled_one_by_one(tmp_path):
         ]
         settings |= choice
     assert sums(read(path, settings)) == {"/import": sum(HOME), "/export": sum(HOME + OTHER)}
+
+
+def test_a_replaced_register_can_be_chosen_beside_other_numbers(tmp_path):
+    cells = register(HOME)[:96] + kwh(sum(HOME[96 : i + 1]) for i in range(96, COUNT))
+    path = write(tmp_path, {"Zeit": times(1), "Import kWh": cells, "Xyz": OTHER})
+    with pytest.raises(AmbiguousFormatError) as caught:
+        read(path)
+    answer = next(i for i in caught.value.interpretations if "values" in i.settings)
+    assert sums(read(path, answer.settings)) == {"/import": sum(HOME[1:])}
+
+
+def test_a_short_second_series_is_not_mixed_with_the_first(tmp_path):
+    columns = {
+        "Zeit": [*(t for day in range(0, 8 * 96, COUNT) for t in times(day)), *times()],
+        "Code": [*["ab"] * 4 * COUNT, *["cd"] * COUNT],
+        "Import kWh": kwh(HOME * 4 + OTHER),
+    }
+    path = write(tmp_path, columns)
+    with pytest.raises(AmbiguousFormatError) as caught:
+        read(path)
+    meters, corrections = (read(path, i.settings) for i in caught.value.interpretations)
+    assert sums(meters) == {"ab/import": 4 * sum(HOME), "cd/import": sum(OTHER)}
+    assert sums(corrections) == {"/import": 3 * sum(HOME) + sum(OTHER)}

@@ -207,6 +207,12 @@ AMBIGUOUS = {
         "unused",
         {"/export": sum(SUN)},
     ),
+    "meters beside a column that is none": (
+        {"Energie (Wh)": OTHER, "Bezugs-Zähler E (Wh)": HOME, "Einspeise-Zähler E (Wh)": SUN},
+        "columns.Energie (Wh)",
+        "unused",
+        {"E/import": sum(HOME), "E/export": sum(SUN)},
+    ),
     "unknown part": (
         {"Abc kWh": kwh(HOME), "Xyz kWh": kwh(REST)},
         "columns.Xyz kWh",
