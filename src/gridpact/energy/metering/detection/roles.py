@@ -67,7 +67,8 @@ def choose(channels: Iterable[Channel], role: Role | None) -> dict[str, str]:
 def ask_role(question: Message, channels: Sequence[Channel], *roles: Role) -> UndecidedError:
     """Return the error that asks if the channels are import, export or unused, `roles` first."""
     roles += (Role.IMPORT, Role.EXPORT, Role.UNUSED)
-    return UndecidedError(question, {_ANSWERS[r]: choose(channels, r) for r in roles})
+    answers = {_ANSWERS[role]: choose(channels, role) for role in roles}
+    return UndecidedError(question, answers | (list_answers(channels[0]) if channels[1:] else {}))
 
 
 def list_answers(channel: Channel) -> dict[Message, dict[str, str]]:
@@ -156,7 +157,9 @@ def find_directions(table: Table, channels: Sequence[Channel], options: ReadOpti
     from_name = False
     for group in groups.values():
         for channel in group:
-            if channel.negative and not channel.is_chosen:
+            if channel.negative and channel.role in OUTGOING and not channel.positive:
+                channel.is_negated = True
+            elif channel.negative and not channel.is_chosen:
                 _resolve_sign(channel)
             elif channel.role is None and channel.text in words.TWO_SIDED:
                 channel.role = _resolve_two_sided(channel, group)
@@ -193,9 +196,7 @@ def _resolve_sign(channel: Channel) -> None:
     # A single repeated negative number, such as -1, is more likely a marker of missing values.
     is_curve = len(set(channel.sample[channel.sample < 0].tolist())) > 1
     is_named_net = channel.text in words.NET and channel.positive > 0
-    if channel.role in OUTGOING and not channel.positive:
-        channel.is_negated = True
-    elif channel.is_solar and not channel.is_solar_below_zero:
+    if channel.is_solar and not channel.is_solar_below_zero:
         # Only export can be limited to the daytime, so here it is the positive part.
         if is_named_net or (is_curve and channel.role is None):
             channel.role, channel.is_negated = Role.NET, True
@@ -282,7 +283,11 @@ def _settle_gross_and_net(group: Sequence[Channel]) -> None:
 
 def names_both_directions(channels: Sequence[Channel]) -> bool:
     """Test whether import and export are both named without an owner, as for one connection."""
-    return {c.role for c in by_owner(channels).get("", ())} >= {Role.IMPORT, Role.EXPORT}
+    return _has_both_directions(by_owner(channels).get("", ()))
+
+
+def _has_both_directions(group: Sequence[Channel]) -> bool:
+    return {words.role_in(channel.text) for channel in group} >= {Role.IMPORT, Role.EXPORT}
 
 
 def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions) -> None:
@@ -295,14 +300,22 @@ def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions
     used = in_use(channels)
     points = set(re.findall(r"\b[A-Z]{2}\d{11}\w{20}\b", " ".join(table.preamble)))
     is_one_meter = "" in groups or (len(points) == 1 and not table.points)
+    # A table of several members has either registers or interval values.
+    is_one_meter |= len({channel.is_register for channel in used}) > 1
     has_units = any(words.units_in(channel.text) for channel in used)
+    # Beside a meter with both directions, a column without one may be its battery.
+    is_two_way = any(map(_has_both_directions, groups.values()))
     unknown = [
         channel
         for channel in used
         if ((channel.owner and len(groups) > 1) or (has_units and _is_unnamed(channel)))
         and not channel.is_chosen
         and not (options.meter_of and options.meter_of(channel.name))
-        and (is_one_meter or (has_units and not _is_described(channel)))
+        and (
+            is_one_meter
+            or (has_units and not _is_described(channel))
+            or (is_two_way and not words.role_in(channel.text))
+        )
     ]
     if unknown:
         opposite = Role.IMPORT if all(c.role in OUTGOING for c in unknown) else Role.EXPORT
@@ -314,6 +327,8 @@ def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions
         if others := [c for c in used if c not in unknown and not c.is_chosen]:
             only = Message("only {column}", column=list_names(unknown))
             answers[only] = choose(unknown, None) | choose(others, Role.UNUSED)
+        if len(unknown) > 1:
+            answers |= list_answers(unknown[0])
         question = Message("the meaning of {columns} is unknown", columns=list_names(unknown))
         raise UndecidedError(question, answers)
 

@@ -173,3 +173,20 @@ def test_a_short_second_series_is_not_mixed_with_the_first(tmp_path):
     meters, corrections = (read(path, i.settings) for i in caught.value.interpretations)
     assert sums(meters) == {"ab/import": 4 * sum(HOME), "cd/import": sum(OTHER)}
     assert sums(corrections) == {"/import": 3 * sum(HOME) + sum(OTHER)}
+
+
+def test_unknown_columns_can_be_settled_one_by_one(tmp_path):
+    columns = {"Import kWh": kwh(HOME), "Abc kWh": kwh(OTHER), "Xyz PV kWh": kwh(-wh for wh in SUN)}
+    path, first = write(tmp_path, {"Zeit": times(), **columns}), {"columns.Abc kWh": "unused"}
+    with pytest.raises(AmbiguousFormatError) as caught:
+        read(path)
+    assert first in [interpretation.settings for interpretation in caught.value.interpretations]
+    data = read(path, first | {"columns.Xyz PV kWh": "export"})
+    assert sums(data) == {"/import": sum(HOME), "Xyz/export": sum(SUN)}
+
+
+def test_a_register_and_its_energy_under_two_names_are_not_two_members(tmp_path):
+    path = write(tmp_path, {"Zeit": times(), "Abc kWh": register(HOME), "Xyz kWh": kwh(HOME)})
+    with pytest.raises(AmbiguousFormatError) as caught:
+        read(path)
+    assert {"columns.Abc kWh": "unused"} in [i.settings for i in caught.value.interpretations]

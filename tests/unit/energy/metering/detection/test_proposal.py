@@ -213,6 +213,12 @@ AMBIGUOUS = {
         "unused",
         {"E/import": sum(HOME), "E/export": sum(SUN)},
     ),
+    "battery beside a named meter": (
+        {"Bezug Today kWh": kwh(HOME), "Export Today kWh": kwh(SUN), "Charged kWh": kwh(OTHER)},
+        "columns.Charged kWh",
+        "unused",
+        {"Today/import": sum(HOME), "Today/export": sum(SUN)},
+    ),
     "unknown part": (
         {"Abc kWh": kwh(HOME), "Xyz kWh": kwh(REST)},
         "columns.Xyz kWh",
