@@ -75,7 +75,8 @@ TARIFF = Words(
     r"\b(?:[ht]t|nt|lt|h[pc]|t[1-4]|day|night|tag|dag|nacht|jour|nuit|low|high|laag|hoog|normaal"
     r"|normal|dal|piek|(?:(?:super.?)?off.?|on.?|mid.?)?peak|tari\w* ?\d|[12]\.8\.[1-9]"
     r"|(?:l|phase ?)[123])\b"
-    r"|(?:hoch|nieder|einheits)tarif|(?:heures? )?(?:pleines?|creuses?)\b"
+    r"|(?:hoch|nieder|einheits)tarif|(?:heures? )?(?:pleines?|creuses?)\b",
+    camel_case=True,
 )
 """Words for tariffs and phases, whose registers add up to the meter's energy."""
 TOTAL = Words(r"total|gesamt|\bsumme?\b|\bsom\b|totaal|\bsuma\b")
@@ -87,7 +88,9 @@ DERIVED = Words(
     r"autoconsum|self.?consum|eigenverbrauch|direkt ?verbrauch|\banteil\b|teilnahmefaktor"
 )
 """Words for energy that is computed from the metered energy, and may exceed it."""
-REGISTER = Words(r"z(?:ä|ae)hlerst|meterstand|register|\bindex\b|cumul|kumul|reading|\bstand\b")
+REGISTER = Words(
+    r"z(?:ä|ae)hlerst|meterstand|register|\bindex\b|cumul|kumul|reading|\bstand\b", camel_case=True
+)
 ENERGY = Words(
     r"energ|verbrauch|consum|consom|\bconso\b|usage|verbruik|f[oö]rbru[gk]|kulutus|volume|menge"
     r"|arbeit|bezug|einspeis|erzeug|levering|afname|injectie|import|export|produ"
@@ -188,6 +191,8 @@ def owner_in(name: str) -> str:
     >>> owner_in("Huber Import (K Wh)")
     'Huber'
     """
+    if _HUMP.search(name) and not owner_in(_HUMP.sub(" ", name)):
+        return ""
     name = _OBIS_PREFIX.sub(" ", _DATE.sub(" ", name))
     for words in _NOT_OWNER:
         name = words.remove(name)

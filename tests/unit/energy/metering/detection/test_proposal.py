@@ -132,6 +132,10 @@ CLEAR = {
         },
         PROSUMER,
     ),
+    "tariff registers without spaces": (
+        {"StandNormaal": register(HOME), "StandDal": register(OTHER)},
+        {"/import": sum(BOTH[1:])},
+    ),
     "peak tariffs": (
         {"On Peak (kWh)": kwh(HOME), "Super Off Peak (kWh)": kwh(OTHER)},
         {"/import": sum(BOTH)},
