@@ -159,7 +159,10 @@ def _classify(name: str, texts: list[str], key: str | None, settings: Mapping[st
 
 
 def _find_second_table(table: Table, axis: TimeAxis) -> dict[str, str]:
-    """Find the columns of a shorter table to the right, such as one with daily sums."""
+    """Find the columns of a shorter table beside the readings, such as one with daily sums."""
+    if axis.columns[0] == f"{table.header[0]} (2)":
+        left = table.header[: table.column_index(axis.columns[0])]
+        return dict.fromkeys(left, "a second table with daily sums")
     height = len(sample_cells(table, axis.columns[0]))
     for name in axis.all_columns:
         cells = sample_cells(table, name)

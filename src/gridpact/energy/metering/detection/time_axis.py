@@ -96,6 +96,11 @@ def find_time_columns(table: Table) -> tuple[str, ...]:
     varying = sorted(dates, key=lambda name: len(set(sample_cells(table, name))) == 1)
     timed = [name for name in varying if any(":" in cell for cell in sample_cells(table, name))]
     days = [name for name in dates if name not in timed]
+    if timed and (twin := f"{timed[0]} (2)") in timed:
+        # Of two tables side by side, the first may be the one with daily sums.
+        is_daily = (all(map(_MIDNIGHT.search, sample_cells(table, n))) for n in (timed[0], twin))
+        if tuple(is_daily) == (True, False):
+            return (twin,)
     if timed and days and clocks:
         # The time of a revision or a download changes less often than the intervals do.
         stamps, times = (len(set(sample_cells(table, name))) for name in (timed[0], clocks[0]))

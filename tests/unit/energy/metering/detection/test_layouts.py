@@ -190,3 +190,11 @@ def test_a_register_and_its_energy_under_two_names_are_not_two_members(tmp_path)
     with pytest.raises(AmbiguousFormatError) as caught:
         read(path)
     assert {"columns.Abc kWh": "unused"} in [i.settings for i in caught.value.interpretations]
+
+
+def test_a_table_of_daily_sums_may_stand_left_of_the_readings(tmp_path):
+    days = [f"{day};{wh}" for day, wh in zip(times()[::96], kwh([9000, 8000]), strict=True)]
+    rows = zip([*days, *[";"] * (COUNT - 2)], times(), kwh(HOME), strict=True)
+    path = tmp_path / "data.csv"
+    path.write_text("\n".join(["From;kWh;From;kWh", *map(";".join, rows)]))
+    assert read(path).series[0].energy_wh.tolist() == HOME
