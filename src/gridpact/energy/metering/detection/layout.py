@@ -137,7 +137,7 @@ def _classify(name: str, texts: list[str], key: str | None, settings: Mapping[st
     if key:
         return {"meter_column": "id", "quality_column": "quality"}.get(key, "value")
     is_numeric = sum(NUMBER.fullmatch(text) is not None for text in texts) * 2 >= len(texts)
-    is_whole = all(map(str.isdecimal, texts))
+    is_whole = all(text.replace(" ", "").isdecimal() for text in texts)
     if f"columns.{name}" in settings:
         return "value" if is_numeric else "text"
     if is_numeric and not re.fullmatch(r"\d\.\d+\.\d", texts[0]):  # That would be an OBIS code.

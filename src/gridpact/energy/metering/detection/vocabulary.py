@@ -98,8 +98,8 @@ ENERGY = Words(
 POWER = Words(r"leistung|power|puissance|potencia|potência|potenza|vermogen|\beffekt\b")
 OTHER_QUANTITY = Words(
     r"\btemp(?:\b|erat)|temperatur|°|preis|price|\bprix|precio|prijs|\bpris\b|\bcost[es]?\b|kosten"
-    r"|\bcoût|betrag|\b(?:eur|euro|chf|gbp|[sdn]ek|ct|cents?|pence)\b|[€£$%]|/ ?kwh"
-    r"|\bvolt(?:s?\b|age)"
+    r"|\bcoût|betrag|\b(?:eur|euro|chf|gbp|[sdn]ek|ct|cents?|pence)\b|[€£$%]"
+    r"|(?:/|\bper) ?kwh|\bvolt(?:s?\b|age)"
     r"|spannung|\bamp(?:s?\b|ere)|\bk?va(?:rh?|h)?\b|blind|rea[ck]ti[vf]"
     r"|(?<!wh )[\[(](?:v|a|hz|m3|m³)[\])]"  # In "Energy Wh (A)", the A is a phase.
     r"|réacti|indu[ck]ti|[ck]apa[cz]it|\b[3-8]\.(?:8|9|29)\.\d|(?<!\w)[qr][+-](?!\w)|co2|\bgas\b"
@@ -129,7 +129,7 @@ _FILLER = Words(
     r"|z(?:ä|ae)hler|\b[km]?wh?\b|a[ck]tiv|wirk|\bgrid\b|\bnetz?\b|\bfrom\b|\bto\b|\bin\b|\blt\b"
     r"|\bk wh\b|electricity|strom|\bmessung\b|gemeinschaft|lastprofil|lastgang"
     r"|\b(?:ins|vom|usage)\b|\b(?:einheit|unit)(?=\W+[km]?wh?\b)"
-    r"|\btari(?:ff?|ef)\b|\bcolumn \d+|\b\d-\d:"
+    r"|\b(?:hourly|daily|stündlich|täglich)\b|\btari(?:ff?|ef)\b|\bcolumn \d+|\b\d-\d:"
 )
 _NOT_OWNER = (
     *(SHARE, DERIVED, EXPORT, IMPORT, TWO_SIDED, GENERATION, PRODUCTION, CONSUMPTION),

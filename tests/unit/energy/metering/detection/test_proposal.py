@@ -95,8 +95,10 @@ CLEAR = {
         {
             "Anlagennummer": "20481234",
             "Ref": "7310042",
+            "Account": "9200 054 1 5",
             "Import kWh": kwh(HOME),
             "Cost (EUR)": kwh(OTHER),
+            "NOK_per_kWh": kwh(REST),
             "Blindenergie kvarh": kwh(OTHER),
             "Temperatur": kwh(BOTH),
             "Leistung kW": kwh(4 * wh for wh in HOME),
@@ -222,6 +224,12 @@ AMBIGUOUS = {
         "columns.Charged kWh",
         "unused",
         {"Today/import": sum(HOME), "Today/export": sum(SUN)},
+    ),
+    "daily total in every row": (
+        {"Hourly kWh": kwh(HOME), "Daily kWh": kwh([9000] * 96 + [8000] * 96)},
+        "columns.Daily kWh",
+        "unused",
+        IMPORT,
     ),
     "unknown part": (
         {"Abc kWh": kwh(HOME), "Xyz kWh": kwh(REST)},
