@@ -95,7 +95,8 @@ class ImapServer:
         while self._process.poll() is None and time.monotonic() < deadline_s:
             with suppress(ConnectionRefusedError), socket.create_connection((HOST, self.port)):
                 return
-            time.sleep(0.02)
+            with suppress(subprocess.TimeoutExpired):
+                self._process.wait(0.02)
         pytest.fail("Dovecot has not started.")
 
     def stop(self):
