@@ -86,9 +86,9 @@ def resolve_registers(
                 )
                 roles = ask_role(question, unsettled, Role.UNUSED, counters[0].role or Role.IMPORT)
                 others = [c for c in used if c.trend == "varying" and not c.is_chosen]
-                register = {"values": "total"} | choose(others, Role.UNUSED)
+                answer = {"values": "total"} | choose(others, Role.UNUSED)
                 raise UndecidedError(
-                    question, {**roles.answers, Message("use the register"): register}
+                    question, {**roles.answers, Message("use the register"): answer}
                 )
         else:
             raise UndecidedError(
