@@ -202,7 +202,7 @@ def list_used_facts(series: Iterable[Series]) -> set[str]:
     return names
 
 
-def record_cancellation(facts: BillingFacts, period: str, series: Series) -> PeriodFacts:
+def record_cancellation(facts: BillingFacts, period: str) -> PeriodFacts:
     """Return a period's facts with the settings that differ when a document is cancelled."""
     recorded, office = facts.get(period), facts.office
     waiting = [item for item, name in facts.unreplaced if name == period]

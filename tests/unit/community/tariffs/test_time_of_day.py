@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from tests.support.community_cases import EVENING, Community, timed_day
-from tests.support.community_folder import ADA, FIRST, SUN, day_file, month, take
+from tests.support.community_folder import ADA, BEN, FIRST, SUN, day_file, join, month, take
 from tests.support.tariff_settings import close_period, edit_settings, time_table
 from typer.testing import CliRunner
 
@@ -53,6 +53,20 @@ def test_each_quarter_hour_has_the_price_of_its_clock_time(office, tmp_path, day
     assert take(office, path) == [day]
     assert list_lines(office, day) == expected
     assert list_lines(office, day, 1) == {6: expected[8], 5: expected[7], 10: expected[12]}
+
+
+def test_a_price_by_time_of_day_names_the_meter_without_a_price_of_its_own(office, tmp_path):
+    rows = (f"Ada;{ADA};Verbrauch;", f"Ada;{BEN};Verbrauch;15", f"Sun GmbH;{SUN};Erzeugung;")
+    table = "".join(f"{row};01.11.2026\n" for row in rows).replace("Ada;", "Ada Moser;")
+    join(office, f"Name;Zählpunkt;Richtung;Preis ct/kWh;bis\n{table}")
+    office = edit_settings(office, time_table())
+    take(office, day_file(tmp_path, FIRST, ben=True))
+    invoice, _ = close_period(office, "2026-11")
+    assert sorted((line.price_micro, line.what[-len(ADA) :]) for line in invoice.lines) == [
+        (80_000, ADA),
+        (120_000, ADA),
+        (150_000, BEN),
+    ]
 
 
 def test_the_invoice_names_the_hours_and_verifies_offline(office):

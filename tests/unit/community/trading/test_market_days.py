@@ -89,6 +89,14 @@ def test_close_says_when_imported_days_become_final(traded, tmp_path):
     assert re.search(r"imported. The node has to run until \d December 2026, \d\d:00", text)
 
 
+def test_close_says_when_metered_days_become_final(traded, tmp_path):
+    folder = shutil.copytree(traded.parent / "unfinished", tmp_path / "c")
+    report(folder, 30)
+    trade(folder, 31, 1)
+    (problem,) = explain_open_days(Office.open(folder), [date(2026, 11, 30)])
+    assert re.search(r"3\sDecember 2026, 00:00", str(problem))
+
+
 def test_close_names_a_day_that_the_market_has_not_opened(traded):
     office = Office.open(traded)
     (problem,) = explain_open_days(office, [date(2026, 12, 20)])

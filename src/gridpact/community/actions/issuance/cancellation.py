@@ -23,7 +23,6 @@ from gridpact.community.periods.issue_log import (
     read_bills,
     require_issued,
 )
-from gridpact.community.periods.series import Series
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -90,8 +89,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
         )
         new_bills.append(bill)
         if document.purpose != "penalties":  # Penalties depend on no setting.
-            series = Series(old.member, document.kind, old.seller)
-            changed[period] = record_cancellation(get_mode(office).read_facts(), period, series)
+            changed[period] = record_cancellation(get_mode(office).read_facts(), period)
     issue_bills(office, period, new_bills, key, facts=changed)
     return office.folder / DOCUMENTS / period / f"{bill.documents[0].number}.pdf", period
 
