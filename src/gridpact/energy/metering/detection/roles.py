@@ -103,6 +103,21 @@ def read_names(channels: Sequence[Channel], layout: Layout, options: ReadOptions
         # A word of a direction can also be part of a name, such as Plantner.
         if options.meter_of and not channel.owner and not layout.meter:
             channel.owner = channel.name if options.meter_of(channel.name) else ""
+    for channel in in_use(channels):
+        is_member = options.meter_of and options.meter_of(channel.name)
+        if channel.is_chosen and not is_member and channel.role is _find_missing_half(channels):
+            channel.owner = ""
+
+
+def _find_missing_half(channels: Sequence[Channel]) -> Role | None:
+    """Return the role in which the only named column would complete a home's load and PV."""
+    used = in_use(channels)
+    if sum(bool(channel.owner) for channel in used) != 1:
+        return None
+    roles = {channel.role for channel in used if not channel.owner}
+    if roles == {Role.GENERATION}:
+        return Role.LOAD
+    return Role.GENERATION if roles == {Role.LOAD} else None
 
 
 def _join_numbered_tariffs(channels: Sequence[Channel], options: ReadOptions) -> None:
@@ -324,6 +339,8 @@ def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions
             Message("the energy of another meter"): choose(unknown, None),
             _ANSWERS[opposite]: choose(unknown, opposite),
         }
+        if half := _find_missing_half(channels):
+            answers[_ANSWERS[half]] = choose(unknown, half)
         if others := [c for c in used if c not in unknown and not c.is_chosen]:
             only = Message("only {column}", column=list_names(unknown))
             answers[only] = choose(unknown, None) | choose(others, Role.UNUSED)

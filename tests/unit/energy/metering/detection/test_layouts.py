@@ -198,3 +198,18 @@ def test_a_table_of_daily_sums_may_stand_left_of_the_readings(tmp_path):
     path = tmp_path / "data.csv"
     path.write_text("\n".join(["From;kWh;From;kWh", *map(";".join, rows)]))
     assert read(path).series[0].energy_wh.tolist() == HOME
+
+
+@pytest.mark.parametrize(
+    ("load", "pv", "answer"),
+    [
+        ("Haus kWh", "PV kWh", {"columns.Haus kWh": "load"}),
+        ("Verbrauch kWh", "PV Süd kWh", {"columns.PV Süd kWh": "generation"}),
+    ],
+)
+def test_load_and_pv_may_belong_to_one_home(tmp_path, load, pv, answer):
+    path = write(tmp_path, {"Zeit": times(), load: kwh(HOME), pv: kwh(SUN)})
+    with pytest.raises(AmbiguousFormatError) as caught:
+        read(path)
+    assert answer in [interpretation.settings for interpretation in caught.value.interpretations]
+    assert sums(read(path, answer)) == {"/load": sum(HOME), "/generation": sum(SUN)}
