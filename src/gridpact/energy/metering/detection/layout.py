@@ -35,6 +35,8 @@ COLUMN_KEYS = ("meter_column", "quality_column", "value_column", "import_column"
 NUMBER = re.compile(
     r"[+-]?[.,]?\d[\d.,' \u00a0\u202f\u2019]*([eE][+-]?\d+)?( ?[kK]?[wW][hH]?)?", re.ASCII
 )
+_DOTTED_CODE = re.compile(r"\d+\.\d{1,2}\.[\d.]+|\d\.\d+\.\d")
+"""An OBIS or status code, such as 1.8.0 or 1.5.259, whose points cannot separate thousands."""
 _FALSE = frozenset({"false", "falsch", "no", "nein", "n"})
 _TRUE = frozenset({"true", "wahr", "yes", "y", "ja", "1", "x"})
 
@@ -137,10 +139,11 @@ def _classify(name: str, texts: list[str], key: str | None, settings: Mapping[st
     if key:
         return {"meter_column": "id", "quality_column": "quality"}.get(key, "value")
     is_numeric = sum(NUMBER.fullmatch(text) is not None for text in texts) * 2 >= len(texts)
+    is_numeric = is_numeric and not _DOTTED_CODE.fullmatch(texts[0])
     is_whole = all(text.replace(" ", "").isdecimal() for text in texts)
     if f"columns.{name}" in settings:
         return "value" if is_numeric else "text"
-    if is_numeric and not re.fullmatch(r"\d\.\d+\.\d", texts[0]):  # That would be an OBIS code.
+    if is_numeric:
         if words.units_in(name) or words.role_in(name) or not is_whole:
             return "value"
         if name in words.STATUS:

@@ -143,12 +143,16 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     )
     files = list_name_patterns(table.path) if is_generic else ()
     time = choose_time_format(table, axis, settings, options.time_zone, registers=registers)
+    # A column in which no number can be parsed has no channel, but the user may still skip it.
+    skipped = {name for name in layout.values if settings.get(f"columns.{name}") == Role.UNUSED}
+    skipped -= {channel.column for channel in channels}
+    unused = {**layout.unused, **dict.fromkeys(sorted(skipped), "")}
     profile = FormatProfile(
         sender=SENDER,
         time=choose_clock(time, axis, [channel.column for channel in used], options.time_zone),
         columns=(
             *(_write_rule(table, layout, channel) for channel in channels),
-            *(ColumnRule(name, Role.UNUSED, reason=why) for name, why in layout.unused.items()),
+            *(ColumnRule(name, Role.UNUSED, reason=why) for name, why in unused.items()),
         ),
         recognise=Signature(
             columns=tuple(dict.fromkeys([*axis.columns, *(channel.column for channel in used)])),

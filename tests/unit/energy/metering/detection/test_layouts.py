@@ -213,3 +213,17 @@ def test_load_and_pv_may_belong_to_one_home(tmp_path, load, pv, answer):
         read(path)
     assert answer in [interpretation.settings for interpretation in caught.value.interpretations]
     assert sums(read(path, answer)) == {"/load": sum(HOME), "/generation": sum(SUN)}
+
+
+def test_a_status_code_with_points_is_no_number(tmp_path):
+    codes = ["1.5.259", *[""] * (COUNT - 1)]
+    path = write(tmp_path, {"Zeit": times(), "Import kWh": kwh(HOME), "Status": codes})
+    with pytest.raises(AmbiguousFormatError):
+        read(path)
+    data = read(path, {"quality.1.5.259": "substitute"})
+    assert data.series[0].flags[:2].tolist() == [Flag.SUBSTITUTE, Flag.MEASURED]
+
+
+def test_a_column_of_unreadable_numbers_can_be_skipped(tmp_path):
+    path = write(tmp_path, {"Zeit": times(), "Import kWh": kwh(HOME), "Abc": "1,2,3"})
+    assert sums(read(path, {"columns.Abc": "unused"})) == {"/import": sum(HOME)}
