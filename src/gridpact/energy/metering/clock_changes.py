@@ -32,7 +32,7 @@ def resolve_marks(
     is_mark = (times < 0) & (times != NOT_A_TIME)
     candidates = {mark: clock.candidates(mark, interval_s) for mark in set(times[is_mark].tolist())}
     order = _separate_pairs(times, candidates)
-    times = times[order]
+    labels, times = times[order], times[order]
     nonexistent: list[int] = []
     skipped, last = None, -1
     last_plain = np.maximum.accumulate(np.where(times >= 0, np.arange(len(times)), -1))
@@ -52,7 +52,25 @@ def resolve_marks(
             nonexistent.append(skipped)
         skipped, last = index if is_skipped else None, index
     times[nonexistent] = NOT_A_TIME
+    _fill_both_passes(labels, times, candidates)
     return order, times, nonexistent
+
+
+def _fill_both_passes(
+    labels: IntArray, times: IntArray, candidates: Mapping[int, tuple[list[int], bool]]
+) -> None:
+    """Give the two rows of a repeated time one pass each, if unsorted rows put both in one.
+
+    If other times of that day also occur twice, the rows may be copies, and stay as they are.
+    """
+    for mark, (instants, _) in candidates.items():
+        rows = np.flatnonzero(labels == mark)
+        if len(rows) == len(instants) == 2 and np.isin(instants, times).sum() == 1:
+            others = [other for other, (each, _) in candidates.items() if len(each) == 1]
+            near = times[np.isin(labels, others)]
+            near = near[np.abs(near - instants[0]) < SECONDS_PER_DAY]
+            if len(np.unique(near)) == len(near):
+                times[rows] = instants
 
 
 def _separate_pairs(times: IntArray, candidates: Mapping[int, tuple[list[int], bool]]) -> IntArray:

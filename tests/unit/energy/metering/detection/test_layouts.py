@@ -227,3 +227,10 @@ def test_a_status_code_with_points_is_no_number(tmp_path):
 def test_a_column_of_unreadable_numbers_can_be_skipped(tmp_path):
     path = write(tmp_path, {"Zeit": times(), "Import kWh": kwh(HOME), "Abc": "1,2,3"})
     assert sums(read(path, {"columns.Abc": "unused"})) == {"/import": sum(HOME)}
+
+
+def test_unsorted_rows_keep_both_passes_of_the_repeated_hour(tmp_path):
+    hours = [0, 1, 3, 2, *range(4, 24), 2]
+    stamps = [f"27.10.2024 {hour:02}:00" for hour in hours]
+    path = write(tmp_path, {"Beginn": stamps, "Import kWh": kwh(HOME[:25])})
+    assert sums(read(path)) == {"/import": sum(HOME[:25])}
