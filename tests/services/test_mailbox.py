@@ -25,6 +25,7 @@ from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.mailbox import fetching, imap
 from gridpact.community.office import Office
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.community.readings.inbox import list_held, reject_file
 from gridpact.ledger.days.types import DayEnergy
 
@@ -114,7 +115,7 @@ def test_a_month_of_mail_with_two_kills_gives_the_invoices_of_one_file(
     wrong = mscons(next(iter(POINTS)), dict.fromkeys(list_starts(DAYS[0]), 99), SENT)
     server.deliver("month", [*early, build_mail(("0.dat", wrong), sender="data@other.example")])
     # One kill comes during the fetch, and one between the ledger and the log of imported files.
-    for target, number in (("inbox", 50), ("imported", 7)):
+    for target, number in (("inbox", 50), (ARCHIVE, 7)):
         process = FORKS.Process(
             target=run_until_killed, args=(folder, dict(os.environ), target, number)
         )
