@@ -21,12 +21,12 @@ def init(
     name: Annotated[str, typer.Option(help="Name of the community, as invoices show it.")],
     key: SharingKey = "dynamic",
     time_zone: Annotated[
-        str | None,
+        str,
         typer.Option(
-            help="IANA time zone in which the community's days begin. Default: Europe/Vienna, "
-            "or Europe/Zurich with --country CH."
+            help="IANA time zone in which the community's days begin. With --country CH, the "
+            "default is Europe/Zurich."
         ),
-    ] = None,
+    ] = "Europe/Vienna",
     language: Annotated[str, typer.Option(help="Language of invoices, such as de or en.")] = "de",
     passphrase_file: Passphrase = None,
     unsealed: Annotated[
@@ -104,8 +104,9 @@ def init(
         if passphrase is not None:
             tell_code(folder, new_code(aside / KEY, passphrase))
 
-    if time_zone is None:
-        time_zone = "Europe/Zurich" if country == "CH" else "Europe/Vienna"
+    source = command.get_parameter_source("time_zone")
+    if country == "CH" and source is not None and source.name == "DEFAULT":
+        time_zone = "Europe/Zurich"
     settings = example(
         name,
         time_zone,
