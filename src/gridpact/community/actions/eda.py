@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, field
 from decimal import Decimal
+from smtplib import SMTPRecipientsRefused, SMTPResponseException
 from typing import TYPE_CHECKING, Literal
 
 from msgspec.structs import replace
@@ -17,6 +18,7 @@ from gridpact.community.eda.answers import (
     BYTES_MAX,
     HEAD_BYTES,
     SIGNATURE,
+    find_holder,
     normalize_point,
     parse_answer,
 )
@@ -28,6 +30,7 @@ from gridpact.community.eda.events import (
     list_unanswered,
     read_events,
     record_events,
+    remove_event,
 )
 from gridpact.community.eda.requests import (
     DOMAIN,
@@ -48,6 +51,7 @@ if TYPE_CHECKING:
     from datetime import date
     from pathlib import Path
 
+    from gridpact.community.eda.answers import Holders
     from gridpact.community.member_types import Holding
     from gridpact.community.office import Office
 
@@ -77,14 +81,15 @@ class SendEdaRequest(Action[Draft, str]):
         if not (eda.participant_id and office.settings.mailbox.server):
             text = Message("EDA is not set up. Enter the mailbox and the IDs in the settings.")
             raise InputError([Problem("", text)])
-        member, holding = _find_holdings(office.folder).get(point, ("", None))
-        if holding is None or not re.fullmatch("AT[0-9]{6}[0-9A-Z]{25}", point):
+        holders = _list_holders(office.folder)
+        if point not in holders or not re.fullmatch("AT[0-9]{6}[0-9A-Z]{25}", point):
             text = Message(
                 "{point} is not a member's Austrian metering point of 33 characters. Check the "
                 "member table.",
                 point=self.point,
             )
             raise InputError([Problem("point", text)])
+        member, holding = find_holder(holders, point, self.first_day or self.last_day)
         events = [event for event in read_events(office.folder, member) if event.point == point]
         consent_id = next((event.consent_id for event in events[::-1] if event.consent_id), "")
         if problems := self._check(holding, consent_id, today):
@@ -142,14 +147,18 @@ class SendEdaRequest(Action[Draft, str]):
             with connect(account, password, DOMAIN) as server:
                 # Recorded first, so that an answer finds its request even after a crash.
                 record_events(folder, [replace(event, is_unconfirmed=True)])
-                server.send_message(build_mail(preview, message_id, session.now))
+                try:
+                    server.send_message(build_mail(preview, message_id, session.now))
+                except (SMTPRecipientsRefused, SMTPResponseException):
+                    remove_event(folder, event)
+                    raise
                 record_events(folder, [event])
         except InputError as error:
-            text = Message(
-                "Sending failed: {reason}. Check the settings of the mailbox and of EDA.",
-                reason=str(error).partition("; ")[0],  # Its remedy concerns the other account.
-            )
-            raise InputError([Problem("", text)]) from error
+            stored = [item for item in read_events(folder) if item.message_id == message_id]
+            # An error at the end of the connection does not undo an accepted request.
+            if not stored or stored[0].is_unconfirmed:
+                text = _explain_failure(error, may_be_sent=bool(stored))
+                raise InputError([Problem("", text)]) from error
         findings = []
         if preview.code == REGISTER:
             text = Message("Ask the member to consent in the grid operator's portal.")
@@ -171,7 +180,7 @@ def read_answers(office: Office, now_s: float, min_age_s: int) -> tuple[int, dic
     }
     if not contents:
         return 0, {}
-    holders = {point: member for point, (member, _) in _find_holdings(folder).items()}
+    holders = _list_holders(folder)
     requests = {event.conversation_id: event for event in read_events(folder) if event.is_request}
     answers, findings = {}, {}
     for path, data in contents.items():
@@ -207,11 +216,24 @@ def _read_if_answer(path: Path) -> bytes:
         return b""
 
 
-def _find_holdings(folder: Path) -> dict[str, tuple[str, Holding]]:
-    """Return each metering point's latest holder and terms."""
-    pairs = [(p.id, holding) for p in read_people(folder) for holding in p.member.points]
-    pairs.sort(key=lambda pair: (pair[1].last_day, pair[1].first_day))
-    return {normalize_point(holding.point): (member, holding) for member, holding in pairs}
+def _list_holders(folder: Path) -> Holders:
+    holders: dict[str, list[tuple[str, Holding]]] = {}
+    for person in read_people(folder):
+        for holding in person.member.points:
+            holders.setdefault(normalize_point(holding.point), []).append((person.id, holding))
+    return holders
+
+
+def _explain_failure(error: InputError, *, may_be_sent: bool) -> Message:
+    if may_be_sent:
+        return Message(
+            "The connection to the mail server broke, and the request may have been sent. Wait "
+            "for an answer before you repeat it."
+        )
+    return Message(
+        "Sending failed: {reason}. Check the settings of the mailbox and of EDA.",
+        reason=str(error).partition("; ")[0],  # Its remedy concerns the other account.
+    )
 
 
 def _get_mode(office: Office) -> str:

@@ -15,9 +15,13 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
+    from gridpact.community.member_types import Holding
     from gridpact.community.settings import Eda
+
+    Holders = Mapping[str, Sequence[tuple[str, Holding]]]
+    """The members' ids with their terms, by metering point."""
 
 SIGNATURE = re.compile(rb"<(\w+:)?(CMNotification|CPNotification|CMRevoke|ECMPList)[\s>]")
 HEAD_BYTES, BYTES_MAX = 2000, 10_000_000
@@ -38,13 +42,23 @@ def normalize_point(point: str) -> str:
     return key_of(point).upper()
 
 
+def find_holder(holders: Holders, point: str, day: date | None) -> tuple[str, Holding]:
+    """Return the member who has a metering point on a day, or else its latest holder."""
+
+    def rank(pair: tuple[str, Holding]) -> tuple[bool, bool, date, date]:
+        holding = pair[1]
+        has_day = day is not None and holding.first_day <= day <= holding.last_day
+        return holding.state != "refused", has_day, holding.last_day, holding.first_day
+
+    return max(holders[point], key=rank)
+
+
 def parse_answer(
-    data: bytes, eda: Eda, mode: str, holders: Mapping[str, str], requests: Mapping[str, Event]
+    data: bytes, eda: Eda, mode: str, holders: Holders, requests: Mapping[str, Event]
 ) -> Answer:
     """Read a message that is addressed to this community.
 
     Args:
-        holders: the member's id by metering point.
         requests: the office's requests by the id of their conversation.
     Raises:
         InputError: the message is damaged, unknown, or meant for somebody else.
@@ -54,7 +68,7 @@ def parse_answer(
             raise _reject(Message("It is too large, or has a DOCTYPE."))
         root = fromstring(data)  # noqa: S314 (without a DOCTYPE, there are no entities)
         _check_routing(root, eda, mode)
-        return _read_events(root, holders, requests)
+        return _read_events(root, eda, holders, requests)
     except (ParseError, ValueError, LookupError, OverflowError) as error:
         raise _reject(Message("It is damaged: {error}.", error=str(error)[:100])) from error
 
@@ -77,7 +91,7 @@ def _check_routing(root: Element, eda: Eda, mode: str) -> None:
 
 
 def _read_events(
-    root: Element, holders: Mapping[str, str], requests: Mapping[str, Event]
+    root: Element, eda: Eda, holders: Holders, requests: Mapping[str, Event]
 ) -> Answer:
     code, conversation_id = _get_text(root, "MessageCode"), _get_text(root, "ConversationId")
     created = datetime.fromisoformat(_get_text(root, "DocumentCreationDateTime"))
@@ -98,30 +112,35 @@ def _read_events(
             for row in root.iterfind(".//{*}MPListData")
         }
         operator, events = _get_text(root, "Sender/{*}MessageAddress").upper(), []
-        for point, member in holders.items():
+        for point in holders:
             if (row := rows.get(point)) is not None:
                 first, last = _read_span(row)
+                member, _ = find_holder(holders, point, last or max(first, created.date()))
                 consent_id = _get_text(row, "ConsentId")
                 events.append(
                     make_event(member, point, consent_id=consent_id, first_day=first, last_day=last)
                 )
-            elif code == FULL_LIST and point[:8] == operator:
+            elif code == FULL_LIST and (eda.operator_id or point[:8]) == operator:
+                member, _ = find_holder(holders, point, created.date())
                 events.append(make_event(member, point))
         return Answer(events, len(rows.keys() - holders.keys()), bool(rows))
     request, events = requests.get(conversation_id), []
     for part in root.findall(".//{*}ResponseData") or [root]:
         point = normalize_point(_get_text(part, "MeteringPoint"))
+        last_day = _read_day(part, "ConsentEnd")
         if request and point in {"", request.point}:
             member, point = request.member, request.point
-        elif not (member := holders.get(point, "")):
+            last_day = last_day or (request.last_day if code == "ANTWORT_CCMS" else None)
+        elif point in holders:
+            member, _ = find_holder(holders, point, last_day)
+        else:
             raise _reject(Message("It concerns no request and no metering point of a member."))
-        last_day = request.last_day if request and code == "ANTWORT_CCMS" else None
         event = make_event(
             member,
             point,
             consent_id=_get_text(part, "ConsentId"),
             responses=tuple(int(item.text or "") for item in part.iterfind("{*}ResponseCode")),
-            last_day=_read_day(part, "ConsentEnd") or last_day,
+            last_day=last_day,
         )
         events.append(event)
     return Answer(events, 0, bool(_get_text(root, "MeteringPoint")))

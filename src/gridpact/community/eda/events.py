@@ -37,6 +37,9 @@ TITLES = {
     "AUFHEBUNG_CCMI": Message("Ended by the grid operator"),
 }
 """The known message codes of ebUtilities."""
+_STAGES = {REGISTER: 0, REVOKE: 0, "ANTWORT_ECON": 1, "ZUSTIMMUNG_ECON": 2}
+_LAST_STAGE = 3
+"""The order of the messages in a conversation. All other codes end it."""
 _REASONS = {
     56: Message("unknown metering point"),
     82: Message("invalid dates"),
@@ -75,9 +78,14 @@ class Event(msgspec.Struct, frozen=True, omit_defaults=True):
         """Whether the office has sent the message."""
         return self.code in {REGISTER, REQUEST_DATA, REVOKE}
 
+    @property
+    def is_missing(self) -> bool:
+        """Whether it is a participation list that lacks the point."""
+        return self.code in LISTS and not self.first_day
+
     def describe(self) -> Message:
         """Return the event in words, with its days and the reasons for a rejection."""
-        if self.code in LISTS and not self.first_day:
+        if self.is_missing:
             return Message("Missing from the participation list")
         parts = [TITLES[self.code]]
         if self.first_day:
@@ -98,12 +106,25 @@ def read_events(folder: Path, member: str = "") -> list[Event]:
 
 
 def record_events(folder: Path, new: Sequence[Event]) -> None:
-    """Add events. Each replaces an earlier copy of itself, and an older participation list."""
-    events: dict[tuple[str, str, str], Event] = {}
-    for event in sorted([*read_events(folder), *new], key=lambda event: event.time):
-        events[event.member, event.point, "" if event.code in LISTS else event.message_id] = event
-    ordered = sorted(events.values(), key=lambda event: event.time)
-    write_list(folder / EVENTS, ordered)
+    """Add events, each only once. A participation list replaces an older one."""
+    ordered = sorted([*read_events(folder), *new], key=_get_position)
+    requests = {(event.point, event.conversation_id) for event in ordered if event.is_request}
+    events: dict[tuple[str, ...], Event] = {}
+    for event in ordered:
+        # A list that answers a request stays, or the request would count as unanswered again.
+        if event.code in LISTS and (event.point, event.conversation_id) not in requests:
+            events[event.member, event.point] = event
+        elif event.is_request:
+            events[event.member, event.point, event.message_id] = event
+        else:  # A repeated message may have a later time, but is no news.
+            events.setdefault((event.member, event.point, event.code, event.message_id), event)
+    write_list(folder / EVENTS, sorted(events.values(), key=_get_position))
+
+
+def remove_event(folder: Path, event: Event) -> None:
+    """Remove a request that was not sent."""
+    kept = [item for item in read_events(folder) if item.message_id != event.message_id]
+    write_list(folder / EVENTS, kept)
 
 
 def erase_events(folder: Path, member: str) -> None:
@@ -120,10 +141,26 @@ def list_unanswered(events: Sequence[Event]) -> list[Event]:
 
 def find_states(events: Sequence[Event]) -> dict[tuple[str, str], Event]:
     """Return the latest event about each participation, by member and metering point."""
-    # An answer outranks its request even if the operator's clock is behind ours.
-    unanswered = set(list_unanswered(events))
-    return {
-        (event.member, event.point): event
-        for event in events
-        if not event.code.endswith("_PT") and (not event.is_request or event in unanswered)
+    events = [event for event in events if not event.code.endswith("_PT")]
+    # Within a conversation the stage decides, since clocks differ and times can be equal.
+    reached = {
+        (event.point, event.conversation_id): _get_stage(event)
+        for event in sorted(events, key=_get_stage)
     }
+    states: dict[tuple[str, str], Event] = {}
+    for event in events:
+        before = states.get((event.member, event.point))
+        # A list that lacks an ended point only confirms the end, and does not name its day.
+        is_repeat = before and before.code in ENDINGS and before.last_day and event.is_missing
+        if not is_repeat and _get_stage(event) == reached[event.point, event.conversation_id]:
+            states[event.member, event.point] = event
+    return states
+
+
+def _get_stage(event: Event) -> int:
+    return _STAGES.get(event.code, _LAST_STAGE)
+
+
+def _get_position(event: Event) -> tuple[float, int, str]:
+    """Return a key by which the order of events does not depend on that of their arrival."""
+    return event.time.timestamp(), list(TITLES).index(event.code), event.message_id

@@ -154,7 +154,7 @@ def describe_held_days(folder: Path, period: DayRange) -> Iterator[Message]:
     if names := [
         held.name
         for held in list_held(folder)
-        if held.reason not in {Reason.TEST, Reason.FOREIGN}
+        if held.reason not in {Reason.TEST, Reason.FOREIGN, Reason.EDA}
         and (held.days is None or (held.days[0] <= last_day and first_day <= held.days[1]))
     ]:
         yield Message(

@@ -67,8 +67,9 @@ def _contradicts(event: Event, billed: Sequence[Holding]) -> bool:
     if event.code not in {*LISTS, *ENDINGS}:
         return False
     last_billed = max((holding.last_day for holding in billed), default=date.min)
+    if event.code in LISTS and event.first_day:
+        running_day, last_day = max(event.first_day, event.time.date()), event.last_day or date.max
+        return last_billed > last_day or last_billed < running_day <= last_day
     if event.last_day:
         return last_billed > event.last_day
-    if event.code in LISTS and event.first_day:
-        return last_billed < event.first_day
     return any(holding.first_day <= event.time.date() < holding.last_day for holding in billed)

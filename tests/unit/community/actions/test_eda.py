@@ -7,7 +7,7 @@ from xml.etree.ElementTree import fromstring
 
 import pytest
 from tests.support.community_folder import ADA, BEN, BOOKED, SUN, TABLE, join
-from tests.support.mail_server import PASSWORD, USER, MailServer
+from tests.support.mail_server import PASSWORD, USER, MailServer, Session
 from tests.support.mailbox_cases import COMMUNITY_ID, PARTICIPANT, set_eda
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking
@@ -19,10 +19,12 @@ from gridpact.community.actions.members import EraseMember
 from gridpact.community.actions.readings import ProcessInbox
 from gridpact.community.eda.events import EVENTS, find_states, read_events
 from gridpact.community.membership.directory import read_people
-from gridpact.community.readings.inbox import list_held
+from gridpact.community.office import SETTINGS
+from gridpact.community.readings.inbox import describe_held_days, list_held
 from gridpact.community.views.eda import check_points
 from gridpact.community.views.member_export import export_member
 from gridpact.core.errors import InputError
+from gridpact.core.text.translation import DayRange
 
 LATER = date(2027, 2, 1)
 REGISTER = SendEdaRequest("register", ADA, LATER)
@@ -162,6 +164,7 @@ def test_an_answer_that_cannot_be_used_is_held(community, old, new):
     assert receive(community, message) == ["eda_answer_unused"]
     (held,) = list_held(community.folder)
     assert (read_events(community.folder), held.reason, len(held.details)) == ([], "eda", 1)
+    assert not list(describe_held_days(community.folder, DayRange(LATER, LATER)))
 
 
 def test_nothing_is_sent_without_valid_values_and_a_confirmation(community, server):
@@ -194,3 +197,59 @@ def test_export_and_erasure_reach_the_members_messages(office, community):
     community.apply(EraseMember("m3"))
     for path in (office.folder / EVENTS, office.folder / "inbox/imported/0.xml"):
         assert (ADA in path.read_text(), BEN in path.read_text()) == (True, False)
+
+
+@pytest.mark.parametrize("day", [2, 3])
+def test_a_receipt_never_hides_the_answer_that_follows_it(community, day):
+    sent = community.apply(REGISTER).result
+    receive(community, write_notification("ABLEHNUNG_ECON", 172, 2, sent))
+    receive(community, write_notification("ANTWORT_ECON", 99, day, sent).replace(">M", ">N"))
+    assert list_warnings(community) == [("eda_rejected", ADA)]
+
+
+def test_a_later_list_keeps_a_request_answered_and_a_last_day_known(community):
+    sent = community.apply(REGISTER).result
+    ended = f"<MeteringPoint>{SUN}</MeteringPoint><ConsentEnd>2019-12-20</ConsentEnd>"
+    done = write_list("ABSCHLUSS_ECON", ADA).replace(">C1<", f">{sent}<")
+    receive(community, done, write_answer("CMRevoke", "AUFHEBUNG_CCMC", ended, 2, "C2"))
+    receive(community, write_list("SENDEN_ECP", ADA, day=3))
+    assert get_state(community).code == "SENDEN_ECP"
+    assert get_state(community, "m2", SUN).last_day == date(2019, 12, 20)
+
+
+def test_a_list_is_compared_with_a_point_that_has_left_the_table(office, community):
+    head = "Name;Zählpunkt;Richtung;bis\n"
+    join(office, f"{head}Ada Moser;{ADA};Verbrauch;31.10.2026\nSun GmbH;{SUN};Erzeugung;\n")
+    path = office.folder / SETTINGS
+    path.write_text(path.read_text().replace("[eda]", '[eda]\noperator_id = "AT001000"'))
+    message = write_list("SENDEN_ECP", ADA).replace(">AT000000<", ">AT001000<")
+    receive(community, message.replace("2020-01-01T", "2026-12-01T"))
+    assert list_warnings(community) == [("eda_differs", ADA), ("eda_differs", SUN)]
+
+
+def test_after_a_handover_a_message_concerns_the_holder_of_its_day(office, community):
+    receive(community, write_list("SENDEN_ECP", ADA, SUN))
+    rows = f"Ada Moser;{ADA};Verbrauch;;{LATER}\nBen Kern;{ADA};Verbrauch;2027-02-02;\n"
+    join(office, f"Name;Zählpunkt;Richtung;von;bis\n{rows}")
+    assert community.plan(SendEdaRequest("revoke", ADA, last_day=LATER)).member == "m1"
+    ended = f"<MeteringPoint>{ADA}</MeteringPoint><ConsentEnd>{LATER}</ConsentEnd>"
+    receive(community, write_answer("CMRevoke", "AUFHEBUNG_CCMI", ended, 2, "C2"))
+    assert (get_state(community).last_day, read_events(office.folder, "m3")) == (LATER, [])
+
+
+def test_a_request_that_the_server_rejects_is_not_recorded(community, server):
+    server.relays = False
+    with pytest.raises(InputError):
+        community.apply(REGISTER)
+    assert read_events(community.folder) == []
+
+
+def test_a_sent_request_is_no_failure_if_the_server_ends_with_an_error(community, monkeypatch):
+    say = Session.say
+    monkeypatch.setattr(Session, "say", lambda self, text: say(self, text.replace("221", "421")))
+    assert community.apply(REGISTER).result == get_state(community).message_id
+
+
+def test_the_commands_name_the_wrong_value_and_no_field(community):
+    result = call("community", "eda", "register", community.folder, ADA, "--from", "2026-02-01")
+    assert ("1 February 2026" in result.err, "first_day" in result.err) == (True, False)
