@@ -109,27 +109,43 @@ class SendEdaRequest(Action[Draft, str]):
             ("first_day", first, self.process != "revoke"),
             ("last_day", last, self.process != "register"),
         ):
-            if not is_needed and day:
-                problems.append(Problem(name, Message("This request has no such day. Remove it.")))
-            elif is_needed and not (day and FIRST_DATE <= day <= LAST_DATE):
-                problems.append(Problem(name, Message("Enter a date such as 2027-01-31.")))
-            elif day and self.process == "request-data" and day >= today:
-                problems.append(Problem(name, Message("Choose days that are over.")))
-            elif day and self.process != "request-data" and day < today:
-                problems.append(Problem(name, Message("Choose today or a later day.")))
+            if text := self._check_day(day, today, is_needed=is_needed):
+                problems.append(Problem(name, text))
         if first and last and last < first:
-            text = Message("The last day must not be before the first.")
+            text = Message(
+                "The last day, {last}, is before the first day, {first}. Correct one of them.",
+                first=first,
+                last=last,
+            )
             problems.append(Problem("last_day", text))
         if self.process == "register" and holding.takes == holding.gives:
-            text = Message("The metering point needs one direction. Edit the member.")
+            text = Message(
+                "{point} has both directions in the member table. Edit the member, and choose "
+                "consumption or generation.",
+                point=holding.point,
+            )
             problems.append(Problem("point", text))
         if self.process == "revoke" and not re.fullmatch("[0-9A-Za-z]{1,35}", consent_id):
             text = Message(
-                "No answer or participation list has named this point's consent. Revoke it in "
-                "the EDA portal."
+                "No answer or participation list has named the consent for {point}. Revoke it in "
+                "the EDA portal.",
+                point=holding.point,
             )
             problems.append(Problem("point", text))
         return problems
+
+    def _check_day(self, day: date | None, today: date, *, is_needed: bool) -> Message | None:
+        if day is None:
+            return Message("Enter a date such as 2027-01-31.") if is_needed else None
+        if not is_needed:
+            return Message("This request has no such day. Remove it.")
+        if not FIRST_DATE <= day <= LAST_DATE:
+            return Message("{day} is too far from today. Check the year.", day=day)
+        if self.process == "request-data" and day >= today:
+            return Message("{day} is not over yet. Choose an earlier day.", day=day)
+        if self.process != "request-data" and day < today:
+            return Message("{day} is in the past. Choose today or a later day.", day=day)
+        return None
 
     def apply(self, session: Session, preview: Draft) -> Outcome[str]:
         """Send the e-mail from the mailbox's account."""

@@ -107,7 +107,8 @@ def read_events(folder: Path, member: str = "") -> list[Event]:
 
 def record_events(folder: Path, new: Sequence[Event]) -> None:
     """Add events, each only once. A participation list replaces an older one."""
-    ordered = sorted([*read_events(folder), *new], key=_get_position)
+    ordered = [*read_events(folder), *new]
+    ordered.sort(key=_get_position)
     requests = {(event.point, event.conversation_id) for event in ordered if event.is_request}
     events: dict[tuple[str, ...], Event] = {}
     for event in ordered:

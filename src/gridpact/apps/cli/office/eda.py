@@ -120,11 +120,18 @@ def _send(
     )
     # There is no progress bar, because it would draw over the prompt for the passphrase.
     runner = Runner(command, folder, passphrase_file, quiet=True)
-    plan = runner.plan(action)
+    try:
+        plan = runner.plan(action)
+    except InputError as error:  # The messages show the values, so they need no field names.
+        problems = [
+            Problem("", item.message_source, item.code) if hasattr(action, item.where) else item
+            for item in error.problems
+        ]
+        raise InputError(problems) from error
     for finding in plan.findings:
         typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
     if not (yes or (sys.stdin.isatty() and typer.confirm("Send this request?", err=True))):
-        raise InputError([Problem(process, "nothing was sent; confirm the request, or add --yes")])
+        raise InputError([Problem("", "Nothing was sent. Confirm the request, or add --yes.")])
     outcome = runner.apply(action, plan)
     for line in (outcome.summary, *outcome.findings):
         typer.echo(str(line))
