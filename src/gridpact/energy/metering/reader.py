@@ -22,7 +22,7 @@ from gridpact.energy.metering.detection.units import contradicts_stated_unit
 from gridpact.energy.metering.gaps import check_span, fill_gaps
 from gridpact.energy.metering.merging import Part, SeriesMerger
 from gridpact.energy.metering.messages.assembly import read_messages
-from gridpact.energy.metering.messages.files import is_message_file
+from gridpact.energy.metering.messages.files import explain_other_message, is_message_file
 from gridpact.energy.metering.meter_file import MeterFile
 from gridpact.energy.metering.profile_layout import ProfileLayouts
 from gridpact.energy.metering.settings import (
@@ -102,8 +102,12 @@ def _advise_options(problem: Problem) -> Problem:
 def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
     """Read files as `read_meter_files` does, but flag every gap as missing."""
     policy = read_policy(options.settings)
-    if messages := dict.fromkeys(filter(is_message_file, files)):
-        if others := [path for path in files if path not in messages]:
+    messages = dict.fromkeys(filter(is_message_file, files))
+    others = [path for path in files if path not in messages]
+    if unread := [Problem(p.name, text) for p in others if (text := explain_other_message(p))]:
+        raise InputError(unread)
+    if messages:
+        if others:
             text = Message("is not a message of a grid operator; import it separately from those")
             raise InputError([Problem(path.name, text) for path in others])
         return read_messages(list(messages), options)

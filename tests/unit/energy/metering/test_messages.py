@@ -120,3 +120,14 @@ def test_entities_are_never_expanded(tmp_path, pack):
     """The message would be valid if its entity were expanded."""
     message = b'<!DOCTYPE a [<!ENTITY e "P1">]>' + consumption_record("&e;", VALUES, CREATED)
     assert list_limits(tmp_path, pack(message)) == set()
+
+
+@pytest.mark.parametrize("pack", [bytes, gzip.compress])
+@pytest.mark.parametrize(
+    ("root", "name"),
+    [("MasterData", "MasterData"), ("CMRevoke", "inbox"), ("AggregatedMeteredData_13", "E31")],
+)
+def test_a_message_without_readings_is_named(tmp_path, pack, root, name):
+    text = f'<?xml version="1.0"?>\n<a:{root} b="c">\n<a:MarketParticipantDirectory/></a:{root}>'
+    with pytest.raises(InputError, match=name):
+        read(tmp_path, pack(text.encode()))

@@ -25,20 +25,51 @@ MESSAGE_BYTES_MAX, ARCHIVE_BYTES_MAX, ARCHIVE_FILES_MAX = 32_000_000, 500_000_00
 _HEAD_BYTES = 4096
 _XML = re.compile(rb"\s*(?=<).*?<(?:[\w.-]+:)?(ConsumptionRecord|ValidatedMeteredData)", re.DOTALL)
 _EDIFACT = re.compile(rb"\s*(?:UNA.{6}\s*)?UNB\WUNO", re.DOTALL)
+_OTHER_XML = re.compile(
+    rb"\s*(?=<).*?<(?:[\w.-]+:)?(?:(AggregatedMeteredData)|"
+    rb"(\w++)(?!:)[^<>]*+>\s*<(?:[\w.-]+:)?MarketParticipantDirectory)",
+    re.DOTALL,
+)
+"""Switzerland's E31, or the root element of any ebUtilities message."""
+_EDA_ANSWERS = ("CMNotification", "CPNotification", "CMRevoke", "ECMPList")
+"""The ebUtilities messages without readings that a community's inbox uses."""
 _UNPACK_ERRORS = (OSError, EOFError, RuntimeError, ValueError, zipfile.BadZipFile, zlib.error)
 
 
 def is_message_file(path: Path) -> bool:
     """Tell whether a file is a message, or an archive with one among its first files."""
-    try:
-        with closing(_open_parts(path)) as parts:
-            for _, stream in zip(range(20), parts, strict=False):
-                head = stream.read(_HEAD_BYTES).removeprefix(codecs.BOM_UTF8)
-                if _XML.match(head) or _EDIFACT.match(head):
-                    return True
-    except _UNPACK_ERRORS:
-        pass  # The reader of tables reports why the file cannot be opened.
-    return False
+    return any(_XML.match(head) or _EDIFACT.match(head) for head in _read_heads(path))
+
+
+def explain_other_message(path: Path) -> Message | None:
+    """Name a grid operator's message that has no readings to bill; None for any other file."""
+    match = next(filter(None, map(_OTHER_XML.match, _read_heads(path))), None)
+    if match is None:
+        return None
+    if match[1]:
+        return Message(
+            "It is an SDAT-CH aggregate (E31), which has no readings of single metering points. "
+            "Import the E66 documents instead."
+        )
+    if (kind := match[2].decode()[:40]) in _EDA_ANSWERS:
+        return Message(
+            "It is the EDA message {kind}, which has no readings. Set up EDA in the community's "
+            "settings, and put the uncompressed XML file into its inbox.",
+            kind=kind,
+        )
+    return Message(
+        "It is the EDA message {kind}, which has no readings. Look at it in the EDA portal, and "
+        "import the ConsumptionRecord messages instead.",
+        kind=kind,
+    )
+
+
+def _read_heads(path: Path) -> Generator[bytes, None, None]:
+    """Yield the first bytes of a file, or of the first files in an archive."""
+    # The reader of tables reports why a file cannot be opened.
+    with suppress(*_UNPACK_ERRORS), closing(_open_parts(path)) as parts:
+        for _, stream in zip(range(20), parts, strict=False):
+            yield stream.read(_HEAD_BYTES).removeprefix(codecs.BOM_UTF8)
 
 
 def read_message_file(path: Path) -> list[LoadCurve]:
