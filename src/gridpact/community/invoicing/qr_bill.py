@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 
     from gridpact.community.invoicing.types import Document, Party
 
-FONTS = "Liberation Sans,Arial,Helvetica,Open Sans"
-"""The standard allows the first three. The last is bundled, for systems that have none of them."""
+FONTS = "Liberation Sans,Arial,Helvetica"
+"""Fonts that the standard allows. The first is bundled, because PDF/A must embed its fonts."""
 _LANGUAGES = ("de", "fr", "it", "en")
 _CODE_BOX = "237.4 61 162.3 162.3"
 """Position and size of the code in qrbill's drawing."""
