@@ -151,7 +151,14 @@ def explain_wait_for_final_values(
             "turn off “Bill only final readings” in the settings."
         )
     )
-    return [*reasons, remedy] if reasons else []
+    remedies = [remedy]
+    if office.settings.country == "CH":
+        text = Message(
+            "Some Swiss grid operators mark every allocation as provisional, and never send a "
+            "final one. If yours does, turn the setting off and leave it off."
+        )
+        remedies.append(text)
+    return [*reasons, *remedies] if reasons else []
 
 
 def describe_ignored(ignored: Mapping[date, list[str]]) -> Iterator[Message]:

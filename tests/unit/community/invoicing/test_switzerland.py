@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import date
+from datetime import UTC, date, datetime
 
 import pytest
 import qrcode
@@ -12,10 +12,14 @@ from tests.support.community_folder import ADA, BEN, SUN, TODAY, day_file, join,
 from tests.support.contract_market import POINTS, import_days, sign_contract
 from tests.support.document_cases import INVOICE
 from tests.support.document_rules import broken_rules
+from tests.support.operator_messages import list_starts, sdat_e66
 from tests.support.tariff_settings import IBAN, close_period, edit_settings, init
 from tests.unit.apps.web.office_client import clicking, words_of
 
+from gridpact import Community
 from gridpact.community.actions.bookings import book, list_unmatched
+from gridpact.community.actions.issuance.close import drafts
+from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.qr_bill import split_street
 from gridpact.community.office import KEY, Office
@@ -120,6 +124,30 @@ def test_an_invoice_has_a_qr_bill_with_structured_addresses(tmp_path, payloads, 
     for document, pages in ((ada, 2), (sun, 1)):
         pdf = PdfReader(office.folder / f"documents/2026-11/{document.number}.pdf")
         assert (len(pdf.pages), broken_rules(pdf.attachments["factur-x.xml"][0])) == (pages, [])
+    data = (office.folder / f"documents/2026-11/{ada.number}.pdf").read_bytes()
+    assert b"+LiberationSans-Bold" in data
+
+
+def test_an_allocation_that_stays_provisional_is_billed_as_the_error_advises(tmp_path):
+    office = found(tmp_path, MEMBERS.replace(f"Ben Favre;{BEN};Verbrauch;;;Hitzkirch;;;\n", ""))
+    starts, created = list_starts(DAY), datetime(2026, 12, 1, tzinfo=UTC)
+    for point, product in ((ADA, ""), (SUN, ""), (ADA, "2404050010123"), (SUN, "2404050010124")):
+        values = dict.fromkeys(starts, 50 if product else 100)
+        data = sdat_e66(
+            point, values, created, feeds_in=point == SUN, product=product or "8716867000030"
+        ).replace(
+            b"</MeteringData>",
+            b"<Community><CommunityID>1</CommunityID></Community></MeteringData>",
+        )
+        if product:
+            data = data.replace(b"</Volume>", b"</Volume><Condition>21</Condition>")
+        (path := tmp_path / "message.xml").write_bytes(data)
+        Community(office.folder).apply(ImportReadings([path]))
+    office = Office.open(office.folder)
+    with pytest.raises(InputError, match=r"(?s)wait_for_final_values = false.*Swiss"):
+        drafts(office, "2026-11", TODAY)
+    ada, sun = drafts(edit_settings(office, wait_for_final_values="false"), "2026-11", TODAY)
+    assert [bill.documents[0].lines[0].energy_wh for bill in (ada, sun)] == [4800, 4800]
 
 
 @pytest.mark.parametrize(
