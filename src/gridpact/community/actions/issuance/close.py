@@ -22,7 +22,7 @@ from gridpact.community.ledger_days import settled_day, unsettled_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import MARKET, Task
+from gridpact.community.office import MARKET, Task, command_line
 from gridpact.community.payments.announcements import announce_accounts
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.design import apply_design, read_design
@@ -195,7 +195,12 @@ def _require_settled(office: Office, period: str, today: date) -> None:
     if last_day < (first_day := get_mode(office).get_first_day()):
         message = Message("Trading begins on {day}. Close a later period.", day=first_day)
         raise build_stop("period_before_start", [Problem(period, message)])
-    people = read_people(office.folder)
+    if not (people := read_people(office.folder)):
+        message = Message(
+            "The community has no members, so there is nothing to bill. Add them with `{command}`.",
+            command=command_line("members", office.folder, "TABLE"),
+        ).in_browser(Message("The community has no members yet. Add them under Members."))
+        raise build_stop("no_members", [Problem("", message)])
     if open_days := days_to_settle(office, people, period):
         if traded_days := [day for day in open_days if not office.is_shared(day)]:
             reasons = explain_open_days(office, traded_days)
