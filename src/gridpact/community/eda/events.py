@@ -107,8 +107,7 @@ def read_events(folder: Path, member: str = "") -> list[Event]:
 
 def record_events(folder: Path, new: Sequence[Event]) -> None:
     """Add events, each only once. A participation list replaces an older one."""
-    ordered = [*read_events(folder), *new]
-    ordered.sort(key=_get_position)
+    ordered = sorted([*read_events(folder), *new], key=_get_position)
     requests = {(event.point, event.conversation_id) for event in ordered if event.is_request}
     events: dict[tuple[str, ...], Event] = {}
     for event in ordered:
@@ -119,7 +118,8 @@ def record_events(folder: Path, new: Sequence[Event]) -> None:
             events[event.member, event.point, event.message_id] = event
         else:  # A repeated message may have a later time, but is no news.
             events.setdefault((event.member, event.point, event.code, event.message_id), event)
-    write_list(folder / EVENTS, sorted(events.values(), key=_get_position))
+    kept = sorted(events.values(), key=_get_position)
+    write_list(folder / EVENTS, kept)
 
 
 def remove_event(folder: Path, event: Event) -> None:
