@@ -12,6 +12,7 @@ from msgspec import structs
 from pypdf import PdfReader
 from tests.support import community_folder
 from tests.support.community_folder import ADA, SUN, TODAY, day_file, join, month, new_office, take
+from tests.support.tariff_settings import init
 
 from gridpact.community import clock
 from gridpact.community.actions.issuance import issue
@@ -269,3 +270,10 @@ def test_a_period_that_holds_only_corrections_cannot_be_skipped(office):
         close(office, "2027-01", key, today)
     assert len(close(office, "2026-12", key, today)) == 2
     assert close(office, "2027-01", key, today) == []
+
+
+def test_a_community_without_members_has_nothing_to_close(tmp_path):
+    assert init(tmp_path / "empty").exit_code == 0
+    with pytest.raises(InputError) as caught:
+        drafts(Office.open(tmp_path / "empty"), PERIOD, TODAY)
+    assert caught.value.problems[0].code == "no_members"
