@@ -184,7 +184,8 @@ def _read_numbered(
         raise InputError([Problem(file, message)])
     month_first = has_month_first(dates, rules.month_first, file)
     clock = Clock(UTC, IntervalLabel.START, 0, month_first=month_first)
-    midnights = clock.times(pl.Series(dates.texts, dtype=pl.String)).tolist()
+    days = [join_date_and_clock(text, "00:00") for text in dates.texts]  # without any offset
+    midnights = clock.times(pl.Series(days, dtype=pl.String)).tolist()
     midnight_of = dict(zip(dates.texts, midnights, strict=True))
     highest = np.zeros(len(dates.texts), dtype=np.int64)
     np.maximum.at(

@@ -12,12 +12,12 @@ import numpy as np
 
 from gridpact.core.errors import shown
 from gridpact.core.model import IntervalLabel
-from gridpact.core.text.translation import Message, Plain
+from gridpact.core.text.translation import Message, Plain, verbatim
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
 from gridpact.energy.metering.detection.vocabulary import Words
 from gridpact.energy.metering.profile import TimeFormat
-from gridpact.energy.metering.rows import load_rows
+from gridpact.energy.metering.rows import join_date_and_clock, load_rows
 from gridpact.energy.metering.series_names import SUM
 from gridpact.energy.tables import timestamps
 from gridpact.energy.tables.calendar import parse_zone
@@ -36,7 +36,10 @@ Label = Literal["start", "end"]
 _START = Words(r"\b(?:from|start\w*|begin\w*|von|ab|van|fra|från|d[eé]but|desde|inicio|inizio)\b")
 _END = Words(r"\b(?:to|until|end(?:e|ing|datum|zeit|time|uhrzeit)?|bis|tot|till?|fine?|hasta)\b")
 _UTC = Words(r"\b(?:utc|gmt)\b(?! ?[+-])")
-_MIDNIGHT = re.compile(r"(?<![\d:+])00:00(:00)?$")
+_MIDNIGHT = re.compile(
+    r"(?:(?<![\d:+-])0?0:00(?::00(?:\.0+)?)?|\b12:00(?::00)? ?AM)"
+    r"(?: ?(?P<zone>Z|UTC|[+-]\d\d:?\d\d))?$"
+)
 OFFSET = re.compile(r"(?<=\d)(?: ?(?:Z|UTC)|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d:?\d\d)$")
 _INTERVALS_PER_DAY = {24: 3600, 25: 3600, 48: 1800, 50: 1800, 96: 900, 100: 900}
 """Interval length in seconds, by the highest interval number in a day of 24 or 25 hours."""
@@ -146,7 +149,7 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
 
     Raises:
         InputError: the table has no regular intervals.
-        UndecidedError: the order of day and month is unknown.
+        UndecidedError: the order of day and month, or the time zone, is unknown.
     """
     import polars as pl
 
@@ -158,6 +161,10 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     labels, codes = stamps.texts, stamps.codes.astype(np.int64)
     dates = _choose_date_order(labels, settings)
     zone = settings.get("time_zone", "UTC" if columns[-1] in _UTC else "")
+    if not zone and (numbered or columns[1:]):
+        _check_zone_of_dates(data.text(columns[0]).texts, user_zone)
+    if numbered:
+        labels = [join_date_and_clock(label, "00:00") for label in labels]
     clock = timestamps.Clock(
         parse_zone(zone or user_zone), IntervalLabel.END, 3600, month_first=dates == "month_first"
     )
@@ -187,6 +194,25 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
         instants_s=instants_s,
         rows=rows,
     )
+
+
+def _check_zone_of_dates(dates: Sequence[str], user_zone: str) -> None:
+    """Ask whether the zone in dates such as 2024-03-01T00:00Z applies to the times beside them.
+
+    Programs often append it to a plain date.
+    """
+    zones = {match["zone"] for match in map(_MIDNIGHT.search, dates) if match and match["zone"]}
+    if not zones:
+        return
+    answers = {Message("local time"): {"time_zone": user_zone}}
+    answers[verbatim("UTC")] = {"time_zone": "UTC"}
+    if len(zones) == 1 and (offset := zones.pop()).strip("ZUTC+-0:"):
+        answers[verbatim(f"UTC{offset}")] = {"time_zone": f"{offset[:3]}:{offset[-2:]}"}
+    question = Message(
+        "dates such as {date} state a time zone, but the times beside them do not",
+        date=shown(dates[0]),
+    )
+    raise UndecidedError(question, answers)
 
 
 def _chosen_columns(table: Table, settings: Mapping[str, str]) -> tuple[str, ...]:
