@@ -73,6 +73,26 @@ def _fill_both_passes(
                 times[rows] = instants
 
 
+def list_guessed_pairs(labels: IntArray, times: IntArray) -> list[IntArray]:
+    """Return the two rows of each repeated local time whose day is not in chronological order.
+
+    Nothing shows which of them belongs to the first pass of the repeated hour.
+
+    Args:
+        labels: shape (N,), the result of `Clock.times` in the order that `resolve_marks` gives.
+        times: shape (N,), the resolved instants.
+    """
+    is_mark = (labels < 0) & (times >= 0)
+    marks, counts = np.unique(labels[is_mark], return_counts=True)
+    pairs = []
+    for mark in marks[counts == 2].tolist():
+        rows = np.flatnonzero(is_mark & (labels == mark))
+        day = times[is_mark & (np.abs(times - times[rows[0]]) < SECONDS_PER_DAY)]
+        if np.ptp(times[rows]) and (np.diff(day) < 0).any():
+            pairs.append(rows)
+    return pairs
+
+
 def _separate_pairs(times: IntArray, candidates: Mapping[int, tuple[list[int], bool]]) -> IntArray:
     """Return an order in which the first pass of a repeated hour precedes the second.
 

@@ -114,6 +114,17 @@ class MeterFile:
         counts_gaps = not layout.tariffs_alternate
         self.notes = [
             *reader.notes,
+            *(
+                Message(
+                    "{file}: the hour from {time} occurs twice, and the rows are not sorted by "
+                    "time, so the readings of its two passes may be swapped. The day's total is "
+                    "right. To be sure of each interval, export the rows in time order or with "
+                    "UTC offsets",
+                    file=self.problems.file,
+                    time=hour,
+                )
+                for hour in sorted(self._timeline.guessed_hours)
+            ),
             *file_remarks(
                 self.problems.file,
                 missing=self._timeline.gaps * counts_gaps,

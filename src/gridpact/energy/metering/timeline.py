@@ -14,7 +14,11 @@ import polars as pl
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel, Repeats
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
-from gridpact.energy.metering.clock_changes import place_fixed_days, resolve_marks
+from gridpact.energy.metering.clock_changes import (
+    list_guessed_pairs,
+    place_fixed_days,
+    resolve_marks,
+)
 from gridpact.energy.tables.calendar import local_text
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, month_first
 
@@ -85,6 +89,8 @@ class Timeline:
         """Number of missing intervals that the policy tolerates."""
         self.repeats = 0
         """Number of rows that were dropped for another row with the same time."""
+        self.guessed_hours: set[str] = set()
+        """Local start of each repeated hour whose two passes may have been swapped."""
         rules, labels = layout.time, layout.labels
         create_clock = partial(
             Clock,
@@ -113,7 +119,7 @@ class Timeline:
         return self._times[self.layout.labels.codes[rows]]
 
     def _oldest_first(self, rows: IntArray) -> IntArray:
-        times = self._times_of(rows)
+        times = self._clock.guesses(self._times_of(rows))
         steps = np.diff(times)[(times[1:] >= 0) & (times[:-1] >= 0)]
         return rows[::-1] if (steps < 0).sum() > (steps > 0).sum() else rows
 
@@ -129,6 +135,8 @@ class Timeline:
         counts: Counter[int] = Counter()
         for rows in self._rows.values():
             times = label_times[self.layout.labels.codes[rows]]
+            if self.layout.time.any_order and (np.diff(times[times >= 0]) < 0).any():
+                times = np.sort(times)
             steps = np.diff(times)
             usable = (steps > 0) & (times[:-1] >= 0) & (self._count_unread(rows) == 0)
             lengths, numbers = np.unique(steps[usable], return_counts=True)
@@ -172,6 +180,8 @@ class Timeline:
             )
         order, times, nonexistent = resolve_marks(times, self._clock, self.interval_s)
         rows = rows[order]
+        for pair in list_guessed_pairs(self._times_of(rows), times):
+            self._note_guess(rows[pair], int(times[pair].min()))
         for row in rows[nonexistent].tolist():
             remedy = verbatim(
                 "write times with an offset, or set profiles.time_zone to the fixed offset that "
@@ -187,6 +197,14 @@ class Timeline:
             )
             self._report(row, message)
         return rows, times
+
+    def _note_guess(self, rows: IntArray, time_s: int) -> None:
+        """Record the repeated hour at `time_s`, unless its two rows have the same values."""
+        columns = dict.fromkeys(channel.column for channel in self.layout.channels)
+        if any(self.layout.rows.columns[name].gather(rows).n_unique() > 1 for name in columns):
+            start_s = time_s - self.interval_s * (self.layout.time.label is IntervalLabel.END)
+            start = datetime.fromtimestamp(start_s, self.layout.time.zone)
+            self.guessed_hours.add(f"{start:%Y-%m-%d %H}:00")
 
     def _check_steps(
         self, rows: IntArray, times: IntArray, allowed_s: IntArray
