@@ -122,6 +122,7 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     needs_file_name = roles.find_directions(table, channels, options)
     redundancy.discard_sums(channels, options)
     roles.check_owners(table, channels, options)
+    roles.check_home(channels, options)
     redundancy.check_addends(channels)
     used = roles.in_use(channels)
     if not used:

@@ -104,9 +104,50 @@ def read_names(channels: Sequence[Channel], layout: Layout, options: ReadOptions
         if options.meter_of and not channel.owner and not layout.meter:
             channel.owner = channel.name if options.meter_of(channel.name) else ""
     for channel in in_use(channels):
-        is_member = options.meter_of and options.meter_of(channel.name)
-        if channel.is_chosen and not is_member and channel.role is _find_missing_half(channels):
+        is_half = channel.is_chosen and channel.role is _find_missing_half(channels)
+        if is_half and not _is_member(channel, options):
             channel.owner = ""
+    home = _find_home(channels, options)
+    if all(channel.is_chosen and channel.role is role for channel, role in home.items()):
+        owner = next((channel.owner for channel in home if _is_member(channel, options)), "")
+        for channel in home:
+            channel.owner = owner
+
+
+def _is_member(channel: Channel, options: ReadOptions) -> bool:
+    return bool(options.meter_of and options.meter_of(channel.name))
+
+
+def _find_home(channels: Sequence[Channel], options: ReadOptions) -> dict[Channel, Role]:
+    """Return the roles in which one load and PV columns with other names would be one home."""
+    used = in_use(channels)
+    plants = [c for c in used if c.role is Role.GENERATION or (c.is_solar and c.is_assumed)]
+    loads = [channel for channel in used if channel not in plants]
+    if len(loads) != 1 or not plants or sum(_is_member(c, options) for c in used) > 1:
+        return {}
+    (load,) = loads
+    if load.owner.casefold() in by_owner(plants) or not (load.role is Role.LOAD or load.is_assumed):
+        return {}
+    return {load: Role.LOAD} | dict.fromkeys(plants, Role.GENERATION)
+
+
+def check_home(channels: Sequence[Channel], options: ReadOptions) -> None:
+    """Ask whether a load and PV columns with different names are behind one meter.
+
+    Raises:
+        UndecidedError: the table has nothing but such columns.
+    """
+    home = list(_find_home(channels, options))
+    if not all(channel.is_chosen for channel in home):
+        load, plants = home[:1], home[1:]
+        raise UndecidedError(
+            Message("{columns} can belong to one home or to several", columns=list_names(home)),
+            {
+                Message("one home, which uses its own generation first"): choose(load, Role.LOAD)
+                | choose(plants, Role.GENERATION),
+                Message("separate meters"): choose(load, Role.IMPORT) | choose(plants, Role.EXPORT),
+            },
+        )
 
 
 def _find_missing_half(channels: Sequence[Channel]) -> Role | None:
@@ -200,7 +241,9 @@ def find_directions(table: Table, channels: Sequence[Channel], options: ReadOpti
         question = Message(
             "{columns} has energy only by day, like a PV plant", columns=list_names(doubtful)
         )
-        raise ask_role(question, doubtful, Role.EXPORT, Role.IMPORT)
+        # Beside a single other column, the plant may be behind that home's meter.
+        gross = [Role.GENERATION] if len(in_use(channels)) == len(doubtful) + 1 else []
+        raise ask_role(question, doubtful, Role.EXPORT, Role.IMPORT, *gross)
     for group in groups.values():
         _settle_gross_and_net(group)
     return from_name
@@ -325,7 +368,7 @@ def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions
         for channel in used
         if ((channel.owner and len(groups) > 1) or (has_units and _is_unnamed(channel)))
         and not channel.is_chosen
-        and not (options.meter_of and options.meter_of(channel.name))
+        and not _is_member(channel, options)
         and (
             is_one_meter
             or (has_units and not _is_described(channel))
@@ -341,6 +384,9 @@ def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions
         }
         if half := _find_missing_half(channels):
             answers[_ANSWERS[half]] = choose(unknown, half)
+            if unknown[0].role is half:  # Its own role would join the home, so name the grid's.
+                at_grid = Role.IMPORT if half is Role.LOAD else Role.EXPORT
+                answers[Message("the energy of another meter")] = choose(unknown, at_grid)
         if others := [c for c in used if c not in unknown and not c.is_chosen]:
             only = Message("only {column}", column=list_names(unknown))
             answers[only] = choose(unknown, None) | choose(others, Role.UNUSED)

@@ -215,6 +215,42 @@ def test_load_and_pv_may_belong_to_one_home(tmp_path, load, pv, answer):
     assert sums(read(path, answer)) == {"/load": sum(HOME), "/generation": sum(SUN)}
 
 
+def list_results(path, settings=None):
+    """Return the sums of each way through the questions."""
+    try:
+        return [sums(read(path, settings))]
+    except AmbiguousFormatError as question:
+        answers = [{**(settings or {}), **i.settings} for i in question.interpretations]
+        return [result for answer in answers for result in list_results(path, answer)]
+
+
+@pytest.mark.parametrize(
+    ("load", "pv"),
+    [
+        ("House kWh", "Roof PV kWh"),
+        ("House kWh", "Garage PV kWh"),
+        ("House kWh", "Garage kWh"),
+        ("Verbrauch kWh", "PV Süd kWh"),
+    ],
+)
+def test_named_load_and_pv_may_be_one_home_or_two(tmp_path, load, pv):
+    results = list_results(write(tmp_path, {"Zeit": times(), load: kwh(HOME), pv: kwh(SUN)}))
+    assert {"/load": sum(HOME), "/generation": sum(SUN)} in results
+    assert any(len({key.split("/")[0] for key in result}) == 2 for result in results)
+
+
+@pytest.mark.parametrize("midnight", ["T00:00:00Z", "T00:00:00.000+01:00"])
+@pytest.mark.parametrize("clocks", [times(form="%H:%M"), [*range(1, 97)] * 2])
+def test_a_zone_in_a_date_beside_the_time_of_day_is_asked_about(tmp_path, midnight, clocks):
+    dates = times(form=f"%Y-%m-%d{midnight}")
+    path = write(tmp_path, {"Date": dates, "Start": clocks, "Import kWh": kwh(HOME)})
+    with pytest.raises(AmbiguousFormatError) as caught:
+        read(path)
+    local, utc = (read(path, i.settings) for i in caught.value.interpretations[:2])
+    assert (str(local.days[0]), local.series[0].energy_wh.tolist()) == ("2024-06-13", HOME)
+    assert utc.series[0].energy_wh[8 : 8 + COUNT].tolist() == HOME
+
+
 def test_a_status_code_with_points_is_no_number(tmp_path):
     codes = ["1.5.259", *[""] * (COUNT - 1)]
     path = write(tmp_path, {"Zeit": times(), "Import kWh": kwh(HOME), "Status": codes})
@@ -234,3 +270,19 @@ def test_unsorted_rows_keep_both_passes_of_the_repeated_hour(tmp_path):
     stamps = [f"27.10.2024 {hour:02}:00" for hour in hours]
     path = write(tmp_path, {"Beginn": stamps, "Import kWh": kwh(HOME[:25])})
     assert sums(read(path)) == {"/import": sum(HOME[:25])}
+
+
+@pytest.mark.parametrize(
+    ("hours", "values", "is_guess"),
+    [
+        ([0, 1, 3, 2, *range(4, 24), 2], HOME[:25], True),
+        ([5, 2, 2, 0, 1, 3, 4, *range(6, 24)], HOME[:25], True),
+        ([5, 2, 2, 0, 1, 3, 4, *range(6, 24)], [9, 7, 7, *HOME[:22]], False),
+        ([0, 1, 2, *range(2, 24)], HOME[:25], False),
+        ([*range(23, 1, -1), 2, 1, 0], HOME[:25], False),
+    ],
+)
+def test_a_guess_about_the_repeated_hour_is_reported(tmp_path, hours, values, is_guess):
+    stamps = [f"27.10.2024 {hour:02}:00" for hour in hours]
+    notes = read(write(tmp_path, {"Beginn": stamps, "Import kWh": kwh(values)})).notes
+    assert ["2024-10-27 02:00" in str(note) for note in notes] == [True] * is_guess
