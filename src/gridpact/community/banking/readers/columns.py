@@ -11,7 +11,7 @@ from gridpact.community.banking.readers.amounts import currencies_of, parse_amou
 from gridpact.community.banking.readers.cells import Row
 from gridpact.community.banking.readers.dates import parse_date
 from gridpact.community.banking.readers.options import rejection
-from gridpact.community.banking.readers.vocabulary import COLUMNS, normalize_word
+from gridpact.community.banking.readers.vocabulary import COLUMNS, LABELS, normalize_word
 from gridpact.core.errors import shown
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.header import HEAD_ROWS
@@ -76,6 +76,9 @@ def find_layout(rows: list[Row], name: str, currency: str) -> Layout:
     roles = _roles_by_name(header, currency) if header else {}
     body = _join_spread_text(header, body, roles) if header else body
     widths = Counter(len(row.cells) for row in body if row.has_date_and_amount)
+    if len(widths) > 1:  # Balances and totals may be shorter than transactions, and outnumber them.
+        entries = (row for row in body if row.has_date_and_amount and not _has_label(row))
+        widths = Counter(len(row.cells) for row in entries) or widths
     if header and (len(header.cells) in widths or not widths):
         width = len(header.cells)
     else:
@@ -137,6 +140,11 @@ def _find_header(rows: list[Row]) -> int | None:
         if is_full and _has_only_words(row) and abs(len(row.cells) - width) <= 1:
             return index
     return None
+
+
+def _has_label(row: Row) -> bool:
+    words = map(normalize_word, row.cells)
+    return any(label.fullmatch(word) for word in words for label in LABELS.values())
 
 
 def _has_only_words(row: Row) -> bool:

@@ -19,13 +19,6 @@ from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.problems import PROBLEMS_SHOWN
 
-_LABELS = {
-    "opening": vocabulary.OPENING_BALANCE,
-    "closing": vocabulary.CLOSING_BALANCE,
-    "balance": vocabulary.BALANCE,
-    "total": vocabulary.TOTAL,
-}
-
 
 @dataclass(slots=True)
 class SortedRows:
@@ -64,7 +57,10 @@ def sort_rows(layout: Layout) -> SortedRows:
         has_date = bool(parse_booking_date(row.cell(layout.column("date"))))
         has_amount = any(parse_amount(row.cell(column)) for column in layout.amount_columns)
         if index < first:
-            is_candidate = has_date and has_amount
+            # A summary above the table can have the period and the balance in these columns.
+            titles = (rows[index - 1].cell(column) for column in layout.amount_columns if index)
+            is_summary = any(vocabulary.BALANCE.fullmatch(normalize_word(t)) for t in titles)
+            is_candidate = has_date and has_amount and not is_summary
         else:
             # Between transactions, any text in the date column is a damaged date.
             is_inside = index < last and bool(row.cell(layout.column("date")))
@@ -121,7 +117,9 @@ def _find_label(row: Row, layout: Layout, constants: set[str]) -> str:
     if len(texts) != 1:
         return ""
     words = normalize_word(texts[0])
-    label = next((kind for kind, pattern in _LABELS.items() if pattern.fullmatch(words)), "")
+    label = next(
+        (kind for kind, pattern in vocabulary.LABELS.items() if pattern.fullmatch(words)), ""
+    )
     is_complete = _fits_columns(row, layout) and not _find_fault(row, layout)
     return "" if words == "total" and is_complete else label  # Total is also a company.
 

@@ -127,3 +127,10 @@ BALANCE = _label("kontostand, saldo, tagessaldo, balance, solde")
 TOTAL = _label("""
     summe, summen, gesamt, gesamtsumme, umsatztotal, sum, total, totals, totaal, totale,
     total credits, total debits, käive, apyvarta, apgrozījums""")
+LABELS = {
+    "opening": OPENING_BALANCE,
+    "closing": CLOSING_BALANCE,
+    "balance": BALANCE,
+    "total": TOTAL,
+}
+"""Patterns of the rows that are no transactions, by their kind."""

@@ -196,3 +196,13 @@ def test_running_balances_hold_in_either_order_and_reveal_a_missing_row(amounts,
     if sum(amounts):  # Otherwise the remaining rows form a valid statement in another order.
         with pytest.raises(InputError, match="does not follow"):
             read("|".join(["Datum;Betrag;Saldo", lines[0], *lines[2:]]))
+
+
+def test_a_summary_above_the_table_is_no_second_table():
+    table = "01.07.2026;31.07.2026;99,00|Buchungstag;Text;Umsatz|15.07.2026;a;-1,00"
+    assert cents(f"Umsätze ab;Enddatum;Saldo|{table}") == [-100]
+
+
+def test_short_balance_rows_do_not_set_the_width_of_a_table():
+    balances = "01.07.2026;Anfangssaldo;5,00|15.07.2026;a;-1,00;x|31.07.2026;Endsaldo;4,00"
+    assert cents(f"Datum;Text;Betrag;Code;Nr|{balances}") == [-100]
