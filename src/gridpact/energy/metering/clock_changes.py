@@ -31,6 +31,7 @@ def resolve_marks(
     """
     is_mark = (times < 0) & (times != NOT_A_TIME)
     candidates = {mark: clock.candidates(mark, interval_s) for mark in set(times[is_mark].tolist())}
+    times = _relabel_second_start(times, candidates)
     order = _separate_pairs(times, candidates)
     labels, times = times[order], times[order]
     nonexistent: list[int] = []
@@ -54,6 +55,24 @@ def resolve_marks(
     times[nonexistent] = NOT_A_TIME
     _fill_both_passes(labels, times, candidates)
     return order, times, nonexistent
+
+
+def _relabel_second_start(
+    times: IntArray, candidates: Mapping[int, tuple[list[int], bool]]
+) -> IntArray:
+    """Correct a second pass of the repeated hour that starts with the time before the change.
+
+    Such a file has 02:45, 03:00, 02:15, 02:30, 02:45, 03:00, where the first 03:00 means 02:00.
+    """
+    mark_of = {instants[0]: mark for mark, (instants, _) in candidates.items() if instants}
+    times = times.copy()
+    for mark, (instants, _) in candidates.items():
+        if len(instants) == 2 and np.count_nonzero(times == mark) == 1:
+            after = mark_of.get(2 * instants[1] - instants[0])
+            rows = np.flatnonzero(times == after) if after else ()
+            if after and len(rows) == 2 and len(candidates[after][0]) == 1:
+                times[rows[0]] = mark
+    return times
 
 
 def _fill_both_passes(

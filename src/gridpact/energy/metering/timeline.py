@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -180,6 +181,12 @@ class Timeline:
             )
         order, times, nonexistent = resolve_marks(times, self._clock, self.interval_s)
         rows = rows[order]
+        if nonexistent and (is_padding := self._find_padding(rows, times, nonexistent)).any():
+            rows = rows[~is_padding]
+            order, times, nonexistent = resolve_marks(
+                self._times_of(rows), self._clock, self.interval_s
+            )
+            rows = rows[order]
         for pair in list_guessed_pairs(self._times_of(rows), times):
             self._note_guess(rows[pair], int(times[pair].min()))
         for row in rows[nonexistent].tolist():
@@ -197,6 +204,32 @@ class Timeline:
             )
             self._report(row, message)
         return rows, times
+
+    def _find_padding(
+        self, rows: IntArray, times: IntArray, nonexistent: list[int]
+    ) -> NDArray[np.bool_]:
+        """Return a mask of the rows without energy that fill the hour which the clocks skip.
+
+        They are padding only if the repeated hour occurs twice, which proves local time.
+        """
+        labels = self._times_of(rows)
+        is_mark = (labels < 0) & (times >= 0)
+        is_padding = np.zeros(len(rows), dtype=np.bool_)
+        if len(np.unique(labels[is_mark])) == len(np.unique(times[is_mark])):
+            return is_padding
+        columns = {channel.column for channel in self.layout.channels}
+        cells = [self.layout.rows.columns[name] for name in columns]
+
+        def is_empty(index: int) -> bool:
+            return not any(re.search("[1-9]", column[int(rows[index])] or "") for column in cells)
+
+        is_padding[list(filter(is_empty, nonexistent))] = True
+        if self.layout.time.label is IntervalLabel.END:
+            # If 02:00 ends the last interval before the change, the padding runs up to 03:00.
+            for index in (index for index in nonexistent if not is_padding[index]):
+                end = next((i for i in range(index + 1, len(rows)) if i not in nonexistent), index)
+                is_padding[end] = is_empty(end)
+        return is_padding
 
     def _note_guess(self, rows: IntArray, time_s: int) -> None:
         """Record the repeated hour at `time_s`, unless its two rows have the same values."""

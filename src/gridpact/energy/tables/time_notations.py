@@ -25,7 +25,7 @@ _MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct",
 _OTHER_MONTHS = {"mrz": 3, "mai": 5, "okt": 10, "dez": 12}
 TIME_OF_DAY = r"(?P<hour>\d\d?)[:.](?P<minute>\d\d)(?::(?P<second>\d\d)(?:[.,]0{1,9})?)?"
 _CLOCK_START = r"(?:T|,? +)[0-9][0-9]?[:.][0-9][0-9]"
-_SPAN_END = " [-\u2013] .*"
+_SPAN_END = "[ \u00a0](?:[-\u2013]|to|bis)[ \u00a0].*"
 """The second half of a label that gives both ends of its interval."""
 TIMESTAMP = re.compile(
     r"(?:(?P<year>(?:19|2[01])\d\d)(?P<sign>[-./]?)(?P<month>\d\d?)(?P=sign)(?P<day>\d\d?)"

@@ -57,7 +57,9 @@ def choose_clock(
     for name in value_columns:
         has_energy[codes[axis.data.text(name).test(_NONZERO.search)]] = True
     skipped, repeated = _find_changed_hours(wall_s[near_change], zone)
-    rows = [np.count_nonzero(wall_s[codes] == naive_s) for naive_s in repeated]
+    # An hourly file may show the second pass as 02:00, 03:00, 03:00.
+    following = [t + SECONDS_PER_HOUR for t in repeated if axis.interval_s == SECONDS_PER_HOUR]
+    rows = [np.count_nonzero(wall_s[codes] == naive_s) for naive_s in (*repeated, *following)]
     if max(rows, default=0) > np.median(np.bincount(codes)):
         return time
     skipped_starts, _ = _find_changed_hours(starts_s[near_change], zone)

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.quantize import IntArray
     from gridpact.energy.metering.detection.time_axis import TimeAxis
+    from gridpact.energy.metering.types import ReadOptions
     from gridpact.energy.tables.table import Table
 
 SAMPLE_TEXTS = 200
@@ -37,6 +38,7 @@ NUMBER = re.compile(
 )
 _DOTTED_CODE = re.compile(r"\d+\.\d{1,2}\.[\d.]+|\d\.\d+\.\d")
 """An OBIS or status code, such as 1.8.0 or 1.5.259, whose points cannot separate thousands."""
+_ID = re.compile(r"\d{6}")
 _FALSE = frozenset({"false", "falsch", "no", "nein", "n"})
 _TRUE = frozenset({"true", "wahr", "yes", "y", "ja", "1", "x"})
 
@@ -60,13 +62,14 @@ class Layout:
     """The decimal mark, or None if no number has one."""
 
 
-def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> Layout:
+def find_layout(table: Table, axis: TimeAxis, options: ReadOptions) -> Layout:
     """Classify the columns. Empty ones are omitted, so that a later value in them is noticed.
 
     Raises:
         InputError: no column holds energy, or rows of the same time cannot be told apart.
         UndecidedError: the decimal mark is unknown.
     """
+    settings = options.settings
     for message in missing_columns(table, filter(None, map(settings.get, COLUMN_KEYS))).values():
         raise reject(table, message)
     chosen = {
@@ -105,6 +108,10 @@ def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> La
         and not (words.units_in(name) or words.role_in(name))
     ]
     meter = meter or _find_meter_column(table, axis, selectors, [*others, *integers], cells)
+    if not meter and options.meter_of:
+        # The member table can recognise a metering point under a column name of any language.
+        ids = (name for name in others if len(cells[name]) == 1 and _ID.search(cells[name][0]))
+        meter = next((name for name in ids if options.meter_of(cells[name][0])), "")
     if not {"meter_column", "duplicates"} & settings.keys():
         _check_repeated_times(axis, [*selectors, *filter(None, [meter])], others)
     values = [name for name in values if name != meter]

@@ -108,7 +108,7 @@ def _estimate_totals(
 def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     settings = options.settings
     axis = read_time_axis(table, settings, options.time_zone)
-    layout = find_layout(table, axis, settings)
+    layout = find_layout(table, axis, options)
     channels = read_channels(axis, layout, parse_zone(options.time_zone))
     read_units(table, channels, settings)
     roles.read_names(channels, layout, options)

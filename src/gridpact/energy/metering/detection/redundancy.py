@@ -225,8 +225,9 @@ def _discard_sum(group: Sequence[Channel], suspects: Sequence[Channel], parts_mi
         return
     total = np.nansum([channel.sample for channel in group], axis=0)
     parts = sum(channel.amount > 0 for channel in group) - 1
-    # If two columns are equal, the one that is named like a sum must go.
-    for channel in sorted(suspects, key=lambda c: c.text not in words.TOTAL):
+    # If two columns are equal, the one that is named like a sum must go, or else the one that
+    # states no direction.
+    for channel in sorted(suspects, key=lambda c: (c.text not in words.TOTAL, not c.is_assumed)):
         values = np.where(np.isnan(channel.sample), 0, channel.sample)
         has_parts = parts >= (1 if channel.text in words.TOTAL else parts_min)
         is_open = has_parts and values.any() and not channel.is_chosen

@@ -341,7 +341,8 @@ def find_stated_label(table: Table, columns: Sequence[str]) -> Label | None:
         return "start" if name in _START else "end"
     cells = sample_cells(table, columns[-1])
     if any(
-        re.search(r":\d\d(?: [-\u2013] |[-\u2013]\d\d:\d\d$)", c) and "T" not in c for c in cells
+        re.search(r":\d\d(?:\s(?:[-\u2013]|to|bis)\s|[-\u2013]\d\d:\d\d$)", c) and "T" not in c
+        for c in cells
     ):
         return "start"
     return None

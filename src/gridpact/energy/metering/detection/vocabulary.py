@@ -112,7 +112,7 @@ OTHER_QUANTITY = Words(
 """Words for quantities other than active electrical energy."""
 METERING_POINT = Words(
     r"z(?:ä|ae)hlpunkt|metering.?point|me(?:ss|et)punk?t|messlokation|marktlokation|m[åä][lt]\w*punkt"
-    r"|\b(?:ean|cups|mpan|mprn|prm|pdl|pod|cpe|nmi|malo|gsrn|zp)\b"
+    r"|\b(?:ean|cups|mpan|mprn|prm|pdl|pod|cpe|nmi|malo|gsrn|zp|icp|esi ?id)\b"
 )
 IDENTIFIER = Words(
     r"n(?:ummer|umber|úmero|uméro)|serial|kunde|customer|account|konto|vertrag"

@@ -17,7 +17,8 @@ from tests.unit.energy.metering.detection.test_proposal import (
 )
 
 from gridpact.core.errors import InputError
-from gridpact.energy.metering.types import AmbiguousFormatError, Flag
+from gridpact.energy.metering.reader import read_with_gaps
+from gridpact.energy.metering.types import AmbiguousFormatError, Flag, ReadOptions
 
 
 @pytest.mark.parametrize("name", ["Messdatengüte", "Q"])
@@ -286,3 +287,39 @@ def test_a_guess_about_the_repeated_hour_is_reported(tmp_path, hours, values, is
     stamps = [f"27.10.2024 {hour:02}:00" for hour in hours]
     notes = read(write(tmp_path, {"Beginn": stamps, "Import kWh": kwh(values)})).notes
     assert ["2024-10-27 02:00" in str(note) for note in notes] == [True] * is_guess
+
+
+@pytest.mark.parametrize(
+    ("name", "spring", "autumn"),
+    [
+        ("Beginn", range(24), [0, 1, 2, *range(2, 24)]),
+        ("Beginn", range(24), [0, 1, 2, 3, *range(3, 24)]),
+        ("Ende", range(1, 25), [1, 2, 3, *range(3, 25)]),
+    ],
+)
+def test_a_padded_spring_day_may_go_with_a_full_autumn_day(tmp_path, name, spring, autumn):
+    stamps = [f"31.03.2024 {hour:02}:00" for hour in spring]
+    stamps += [f"27.10.2024 {hour:02}:00" for hour in autumn]
+    values = [*HOME[:2], 0, *HOME[2:48]]
+    data = read(write(tmp_path, {name: stamps, "Import kWh": kwh(values)}))
+    energy_wh = data.series[0].energy_wh.tolist()
+    assert energy_wh[:23] + energy_wh[-25:] == HOME[:48]
+    with pytest.raises(InputError):
+        read(write(tmp_path, {name: stamps, "Import kWh": kwh(HOME[:49])}))
+
+
+def test_a_time_range_may_be_written_with_a_word(tmp_path):
+    spans = [f"{start}\u00a0to {end}" for start, end in zip(times(1), times(2), strict=True)]
+    data = read(write(tmp_path, {"Period": spans, "Import kWh": kwh(HOME)}))
+    assert data.series[0].energy_wh[1 : COUNT + 1].tolist() == HOME
+
+
+def test_of_two_equal_columns_the_one_with_a_direction_stays(tmp_path):
+    path = write(tmp_path, {"Zeit": times(), "Consumption kWh": kwh(HOME), "Net kWh": kwh(HOME)})
+    assert sums(read(path)) == {"/load": sum(HOME)}
+
+
+def test_a_known_metering_point_is_found_under_any_column_name(tmp_path):
+    path = write(tmp_path, {"Abc": "12345678XY", "Zeit": times(), "Import kWh": kwh(HOME)})
+    options = ReadOptions("UTC", meter_of=lambda text: text if text == "12345678XY" else "")
+    assert sums(read_with_gaps([path], options)) == {"12345678XY/import": sum(HOME)}
