@@ -33,7 +33,7 @@ from gridpact.community.banking.readers.row_kinds import (
 from gridpact.community.banking.readers.table_balances import check_table
 from gridpact.core.errors import InputError, shown
 from gridpact.core.text.translation import Message
-from gridpact.energy.tables.timestamps import looks_like_a_time, month_first
+from gridpact.energy.tables.timestamps import month_first
 
 _DECIMAL_MARKS = {"comma": ",", "point": "."}
 _IBAN = re.compile(r"\b[A-Z]{2}\d\d(?: ?[A-Z\d]{4}){2,7}(?: ?\d{1,3})?\b")
@@ -41,6 +41,14 @@ _EURO_AMOUNT = re.compile(
     r"[+\u2212-]?([1-9]\d{0,2}([., '\u2019])\d{3}(\2\d{3})*|\d+)([.,]\d\d?)?[+-]?( ?(eur|€))?",
     re.IGNORECASE,
 )
+_TIME = re.compile(
+    r"(?:(?:19|2[01])\d\d([-./]?)\d\d?\1\d\d?"
+    r"|\d\d?(\. |[-./ ])(?:\d\d?|[A-Za-z]{3,9})\2(?:\d{4}|\d\d))"
+    r"(?:(?:T|,? +)\d\d?[:.]\d\d(?::\d\d(?:[.,]0{1,9})?)?(?: ?[AaPp]\.?[Mm]\.?)?)?"
+    r"(?: ?(?:Z|UTC)| ?[+-]\d\d:?\d\d)?(?: [-\u2013] .*)?",
+    re.ASCII,
+)
+"""The dates that an entry's text omits. A further notation would change stored payments' texts."""
 
 
 def read_table(rows: list[Row], name: str, options: ReadOptions) -> Statement:
@@ -289,7 +297,7 @@ def _join_text(row: Row) -> str:
         cell
         for cell in row.cells
         if cell not in {"", "EUR", "NOTPROVIDED"}
-        and not looks_like_a_time(cell)
+        and not _TIME.fullmatch(cell)
         and (cell.isdecimal() or not _EURO_AMOUNT.fullmatch(cell))
     )
     return " | ".join(dict.fromkeys(cells))

@@ -206,3 +206,8 @@ def test_a_summary_above_the_table_is_no_second_table():
 def test_short_balance_rows_do_not_set_the_width_of_a_table():
     balances = "01.07.2026;Anfangssaldo;5,00|15.07.2026;a;-1,00;x|31.07.2026;Endsaldo;4,00"
     assert cents(f"Datum;Text;Betrag;Code;Nr|{balances}") == [-100]
+
+
+def test_a_period_stays_in_the_text_by_which_stored_payments_are_recognized():
+    (row,) = read("Datum;Text;Betrag|15.07.2026;01.06.2026 bis 30.06.2026;-1,00").rows
+    assert row.text == "01.06.2026 bis 30.06.2026"
