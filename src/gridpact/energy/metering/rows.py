@@ -95,7 +95,7 @@ def join_date_and_clock(date: str, clock: str) -> str:
     >>> join_date_and_clock("2024-06-01 00:00:00", "1899-12-31 14:15:00")
     '2024-06-01 14:15:00'
     """
-    match = _CLOCK.search(clock)
+    match = _CLOCK.search(f"{clock}:00" if re.fullmatch("[0-9]{1,2}", clock) else clock)
     day = re.sub(r"[ T]+\d\d?:\d\d.*", "", date)
     return f"{day} {match[0] if match else clock or '?'}"
 

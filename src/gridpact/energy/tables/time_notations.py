@@ -27,10 +27,20 @@ TIME_OF_DAY = r"(?P<hour>\d\d?)[:.](?P<minute>\d\d)(?::(?P<second>\d\d)(?:[.,]0{
 _CLOCK_START = r"(?:T|,? +)[0-9][0-9]?[:.][0-9][0-9]"
 _SPAN_END = "[ \u00a0](?:[-\u2013]|to|bis)[ \u00a0].*"
 """The second half of a label that gives both ends of its interval."""
+_WEEKDAY = (
+    "(?i:(?:mon|tues|wednes|thurs|fri|satur|sun)day|mon|tue|wed|thu|fri|sat|sun"
+    "|(?:mon|diens|donners|frei|sams|sonn)tag|mittwoch|mo|di|mi|do|fr|sa|so"
+    "|(?:maan|dins|woens|donder|vrij|zater|zon|m[aå]n|tir?s|ons|tors|fre|l[öø]r|s[öø]n)dag"
+    "|(?:lun|mar|mercre|jeu|vendre|same)di|dimanche"
+    r"|(?:maanan|tiis|tors|perjan|lauan|sunnun)tai|keskiviikko)\.?,? "
+)
+"""A weekday before a date. Another word there may mark a row with a total."""
 TIMESTAMP = re.compile(
+    rf"(?:{_WEEKDAY})?"
     r"(?:(?P<year>(?:19|2[01])\d\d)(?P<sign>[-./]?)(?P<month>\d\d?)(?P=sign)(?P<day>\d\d?)"
     r"|(?P<first>\d\d?)(?P<between>\. |[-./ ])(?P<middle>\d\d?|[A-Za-z]{3,9})(?P=between)"
-    r"(?P<last>\d{4}|\d\d))"
+    r"(?P<last>\d{4}|\d\d)"
+    rf"|(?P<name>(?i:{'|'.join(_MONTHS)}))[a-z]*\.? (?P<name_day>\d\d?),? (?P<name_year>\d{{4}}))"
     rf"(?:(?:T|,? +){TIME_OF_DAY}(?: ?(?P<meridiem>[AaPp])\.?[Mm]\.?)?)?"
     r"(?: ?(?P<utc>Z|UTC)| ?(?P<offset_sign>[+-])(?P<hours>\d\d):?(?P<minutes>\d\d))?"
     rf"(?:{_SPAN_END})?",
@@ -66,7 +76,7 @@ def split_labels(labels: pl.Series) -> tuple[pl.Series, pl.Series]:
     label = pl.first()
     cut = label.str.find(_CLOCK_START).fill_null(label.str.len_bytes())
     parts = (
-        labels.str.replace(_SPAN_END, "")
+        labels.str.replace_all(f"^{_WEEKDAY}|{_SPAN_END}", "")
         .to_frame()
         .select(date=label.str.slice(0, cut), rest=label.str.slice(cut))
     )
@@ -144,6 +154,9 @@ class LabelParser:
             return None
         if match["year"]:
             year, month, day = (int(match[name]) for name in ("year", "month", "day"))
+        elif match["name"]:
+            year, day = int(match["name_year"]), int(match["name_day"])
+            month = _MONTHS.index(match["name"].lower()) + 1
         else:
             year, first, second_text = (
                 expand_year(match["last"]),

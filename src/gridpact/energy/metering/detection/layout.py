@@ -107,11 +107,13 @@ def find_layout(table: Table, axis: TimeAxis, options: ReadOptions) -> Layout:
         if all(map(str.isdecimal, cells[name]))
         and not (words.units_in(name) or words.role_in(name))
     ]
-    meter = meter or _find_meter_column(table, axis, selectors, [*others, *integers], cells)
-    if not meter and options.meter_of:
-        # The member table can recognise a metering point under a column name of any language.
-        ids = (name for name in others if len(cells[name]) == 1 and _ID.search(cells[name][0]))
-        meter = next((name for name in ids if options.meter_of(cells[name][0])), "")
+    # The member table recognises metering points under any column name.
+    known = [
+        name
+        for name in others
+        if options.meter_of and any(map(options.meter_of, filter(_ID.search, cells[name])))
+    ]
+    meter = meter or _find_meter_column(table, axis, selectors, [*others, *integers], cells, known)
     if not {"meter_column", "duplicates"} & settings.keys():
         _check_repeated_times(axis, [*selectors, *filter(None, [meter])], others)
     values = [name for name in values if name != meter]
@@ -193,18 +195,25 @@ def _find_meter_column(
     selectors: Sequence[str],
     candidates: Sequence[str],
     cells: Mapping[str, Sequence[str]],
+    known: Sequence[str],
 ) -> str:
     """Find the meter column: it distinguishes rows of the same time, or holds metering points."""
     keys = combine_codes(axis, selectors, axis.rows)
     # Prefer the metering point to the meter's serial number, which changes with the device.
     ranked = sorted(
         candidates,
-        key=lambda name: (name not in words.METERING_POINT, name not in words.IDENTIFIER),
+        key=lambda name: (
+            name not in known,
+            name not in words.METERING_POINT,
+            name not in words.IDENTIFIER,
+        ),
     )
     if _share_repeated(keys[axis.rows >= 0]) <= REPEATED_SHARE:
         for name in ranked:
-            is_named = name in words.METERING_POINT or (
-                name in words.IDENTIFIER and cells[name][1:]
+            is_named = (
+                name in known
+                or name in words.METERING_POINT
+                or (name in words.IDENTIFIER and cells[name][1:])
             )
             # A row number is also named like an identifier, but it has many more values.
             if is_named and len(axis.data.text(name).texts) * 20 <= len(keys):

@@ -40,6 +40,7 @@ _MIDNIGHT = re.compile(
     r"(?:(?<![\d:+-])0?0:00(?::00(?:\.0+)?)?|\b12:00(?::00)? ?AM)"
     r"(?: ?(?P<zone>Z|UTC|[+-]\d\d:?\d\d))?$"
 )
+_TIME_LIKE = re.compile(r"\d:\d\d|\d[-/. ]\w+[-/., ]+20\d\d|\b20\d\d[-/年]\d")
 OFFSET = re.compile(r"(?<=\d)(?: ?(?:Z|UTC)|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d:?\d\d)$")
 _INTERVALS_PER_DAY = {24: 3600, 25: 3600, 48: 1800, 50: 1800, 96: 900, 100: 900}
 """Interval length in seconds, by the highest interval number in a day of 24 or 25 hours."""
@@ -120,6 +121,14 @@ def find_time_columns(table: Table) -> tuple[str, ...]:
             return (name,)
     if not table.sample:
         raise reject(table, Message("has no rows after the header; add the intervals"))
+    for name in _columns_where(table, lambda cell: bool(_TIME_LIKE.search(cell))):
+        message = Message(
+            "the times in {column}, such as {time}, lack a date or have an unknown notation; write "
+            "times such as 2024-06-01 00:15 or 01.06.2024 00:15",
+            column=shown(name),
+            time=shown(sample_cells(table, name)[0]),
+        )
+        raise reject(table, message)
     raise reject(
         table,
         Message(
@@ -141,7 +150,8 @@ def _is_date(cell: str) -> bool:
 
 def is_clock(cell: str) -> bool:
     """Test whether a cell is a time of day or a time range. A number such as 0.25 is neither."""
-    return ":" in cell and timestamps.looks_like_a_clock(re.split(r" ?[-\u2013] ?\d\d?:", cell)[0])
+    start = re.split(r" ?[-\u2013] ?\d\d?:", cell.strip("[]"))[0]
+    return ":" in cell and timestamps.looks_like_a_clock(start)
 
 
 def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) -> TimeAxis:
@@ -157,6 +167,8 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     # The reader reports malformed rows when it applies the profile.
     data = load_rows(table, table.header, columns[0], ProblemLog(table.name))
     numbered = _find_interval_numbers(table, data, columns)
+    if not numbered and len(columns) == 1:
+        columns += _find_hours(table, data, columns[0])
     stamps = data.labels(columns[:1] if numbered else columns)
     labels, codes = stamps.texts, stamps.codes.astype(np.int64)
     dates = _choose_date_order(labels, settings)
@@ -223,11 +235,28 @@ def _chosen_columns(table: Table, settings: Mapping[str, str]) -> tuple[str, ...
     return tuple(table.header[table.column_index(name)] for name in names)
 
 
+def _has_time_of_day(table: Table, column: str) -> bool:
+    return any(":" in cell and not _MIDNIGHT.search(cell) for cell in sample_cells(table, column))
+
+
+def _find_hours(table: Table, data: Rows, date_column: str) -> tuple[str, ...]:
+    """Find a column with the hours 0 to 23 beside plain dates."""
+    dates = sample_cells(table, date_column)
+    if _has_time_of_day(table, date_column) or len(set(dates)) * 2 > len(dates):
+        return ()
+    for name in table.header:
+        if all(map(str.isdecimal, sample_cells(table, name))):
+            hours = {int(text) for text in data.text(name).texts if text.isdecimal()}
+            if hours == set(range(24)):
+                return (name,)
+    return ()
+
+
 def _find_interval_numbers(
     table: Table, data: Rows, columns: Sequence[str]
 ) -> tuple[str, int] | None:
     """Find a column that numbers the intervals of each day from 1, and their length in seconds."""
-    if any(":" in cell and not _MIDNIGHT.search(cell) for cell in sample_cells(table, columns[-1])):
+    if _has_time_of_day(table, columns[-1]):
         return None
     for name in table.header:
         if all(map(str.isdecimal, sample_cells(table, name))):

@@ -52,11 +52,12 @@ def _separate(text: str) -> str:
 EXPORT = Words(
     r"export|ein(?:ge)?speis|r(?:ü|ue)ck(?:speis|liefer)|feed.?in|\bfed\b|surplus|excedent|vertid"
     r"|inje[ckç]t?|inyec|(?:ü|ue)berschuss|return|teruglever|immission|immess|to.?grid|inmat|oddan"
+    r"|\brev(?:erse)?(?= (?:k?wh|energy|active))"
     r"|\b2\.(?:8|9|29)\.\d+|\ba-(?!\w)|(?<!\w)-a\b"
 )
 IMPORT = Words(
     r"import|bezug|bezogen|soutir|from.?grid|entnahme|entnommen|afname|offtake|preliev|prelev"
-    r"|purchased"
+    r"|purchased|\b(?:fwd|forward)(?= (?:k?wh|energy|active))"
     r"|\btaken\b|\blevering|uttag|pobran|pobór|\b1\.(?:8|9|29)\.\d+|\ba\+(?!\w)|(?<!\w)\+a\b"
 )
 TWO_SIDED = Words(r"lieferung|geliefert|abgabe|delivered|received")
@@ -126,7 +127,7 @@ STATUS = Words(
 ESTIMATED = Words(r"ersatzwert|estimated|geschätzt")
 _FILLER = Words(
     r"energ|énerg|gemessen|measured|value|valeur|valor|waarde|\bwert|messwert|volume|menge|meter"
-    r"|z(?:ä|ae)hler|\b[km]?wh?\b|a[ck]tiv|wirk|\bgrid\b|\bnetz?\b|\bfrom\b|\bto\b|\bin\b|\blt\b"
+    r"|z(?:ä|ae)hler|\b[km]?wh?\b|\bkwhs\b|a[ck]tiv|wirk|\bgrid\b|\bnetz?\b|\bfrom\b|\bto\b|\bin\b|\blt\b"
     r"|\bk wh\b|electricity|strom|\bmessung\b|gemeinschaft|lastprofil|lastgang"
     r"|\b(?:ins|vom|usage)\b|\b(?:einheit|unit)(?=\W+[km]?wh?\b)"
     r"|\b(?:hourly|daily|stündlich|täglich)\b|\btari(?:ff?|ef)\b|\bcolumn \d+|\b\d-\d:"
@@ -140,7 +141,7 @@ _OBIS_PREFIX = re.compile(r"\b\d-\d:|\bP\.01\b|\bG\.0\d\b| \(\d+\)$")
 _DATE = re.compile(r"\b\d\d\.\d\d\.\d{4}\b(?: \d\d:\d\d)?")
 """A date in a column's name, which is the exported period and changes with each file."""
 _UNITS: dict[Unit, str] = {
-    "kwh": r"(?i)(?<![a-z])k ?wh(?![a-z])|(?-i:[a-z]Kwh|[a-z]KWh|[a-z]kWh)",
+    "kwh": r"(?i)(?<![a-z])k ?whs?(?![a-z])|(?-i:[a-z]Kwh|[a-z]KWh|[a-z]kWh)",
     "mwh": r"(?<![A-Za-z])(?:M[Ww][Hh]|mwh)(?![A-Za-z])",
     "wh": r"(?i)(?<![a-z])(?<!\bk )wh(?![a-z])",
     "kw": r"(?i)(?<![a-z])kw(?![a-z])",

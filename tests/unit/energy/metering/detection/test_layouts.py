@@ -323,3 +323,31 @@ def test_a_known_metering_point_is_found_under_any_column_name(tmp_path):
     path = write(tmp_path, {"Abc": "12345678XY", "Zeit": times(), "Import kWh": kwh(HOME)})
     options = ReadOptions("UTC", meter_of=lambda text: text if text == "12345678XY" else "")
     assert sums(read_with_gaps([path], options)) == {"12345678XY/import": sum(HOME)}
+
+
+@pytest.mark.parametrize("form", ["%A %d.%m.%Y %H:%M", "%b %d %Y %I:%M%p", "%a, %B %d, %Y %H:%M"])
+def test_a_date_may_begin_with_its_weekday_or_month(tmp_path, form):
+    data = read(write(tmp_path, {"Zeit": times(form=form), "Import (kWhs)": kwh(HOME)}))
+    assert (str(data.days[0]), data.series[0].energy_wh.tolist()) == ("2024-06-13", HOME)
+
+
+def test_an_unknown_notation_of_times_is_shown(tmp_path):
+    with pytest.raises(InputError, match="13_06 00:00"):
+        read(write(tmp_path, {"Zeit": times(form="%d_%m %H:%M"), "Import kWh": kwh(HOME)}))
+
+
+def test_hours_may_count_from_zero_beside_the_date(tmp_path):
+    columns = {"Date": times(form="%Y-%m-%d")[::4], "Hour": [*range(24)] * 2}
+    data = read(write(tmp_path, columns | {"Import kWh": kwh(HOME[:48])}))
+    assert data.series[0].energy_wh.tolist() == HOME[:48]
+
+
+def test_the_times_in_a_header_may_have_brackets(tmp_path):
+    hours = {f"[{hour + 1:02}:00]": kwh(HOME[hour:48:24]) for hour in range(24)}
+    data = read(write(tmp_path, {"Date": ["13.06.2024", "14.06.2024"], "Unit": "kWh", **hours}))
+    assert data.series[0].energy_wh.tolist() == HOME[:48]
+
+
+def test_forward_and_reverse_energy_are_one_meter(tmp_path):
+    path = write(tmp_path, {"Zeit": times(), "fwd_kWh": kwh(HOME), "rev_kWh": kwh(SUN)})
+    assert sums(read(path)) == {"/import": sum(HOME), "/export": sum(SUN)}
