@@ -76,7 +76,8 @@ def split_labels(labels: pl.Series) -> tuple[pl.Series, pl.Series]:
     label = pl.first()
     cut = label.str.find(_CLOCK_START).fill_null(label.str.len_bytes())
     parts = (
-        labels.str.replace_all(f"^{_WEEKDAY}|{_SPAN_END}", "")
+        labels.str.replace(r"^([^:]+) [-\u2013] ([0-9][0-9]?:)", "${1} ${2}")  # date - time
+        .str.replace_all(f"^{_WEEKDAY}|{_SPAN_END}", "")
         .to_frame()
         .select(date=label.str.slice(0, cut), rest=label.str.slice(cut))
     )

@@ -161,7 +161,8 @@ def _classify(name: str, texts: list[str], key: str | None, settings: Mapping[st
         return "id" if is_named or min(map(len, texts)) > 9 else "value"
     if name in words.STATUS or all(len(text) > 1 and words.quality_of(text) for text in texts):
         return "quality"
-    if name in words.METERING_POINT or name in words.IDENTIFIER:
+    is_record = any(text.startswith("{") for text in texts)  # such as a tariff's details in JSON
+    if name in words.METERING_POINT or name in words.IDENTIFIER or is_record:
         return "text"
     directions = (words.role_in(text) or text in words.TWO_SIDED for text in texts)
     units = (words.units_in(text) and not words.owner_in(text) for text in texts)

@@ -121,6 +121,7 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
         roles.check_owners(table, channels, options)
     needs_file_name = roles.find_directions(table, channels, options)
     redundancy.discard_sums(channels, options)
+    roles.join_home(channels, options)
     roles.check_owners(table, channels, options)
     roles.check_home(channels, options)
     redundancy.check_addends(channels)

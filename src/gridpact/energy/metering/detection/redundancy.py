@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from itertools import product
+from itertools import permutations, product
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -75,6 +75,7 @@ def resolve_registers(
     Raises:
         UndecidedError: a counter is reset, or a register disagrees with the energy beside it.
     """
+    _discard_running_totals(channels)
     used = in_use(channels)
     counters = [channel for channel in used if channel.trend == "mostly_rising"]
     if counters and "values" not in settings:
@@ -110,6 +111,16 @@ def resolve_registers(
     for group in by_owner(used).values():
         for register in (c for c in group if c.is_register and not c.is_chosen):
             _discard_register_beside_energy(register, group, interval_s)
+
+
+def _discard_running_totals(channels: Sequence[Channel]) -> None:
+    """Discard a running total of a signed column, which falls and so is no register."""
+    signed = [channel for channel in channels if channel.negative]
+    for total, channel in permutations(signed[:PAIRWISE_MAX], 2):
+        if total.text in words.REGISTER and not total.is_chosen:
+            errors = np.nan_to_num(np.abs(np.diff(total.sample) - channel.sample[1:]), nan=np.inf)
+            if np.median(errors) < REGISTER_TOLERANCE * channel.amount / channel.readings:
+                total.discard("a register beside its interval energy")
 
 
 def _is_idle_register(channel: Channel, used: Sequence[Channel]) -> bool:

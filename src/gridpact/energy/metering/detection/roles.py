@@ -103,6 +103,10 @@ def read_names(channels: Sequence[Channel], layout: Layout, options: ReadOptions
         # A word of a direction can also be part of a name, such as Plantner.
         if options.meter_of and not channel.owner and not layout.meter:
             channel.owner = channel.name if options.meter_of(channel.name) else ""
+
+
+def join_home(channels: Sequence[Channel], options: ReadOptions) -> None:
+    """Give one owner to the load and the PV columns that the user has declared one home."""
     for channel in in_use(channels):
         is_half = channel.is_chosen and channel.role is _find_missing_half(channels)
         if is_half and not _is_member(channel, options):

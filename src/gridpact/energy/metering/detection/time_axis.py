@@ -41,6 +41,10 @@ _MIDNIGHT = re.compile(
     r"(?: ?(?P<zone>Z|UTC|[+-]\d\d:?\d\d))?$"
 )
 _TIME_LIKE = re.compile(r"\d:\d\d|\d[-/. ]\w+[-/., ]+20\d\d|\b20\d\d[-/年]\d")
+_RANGE = re.compile(
+    r"(?!.*\dT).*:\d\d(?i: ?[ap]m)?(?:\s(?:[-\u2013]|to|bis)\s|[-\u2013]\d\d:\d\d$)"
+)
+"""A time range. After a date with `T`, such an ending is a UTC offset."""
 OFFSET = re.compile(r"(?<=\d)(?: ?(?:Z|UTC)|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d:?\d\d)$")
 _INTERVALS_PER_DAY = {24: 3600, 25: 3600, 48: 1800, 50: 1800, 96: 900, 100: 900}
 """Interval length in seconds, by the highest interval number in a day of 24 or 25 hours."""
@@ -368,11 +372,7 @@ def find_stated_label(table: Table, columns: Sequence[str]) -> Label | None:
     name = " ".join(columns)
     if (name in _START) != (name in _END):
         return "start" if name in _START else "end"
-    cells = sample_cells(table, columns[-1])
-    if any(
-        re.search(r":\d\d(?:\s(?:[-\u2013]|to|bis)\s|[-\u2013]\d\d:\d\d$)", c) and "T" not in c
-        for c in cells
-    ):
+    if any(map(_RANGE.match, sample_cells(table, columns[-1]))):
         return "start"
     return None
 
@@ -404,12 +404,15 @@ def _infer_label(axis: TimeAxis, user_zone: tzinfo) -> Label | None:
     local_s = [_wall_seconds(int(axis.instants_s[index]), user_zone) for index in (0, -1)]
     step_s = axis.interval_s
     votes: dict[Label, int] = {"start": 0, "end": 0}
+    begins_a_day = False
     for first_s, last_s in (local_s, (int(wall_s.min()), int(wall_s.max()))):
         for label, shift_s in zip(tuple(votes), (0, step_s), strict=True):
             edges_s = first_s - shift_s, last_s - shift_s + step_s
             at_midnight = sum(edge_s % SECONDS_PER_DAY == 0 for edge_s in edges_s)
             votes[label] = max(votes[label], at_midnight)
-    if votes["start"] == votes["end"]:
+            begins_a_day |= edges_s[0] % SECONDS_PER_DAY == 0
+    # A last time of 00:00 alone proves nothing, as many exports include the end of their period.
+    if votes["start"] == votes["end"] or not (begins_a_day or votes["start"]):
         return None
     return "start" if votes["start"] > votes["end"] else "end"
 

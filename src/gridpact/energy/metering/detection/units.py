@@ -14,7 +14,7 @@ from gridpact.energy.metering.catalogue import matches
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.channels import daily_amount
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
-from gridpact.energy.metering.detection.roles import OUTGOING, in_use, list_names
+from gridpact.energy.metering.detection.roles import OUTGOING, choose, in_use, list_names
 from gridpact.energy.metering.detection.time_axis import sample_cells
 from gridpact.energy.metering.plausibility import LEAST_WH_A_DAY
 from gridpact.energy.metering.profile import Role
@@ -91,7 +91,13 @@ def infer_units(
         group = [c for c in unknown if (c.text in words.POWER and not c.is_register) == is_power]
         named = words.units_in(table.path.stem)
         candidates = _list_candidates(group, interval_s, is_power=is_power, lists_power=lists_power)
-        unit = _infer_unit(group, interval_s, named, candidates) if group else None
+        try:
+            unit = _infer_unit(group, interval_s, named, candidates) if group else None
+        except UndecidedError as question:
+            if len(group) < len(used):  # The other columns may be all the energy there is.
+                skip = {Message("not to be counted"): choose(group, Role.UNUSED)}
+                question.answers = {**question.answers, **skip}
+            raise
         for channel in group:
             channel.unit = unit
 

@@ -6,6 +6,8 @@ import pytest
 from tests.unit.energy.metering.detection.test_proposal import (
     COUNT,
     HOME,
+    NET,
+    NET_SUMS,
     OTHER,
     SUN,
     kwh,
@@ -235,7 +237,8 @@ def list_results(path, settings=None):
     ],
 )
 def test_named_load_and_pv_may_be_one_home_or_two(tmp_path, load, pv):
-    results = list_results(write(tmp_path, {"Zeit": times(), load: kwh(HOME), pv: kwh(SUN)}))
+    columns = {load: kwh(HOME), pv: kwh(SUN), f"Register {load}": register(HOME)}
+    results = list_results(write(tmp_path, {"Zeit": times(), **columns}))
     assert {"/load": sum(HOME), "/generation": sum(SUN)} in results
     assert any(len({key.split("/")[0] for key in result}) == 2 for result in results)
 
@@ -351,3 +354,30 @@ def test_the_times_in_a_header_may_have_brackets(tmp_path):
 def test_forward_and_reverse_energy_are_one_meter(tmp_path):
     path = write(tmp_path, {"Zeit": times(), "fwd_kWh": kwh(HOME), "rev_kWh": kwh(SUN)})
     assert sums(read(path)) == {"/import": sum(HOME), "/export": sum(SUN)}
+
+
+def test_a_dash_may_stand_between_a_date_and_its_time_range(tmp_path):
+    starts, ends = times(form="%A, %m/%d/%Y - %I:%M%p"), times(1, "%I:%M%p")
+    spans = [f"{start} - {end}" for start, end in zip(starts, ends, strict=True)]
+    data = read(write(tmp_path, {"Period": spans[1:], "Import kWh": kwh(HOME[1:])}))
+    assert data.series[0].energy_wh[1:].tolist() == HOME[1:]
+
+
+def test_a_last_time_at_midnight_alone_does_not_prove_end_times(tmp_path):
+    with pytest.raises(AmbiguousFormatError) as caught:
+        read(write(tmp_path, {"Zeit": times(1)[9:], "Import kWh": kwh(HOME[9:])}))
+    assert {"label": "start"} in [i.settings for i in caught.value.interpretations]
+
+
+def test_a_column_without_a_unit_can_be_skipped_beside_energy(tmp_path):
+    columns = {"Ada import kWh": kwh(HOME), "Xyz load": [f"{wh},5" for wh in OTHER]}
+    path = write(tmp_path, {"Zeit": times(), **columns, "Details": "{'demand': 1}"})
+    with pytest.raises(AmbiguousFormatError) as caught:
+        read(path)
+    assert sums(read(path, caught.value.interpretations[-1].settings)) == {"Ada/import": sum(HOME)}
+
+
+def test_a_running_total_of_net_energy_is_not_counted(tmp_path):
+    totals = [sum(NET[: index + 1]) for index in range(COUNT)]
+    columns = {"Zeit": times(), "Net kWh": kwh(NET), "Cumulative net kWh": kwh(totals)}
+    assert sums(read(write(tmp_path, columns))) == NET_SUMS
