@@ -69,7 +69,7 @@ def _relabel_second_start(
     for mark, (instants, _) in candidates.items():
         if len(instants) == 2 and np.count_nonzero(times == mark) == 1:
             after = mark_of.get(2 * instants[1] - instants[0])
-            rows = np.flatnonzero(times == after) if after else ()
+            rows = np.flatnonzero(times == after).tolist() if after else []
             if after and len(rows) == 2 and len(candidates[after][0]) == 1:
                 times[rows[0]] = mark
     return times
