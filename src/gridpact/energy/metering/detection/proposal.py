@@ -197,7 +197,8 @@ def _sum_energy(channels: Sequence[Channel], interval_s: int) -> tuple[int, int]
         if channel.role is Role.NET:
             import_wh += (channel.negative if channel.is_negated else channel.positive) * factor
             export_wh += (channel.positive if channel.is_negated else channel.negative) * factor
-        elif channel.role in roles.OUTGOING:
+        elif channel.role in roles.OUTGOING or (channel.is_assumed and channel.is_solar):
+            # The member table settles an assumed direction; until then the curve shows it best.
             export_wh += channel.amount * factor
         else:
             import_wh += channel.amount * factor

@@ -322,6 +322,14 @@ def test_of_two_equal_columns_the_one_with_a_direction_stays(tmp_path):
     assert sums(read(path)) == {"/load": sum(HOME)}
 
 
+def test_a_question_counts_a_solar_curve_without_a_direction_as_export(tmp_path):
+    path = write(tmp_path, {"Zeit": times(), "kWh": kwh(SUN), "Status": "Q7"})
+    with pytest.raises(AmbiguousFormatError) as error:
+        read_with_gaps([path], ReadOptions("UTC", meter_of=lambda _: ""))
+    answer = error.value.interpretations[0]
+    assert (answer.import_wh, answer.export_wh) == (0, sum(SUN))
+
+
 def test_a_known_metering_point_is_found_under_any_column_name(tmp_path):
     path = write(tmp_path, {"Abc": "12345678XY", "Zeit": times(), "Import kWh": kwh(HOME)})
     options = ReadOptions("UTC", meter_of=lambda text: text if text == "12345678XY" else "")
