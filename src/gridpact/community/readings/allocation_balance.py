@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
-    from gridpact.ledger.days.types import DayEnergy
+    from gridpact.ledger.days.types import DayEnergy, MarkedEnergy
 
 
 class _Allocation(NamedTuple):
@@ -28,17 +28,26 @@ class _Allocation(NamedTuple):
 
 
 def describe_imbalance(
-    office: Office, people: Sequence[Person], days: Iterable[date]
+    office: Office,
+    people: Sequence[Person],
+    days: Iterable[date],
+    pending: Mapping[tuple[str, date], MarkedEnergy] | None = None,
 ) -> Iterator[Message]:
     """Describe the days on which the members' two sums differ by more than rounding explains.
 
     Participation factors explain no difference, since they apply before the energy is shared.
     Metering points of non-members do, but the difference then reaches the bills as well.
+
+    Args:
+        pending: readings that are about to be written, by member id and day.
     """
     holdings = [(point_id(h.point), h) for person in people for h in person.member.holdings]
     unequal = {}
     for day in days:
         sums_wh, intervals = office.entries.summarize_day("energy", day, _sum_allocation)
+        if new := {member: item for (member, at), item in (pending or {}).items() if at == day}:
+            update = _sum_allocation(new)
+            sums_wh, intervals = sums_wh | update.sums_wh, max(intervals, update.intervals)
         held = {point for point, item in holdings if item.first_day <= day <= item.last_day}
         rows = [sums_wh[point] for point in held & sums_wh.keys()]
         allocated_wh, delivered_wh = (sum(row[side] for row in rows) for side in (0, 1))
@@ -59,7 +68,7 @@ def describe_imbalance(
         )
 
 
-def _sum_allocation(energies: Mapping[str, DayEnergy]) -> _Allocation:
+def _sum_allocation(energies: Mapping[str, DayEnergy | MarkedEnergy]) -> _Allocation:
     points = [point for energy in energies.values() for point in energy.points]
     registers = [wh for point in points for wh in (point.allocated_wh, point.sold_wh) if wh]
     return _Allocation(

@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date
-from itertools import product
+from itertools import groupby, product
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.cache import cache_query
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.invoices import select_bills
 from gridpact.community.database.totals import Totals, select_reference_periods, select_totals
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.membership.directory import read_people
@@ -61,10 +63,16 @@ def check_drafts(
         for document in bill.documents:
             cents = document.owed_cents if document.kind == "invoice" else -document.owed_cents
             drafted[bill.member, period, cents > 0] += abs(cents)
-    held = describe_held_days(office.folder, DayRange(*office.settings.days_of(period)))
+    corrected = _list_corrected_days(office, bills, {period})
+    spans = [*corrected, office.settings.days_of(period)]
+    held = (
+        text
+        for days in spans
+        for text in describe_held_days(office.folder, DayRange(min(days), max(days)))
+    )
     return [
         *list_findings("held_files", Level.CONFIRM, held),
-        *_check(office, {period: {member for member, *_ in drafted}}, drafted, today),
+        *_check(office, {period: {member for member, *_ in drafted}}, drafted, corrected, today),
     ]
 
 
@@ -76,7 +84,14 @@ def check_batches(office: Office, batches: Iterable[Batch], today: date) -> list
             if item.reference in periods:  # A seller's sales account has no documents.
                 member, period = periods[item.reference]
                 members[period].add(member)
-    return _check(office, members, Counter(), today)
+    with read_database(office.folder) as db:
+        bills = [
+            bill
+            for period, ids in members.items()
+            for bill in select_bills(db, period, with_proofs=False).get(period, ())
+            if bill.member in ids
+        ]
+    return _check(office, members, Counter(), _list_corrected_days(office, bills, members), today)
 
 
 def check_statements(office: Office) -> list[Finding]:
@@ -126,16 +141,34 @@ def list_gap_payers(office: Office, records: Records, reminders: Iterable[Remind
     }
 
 
+def _list_corrected_days(
+    office: Office, bills: Iterable[ClosedBill], periods: Collection[str]
+) -> list[list[date]]:
+    """Return the days outside `periods` whose energy the bills correct, grouped by period."""
+    spans = {
+        (line.first_day, line.last_day)
+        for bill in bills
+        for document in bill.documents
+        for line in document.lines
+        if line.is_on_ledger and line.first_day and line.last_day
+    }
+    days = sorted({day for span in spans for day in days_between(*span)})
+    groups = groupby(days, office.settings.period)
+    return [list(group) for period, group in groups if period not in periods]
+
+
 def _check(
     office: Office,
     members: Mapping[str, Collection[str]],
     drafted: Counter[tuple[str, str, bool]],
+    corrected: Iterable[Sequence[date]],
     today: date,
 ) -> list[Finding]:
-    """Check periods, given with the ids of the members whose money moves."""
+    """Check periods, given with the ids of the members whose money moves, and corrected days."""
     people = [person for person in read_people(office.folder) if not person.is_forgotten]
     totals = drafted + Counter(_read_totals(office.folder))
     return [
+        *(item for days in corrected for item in _check_deliveries(office, people, days)),
         *(
             item
             for name in sorted(members)
@@ -146,15 +179,23 @@ def _check(
     ]
 
 
+def _check_deliveries(
+    office: Office, people: Sequence[Person], days: Sequence[date]
+) -> Iterator[Finding]:
+    """Check that the grid operator has not cancelled sorted days, and that they are balanced."""
+    cancelled = describe_cancelled(office, days[0], days[-1])
+    yield from list_findings("cancelled_readings", Level.CONFIRM, cancelled)
+    stated = {day for day, sums in office.entries.days.items() if sums.stated}
+    billed = stated.union(get_mode(office).list_unbilled_days()).intersection(days)
+    unequal = describe_imbalance(office, people, billed)
+    yield from list_findings("allocation_unbalanced", Level.CONFIRM, unequal)
+
+
 def _check_readings(
     office: Office, people: Sequence[Person], period: str, today: date
 ) -> Iterator[Finding]:
     span = DayRange(*office.settings.days_of(period))
-    yield from list_findings("cancelled_readings", Level.CONFIRM, describe_cancelled(office, *span))
-    stated = {day for day, sums in office.entries.days.items() if sums.stated}
-    billed = stated.union(get_mode(office).list_unbilled_days()).intersection(days_between(*span))
-    unequal = describe_imbalance(office, people, billed)
-    yield from list_findings("allocation_unbalanced", Level.CONFIRM, unequal)
+    yield from _check_deliveries(office, people, days_between(*span))
     coverage = [item for item in assess_days(office, people, *span, today) if item.estimated]
     if not coverage:
         return

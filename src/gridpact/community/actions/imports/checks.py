@@ -19,6 +19,7 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *list_findings("format_not_confirmed", Level.NOTE, [_describe_withheld_format(plan)]),
         *list_findings("doubtful_readings", Level.WARNING, plan.doubts),
         *list_findings("unknown_age", Level.WARNING, plan.unknown_age),
+        *list_findings("allocation_unbalanced", Level.WARNING, plan.imbalance),
         *list_findings("gross_values", Level.WARNING, plan.gross_values),
         *list_findings("incomplete_days", Level.WARNING, plan.skipped_days),
         *list_findings("marked_values", Level.WARNING, plan.quality),

@@ -19,6 +19,7 @@ from gridpact.community.membership.terms import point_id
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Task
 from gridpact.community.periods.issue_log import require_issued
+from gridpact.community.readings.allocation_balance import describe_imbalance
 from gridpact.community.readings.amounts import (
     Comparison,
     DayTotals,
@@ -122,6 +123,8 @@ class Import(NamedTuple):
     """Whether any stored readings change."""
     unknown_age: list[Message]
     """Warnings about stored readings that may be newer than the messages that change them."""
+    imbalance: list[Message]
+    """Warnings about invoiced days whose allocation the import leaves unbalanced."""
     span: tuple[date, date]
     """The first and the last day in the files."""
     formats: Sequence[FileFormat]
@@ -132,7 +135,7 @@ class Import(NamedTuple):
     def left_out(self) -> list[str]:
         """Warnings about skipped or questionable readings."""
         warnings = *self.doubts, *self.gross_values, *self.comparison.outliers, *self.shapes
-        return list(map(str, (*warnings, *self.unknown_age, *self.skipped_days)))
+        return list(map(str, (*warnings, *self.unknown_age, *self.imbalance, *self.skipped_days)))
 
     @property
     def withholds_format(self) -> bool:
@@ -285,6 +288,7 @@ def import_of(
         totals=sum_updates(office, new),
         replaces=_replaces_readings(office, energies),
         unknown_age=unknown_age,
+        imbalance=_describe_invoiced_imbalance(office, people, energies),
         span=(readings.days[0], readings.days[-1]),
         formats=formats,
         digests=digests,
@@ -322,6 +326,21 @@ def keep_findings(office: Office, plan: Import) -> list[Path]:
     new_formats = [] if plan.withholds_format else remember_formats(office.folder, plan.formats)
     record_imported(office.folder, plan.digests)  # last, because the inbox then skips the files
     return new_formats
+
+
+def _describe_invoiced_imbalance(
+    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
+) -> list[Message]:
+    """Warn of one-sided corrections. Open days arrive in pieces, so only `close` checks them."""
+    issued = office.issued_periods()
+    days = [
+        day
+        for day in {day for _, day in energies}
+        if office.settings.period(day) in issued
+        and (settled := settled_day(office, day))
+        and settled.stated
+    ]
+    return list(describe_imbalance(office, people, days, energies))
 
 
 def _replaces_readings(office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]) -> bool:

@@ -31,7 +31,7 @@ from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.imports.inbox import process_inbox
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.issuance.close import close, preview
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.membership.directory import read_people
@@ -41,6 +41,7 @@ from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.community.readings.inbox import HELD, Reason, describe_held_days
 from gridpact.community.readings.silent_plants import check_plants
 from gridpact.community.restore import confirm_restore
+from gridpact.community.views.checks import check_drafts
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import DayRange
 
@@ -277,6 +278,26 @@ def test_close_asks_about_an_unbalanced_allocation_and_about_held_files(tmp_path
     stranger = mscons("DE98", invent_day(ADA, DAYS[1]), CREATED)
     list_held(folder, write_allocation(SUN, DAYS[0], 30, CREATED + STEP), stranger)
     assert ours <= set(list_close_codes(folder))
+
+
+def test_a_one_sided_correction_of_an_invoiced_day_is_reported(tmp_path, monkeypatch):
+    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    table = TABLE.replace(";von;", ";von;bis;").replace("29.11.2026;", "29.11.2026;30.11.2026;")
+    folder, january = new_office(tmp_path, table).folder, date(2027, 1, 5)
+    shares = {ADA: 20, BEN: 0, SUN: 20}
+    list_held(folder, *(write_allocation(p, day, wh) for p, wh in shares.items() for day in DAYS))
+    close(Office.open(folder), "2026-11", unlock(folder / KEY), TODAY)
+    paths = [tmp_path / "ada.xml", tmp_path / "sun.xml"]
+    for path, point in zip(paths, (ADA, SUN), strict=True):
+        path.write_bytes(write_allocation(point, DAYS[0], 40, CREATED + STEP))
+    office = Office.open(folder)
+    assert not import_of(office, paths, {}, estimates=False).imbalance
+    plan = ImportReadings(paths[:1]).plan(office, TODAY)
+    assert "allocation_unbalanced" in [item.code for item in plan.findings]
+    office.write(plan.preview.tasks, unlock(folder / KEY))
+    bills = preview(Office.open(folder), "2026-12", january)
+    findings = check_drafts(Office.open(folder), "2026-12", bills, january)
+    assert "allocation_unbalanced" in [item.code for item in findings]
 
 
 def test_a_held_file_whose_days_are_unknown_concerns_every_period(tmp_path):
