@@ -74,6 +74,11 @@ def read_own_ids(office: Office) -> set[str]:
     return {own} if own else set(read_list(office.folder / COMMUNITY_IDS, str))
 
 
+def is_foreign(community: str, own_ids: Collection[str]) -> bool:
+    """Return whether a message's community id is known to be that of another community."""
+    return bool(community and own_ids) and community not in own_ids
+
+
 def describe_other_communities(office: Office, ids: set[str]) -> Iterator[Message]:
     """Warn of community ids that differ from the community's own, or from each other."""
     known = read_own_ids(office)

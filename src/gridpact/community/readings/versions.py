@@ -13,7 +13,7 @@ import numpy as np
 
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.terms import point_id
-from gridpact.community.readings.deliveries import list_archived
+from gridpact.community.readings.deliveries import is_foreign, list_archived, read_own_ids
 from gridpact.community.readings.meter_files import PointFinder
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import DayRange, Message
@@ -101,10 +101,17 @@ def _sum_archived(
     office: Office, members: Sequence[Member], points: Collection[str], days: Collection[date]
 ) -> dict[tuple[str, date, Role], int]:
     """Return the archive's daily energy in Wh, by the ledger's name of the metering point."""
+    own_ids = read_own_ids(office)
     parsed = {
         path: curves
         for path in list_archived(office.folder, points, days)
-        if (curves := [curve for curve in read_message_file(path) if curve.point in points])
+        if (
+            curves := [
+                curve
+                for curve in read_message_file(path)
+                if curve.point in points and not is_foreign(curve.community, own_ids)
+            ]
+        )
     }
     if not parsed:
         return {}

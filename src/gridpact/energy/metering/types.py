@@ -61,6 +61,8 @@ class ReadOptions:
     """Whether a day without any reading is a gap to fill and report, or stays flagged missing."""
     list_earlier: Callable[[Collection[str], Collection[date]], Sequence[Path]] | None = None
     """Returns the grid operator's messages that were imported for these points and days."""
+    communities: Collection[str] = ()
+    """The community's own ids, if known. Earlier messages with another id are ignored."""
     parsed: Mapping[Path, Sequence[LoadCurve]] = field(default_factory=dict)
     """The content of messages that the caller has already read."""
 

@@ -79,6 +79,7 @@ def examine_files(
 
     for reason, details in (
         (Reason.FORMAT, unconfirmed),
+        (Reason.DOUBT, describe("other_community")),
         (Reason.OUTLIER, [str(item) for item in findings if item.level is Level.CONFIRM]),
         (Reason.DOUBT, describe("doubtful_readings")),
         (Reason.GAPS, describe("incomplete_days")),

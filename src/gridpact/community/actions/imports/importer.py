@@ -33,6 +33,7 @@ from gridpact.community.readings.deliveries import (
     list_archived,
     list_community_ids,
     list_whole_days,
+    read_own_ids,
 )
 from gridpact.community.readings.directions import describe_unseen_directions
 from gridpact.community.readings.estimates import with_estimates
@@ -104,6 +105,8 @@ class Import(NamedTuple):
     """Names of members whose readings are skipped because they are incomplete, by day."""
     doubts: list[str | Message]
     """Warnings about other skipped readings and about questionable metering points."""
+    foreign: list[Message]
+    """Warnings about messages that name another energy community."""
     gross_values: list[Message]
     """Warnings about values that may need netting. They can be right, so the inbox accepts them."""
     differences: list[Difference]
@@ -135,7 +138,8 @@ class Import(NamedTuple):
     def left_out(self) -> list[str]:
         """Warnings about skipped or questionable readings."""
         warnings = *self.doubts, *self.gross_values, *self.comparison.outliers, *self.shapes
-        return list(map(str, (*warnings, *self.unknown_age, *self.imbalance, *self.skipped_days)))
+        of_messages = *self.foreign, *self.unknown_age, *self.imbalance
+        return list(map(str, (*warnings, *of_messages, *self.skipped_days)))
 
     @property
     def withholds_format(self) -> bool:
@@ -199,13 +203,15 @@ def import_of(
     confirmed = [*mapped, *load_formats(office.folder).values()]
     options = ReadOptions(office.settings.time_zone, form, confirmed, fill_whole_days=False)
     options = replace(
-        options, list_earlier=partial(list_archived, office.folder), parsed=parsed or {}
+        options,
+        list_earlier=partial(list_archived, office.folder),
+        communities=read_own_ids(office),
+        parsed=parsed or {},
     )
     readings, formats, about_files, skipped, absent = read_member_readings(files, members, options)
     # Only chosen and detected profiles are remembered.
     formats = [replace(f, basis="chosen") if f.profile in mapped else f for f in formats]
     warnings: list[str | Message] = [*skipped_files, *skipped]
-    warnings += describe_other_communities(office, list_community_ids(formats))
     warnings += describe_unseen_directions(office, people, absent)
     is_partial = any(file_format.delivery for file_format in formats)
     differing: list[Difference] = []
@@ -278,6 +284,7 @@ def import_of(
         about_files=notes,
         gaps={} if estimates else _find_gaps(people, readings),
         doubts=warnings,
+        foreign=list(describe_other_communities(office, list_community_ids(formats))),
         gross_values=list(warn_of_gross_values(readings, members)),
         differences=differing,
         tasks=tasks,

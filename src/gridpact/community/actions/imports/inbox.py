@@ -24,6 +24,7 @@ from gridpact.community.office import Office
 from gridpact.community.readings.deliveries import (
     archive_cancellation,
     describe_other_communities,
+    is_foreign,
     read_own_ids,
 )
 from gridpact.community.readings.import_log import hash_file, read_imported
@@ -155,7 +156,7 @@ class _InboxPass:
                     self._conclude([path], explain_rejection(path, error))
                     continue
                 ids = {curve.community for curve in curves}
-                if own_ids and ids and ids.isdisjoint({"", *own_ids}):
+                if ids and all(is_foreign(name, own_ids) for name in ids):
                     details = list(map(str, describe_other_communities(self._office, ids)))
                     self._conclude([path], Hold(Reason.FOREIGN, details))
                 elif key := frozenset((curve.point, curve.community) for curve in curves):

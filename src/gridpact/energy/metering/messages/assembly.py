@@ -72,8 +72,13 @@ def read_messages(files: Sequence[Path], options: ReadOptions) -> MeterData:
     for curve in curves:
         new_days[curve.point].update(days_between(*_find_days([curve], zone)))
     if options.list_earlier:
-        for path in options.list_earlier(new_days, set().union(*new_days.values())):
-            curves += [curve for curve in read_message_file(path) if curve.point in new_days]
+        ids = {"", *options.communities, *(curve.community for curve in curves)}
+        curves += [
+            curve
+            for path in options.list_earlier(new_days, set().union(*new_days.values()))
+            for curve in read_message_file(path)
+            if curve.point in new_days and (curve.community in ids or not options.communities)
+        ]
     days = days_between(first, last)
     slot_s = options.slot_length_s or max(curve.interval_s for curve in curves)
     slots = slots_of_days(first, len(days), zone, slot_s)

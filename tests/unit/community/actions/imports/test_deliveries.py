@@ -29,7 +29,7 @@ from tests.support.operator_messages import (
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.imports.importer import import_of, keep_findings
 from gridpact.community.actions.imports.inbox import process_inbox
 from gridpact.community.actions.issuance.close import close, preview
 from gridpact.community.actions.readings import ImportReadings
@@ -66,6 +66,16 @@ def deliver(folder, files):
 def list_held(folder, *contents):
     files = [(f"{zlib.crc32(data)}.dat", data) for data in contents]
     return [held.reason for held in deliver(folder, files).held]
+
+
+def import_by_hand(folder, *paths):
+    """Import files despite their findings, and return the findings' codes."""
+    office = Office.open(folder)
+    plan = ImportReadings(paths).plan(office, TODAY)
+    if plan.preview.tasks:
+        office.write(plan.preview.tasks, unlock(folder / KEY))
+    keep_findings(office, plan.preview)
+    return [finding.code for finding in plan.findings]
 
 
 def plan_close(folder):
@@ -319,6 +329,17 @@ def test_the_setting_decides_which_community_is_ours(tmp_path):
     assert energy_of(Office.open(folder), "m1", DAYS[0])
     master_data = b"<MasterData><MarketParticipantDirectory/></MasterData>"
     assert Reason.EDA in list_held(folder, master_data)
+
+
+def test_our_message_replaces_a_newer_one_of_another_community(tmp_path):
+    folder = new_office(tmp_path, TABLE).folder
+    set_eda(folder, 25, "office")
+    theirs, ours = tmp_path / "theirs.xml", tmp_path / "ours.xml"
+    theirs.write_bytes(write_allocation(ADA, DAYS[0], 9, CREATED + STEP, "X"))
+    ours.write_bytes(write_allocation(ADA, DAYS[0], 5, CREATED, COMMUNITY_ID))
+    assert "other_community" in import_by_hand(folder, theirs)
+    assert "unknown_age" in import_by_hand(folder, ours)
+    assert max(energy_of(Office.open(folder), "m1", DAYS[0]).points[0].allocated_wh) == 5
 
 
 def test_a_silent_plant_is_reported_until_it_feeds_in_again(tmp_path):
