@@ -18,6 +18,7 @@ from gridpact.community.actions.types import Action, DirectAction, Outcome, Plan
 from gridpact.community.findings import Finding, Level
 from gridpact.community.mail_password import store_mail_password
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -85,6 +86,14 @@ class ConfirmRestore(DirectAction[None]):
         if self.last_number or is_unconfirmed or not self.no_lost_cancellations:
             restore.confirm_restore(office, self.last_number)
             findings.append(Finding("repeat_changes", Level.NOTE, restore.REPEAT_CHANGES))
+            if (office.folder / ARCHIVE).exists():
+                text = Message(
+                    "The grid operator's messages and cancellations since the backup are missing "
+                    "too. Import the folder {archive} of the lost community if you still have it. "
+                    "Otherwise put those files into the inbox again.",
+                    archive=ARCHIVE,
+                )
+                findings.append(Finding("repeat_messages", Level.NOTE, text))
         if self.last_number:
             text = Message(
                 "Periods that were closed after the backup get new documents when you close them "

@@ -18,6 +18,7 @@ from gridpact.community.member_types import key_of
 from gridpact.community.readings.deliveries import ARCHIVE, CANCELLATIONS
 from gridpact.community.readings.import_log import hash_file
 from gridpact.community.readings.inbox import IMPORTED, INBOX, REJECTED
+from gridpact.community.readings.message_log import erase_logged_points
 from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, read_text, write_atomically
 from gridpact.node.storage.errors import store_errors
@@ -90,6 +91,7 @@ def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> No
         write_list(folder / REMAINING, remaining)
     _erase_operator_points(folder, points - others)
     erase_points(folder, points - others)
+    erase_logged_points(folder, points - others)
     for path in (folder / "differences").glob("*.csv"):
         _erase_differences(path, person.member, others)
 

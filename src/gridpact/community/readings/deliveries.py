@@ -1,6 +1,7 @@
 """The archive of grid operators' messages, with which later messages are completed and compared.
 
-A file's name has its first and last day and a digest of its metering point, so there is no index.
+A file's name has its first and last day and a digest of its metering point, so a search needs no
+index. `message_log` shows which files are missing.
 """
 
 from __future__ import annotations
@@ -12,8 +13,17 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.readings.import_log import hash_file
+from gridpact.community.readings.message_log import (
+    DIGEST_LENGTH,
+    LoggedFile,
+    label_point,
+    log_cancellations,
+    log_files,
+    read_logged_files,
+)
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message
+from gridpact.energy.metering.messages.files import read_cancellations
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
@@ -28,7 +38,7 @@ if TYPE_CHECKING:
 COMMUNITY_IDS = "operator-community-ids.json"
 ARCHIVE = "operator-messages"
 CANCELLATIONS = f"{ARCHIVE}/cancellations"
-_NAME = re.compile(r"message_([0-9-]{10})_([0-9-]{10})_([0-9a-z]+)_")
+_NAME = re.compile(r"message_([0-9-]{10})_([0-9-]{10})_([0-9a-z]+)_([0-9a-f]*)")
 _SEVERAL = "several"
 
 
@@ -44,17 +54,28 @@ def list_archived(folder: Path, points: Collection[str], days: Collection[date])
     )
 
 
+def list_lost(folder: Path) -> list[LoggedFile]:
+    """Return the imported files that somebody has deleted from the archive."""
+    names = (path.name for path in (folder / ARCHIVE).glob("message_*"))
+    present = {match[4] for match in map(_NAME.match, names) if match}
+    return [item for item in read_logged_files(folder) if item.digest not in present]
+
+
 def archive_messages(folder: Path, formats: Sequence[FileFormat]) -> None:
     """Copy the messages among imported files to the archive, and store their community's id."""
-    archive = folder / ARCHIVE
+    archive, logged = folder / ARCHIVE, []
     for item in formats:
-        if item.delivery:
-            days = f"{item.delivery.first_day}_{item.delivery.last_day}"
-            point, *others = item.delivery.points
+        if delivery := item.delivery:
+            days = delivery.first_day, delivery.last_day
+            digest = hash_file(item.path)[:DIGEST_LENGTH]
+            point, *others = delivery.points
             label = _SEVERAL if others else _label_point(point)
-            name = f"message_{days}_{label}_{hash_file(item.path)[:24]}{item.path.suffix[:8]}"
+            name = f"message_{days[0]}_{days[1]}_{label}_{digest}{item.path.suffix[:8]}"
             make_folder(archive)
             write_atomically(archive / name, item.path.read_bytes(), OWNER_ONLY)
+            labels = sorted(map(label_point, delivery.points))
+            logged.append(LoggedFile(digest, labels, *days, delivery.created_s[1]))
+    log_files(folder, logged)
     known = set(read_list(folder / COMMUNITY_IDS, str))
     if new := list_community_ids(formats) - known:
         write_list(folder / COMMUNITY_IDS, sorted(known | new))
@@ -62,10 +83,18 @@ def archive_messages(folder: Path, formats: Sequence[FileFormat]) -> None:
 
 def archive_cancellation(folder: Path, path: Path) -> None:
     """Copy a cancellation to the archive, where it stays whatever happens to the held file."""
-    target = folder / CANCELLATIONS / f"{hash_file(path)[:24]}{path.suffix[:8]}"
+    target = folder / CANCELLATIONS / f"{hash_file(path)[:DIGEST_LENGTH]}{path.suffix[:8]}"
     if not target.exists():
         make_folder(target.parent)
         write_atomically(target, path.read_bytes(), OWNER_ONLY)
+    log_cancellations(folder, read_cancellations(path))
+
+
+def list_cancellation_files(paths: Sequence[Path]) -> list[Path]:
+    """Return the cancellations of the archives among some paths, such as a lost folder's."""
+    name = CANCELLATIONS.rpartition("/")[2]
+    files = (file for path in paths for file in sorted((path / name).glob("[!.]*")))
+    return [file for file in files if read_cancellations(file)]
 
 
 def read_own_ids(office: Office) -> set[str]:

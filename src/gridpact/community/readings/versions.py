@@ -1,7 +1,8 @@
 """Detection of messages that would replace readings of an unknown age.
 
 The ledger does not know when a reading was created. Only the archived messages do, so a stored
-value that they do not reproduce may be newer than the message that replaces it.
+value that they do not reproduce may be newer than the message that replaces it. So may a
+value that they do reproduce, if a newer message has been deleted from the archive.
 """
 
 from __future__ import annotations
@@ -13,7 +14,14 @@ import numpy as np
 
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.terms import point_id
-from gridpact.community.readings.deliveries import is_foreign, list_archived, read_own_ids
+from gridpact.community.readings.deliveries import (
+    is_foreign,
+    list_archived,
+    list_lost,
+    read_own_ids,
+)
+from gridpact.community.readings.import_log import hash_file
+from gridpact.community.readings.message_log import DIGEST_LENGTH
 from gridpact.community.readings.meter_files import PointFinder
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import DayRange, Message
@@ -44,13 +52,15 @@ def describe_unknown_age(
     if not replaced:
         return
     archived_wh = _sum_archived(office, members, points, {day for _, day in replaced})
+    names = {point_id(held.point): held.point for member in members for held in member.holdings}
     days = defaultdict(list)
+    for point, day in _list_outdated(office, formats, names, replaced):
+        days[point].append(day)
     for (point, day), stored in replaced.items():
         for role, values in _list_registers(stored).items():
             stored_wh = sum(values) - sum(values[index] for index in stored.estimated)
             if archived_wh.get((point, day, role)) != stored_wh:
                 days[point].append(day)
-    names = {point_id(held.point): held.point for member in members for held in member.holdings}
     for point, own in days.items():
         yield Message(
             "The messages change readings of {point} ({days}) that come from no archived message, "
@@ -58,6 +68,31 @@ def describe_unknown_age(
             point=names.get(point, point),
             days=DayRange(min(own), max(own)),
         )
+
+
+def _list_outdated(
+    office: Office,
+    formats: Sequence[FileFormat],
+    names: Mapping[str, str],
+    replaced: Collection[tuple[str, date]],
+) -> Iterator[tuple[str, date]]:
+    """Yield the replaced points and days of which a deleted message is not older than a new one."""
+    if not (lost := list_lost(office.folder)):
+        return
+    digests = {hash_file(item.path)[:DIGEST_LENGTH] for item in formats}
+    deliveries = [item.delivery for item in formats if item.delivery]
+    for point, day in replaced:
+        oldest_s = min(
+            (item.created_s[0] for item in deliveries if item.first_day <= day <= item.last_day),
+            default=0,
+        )
+        if any(
+            item.created_s >= oldest_s
+            and item.digest not in digests
+            and item.covers(names.get(point, point), day)
+            for item in lost
+        ):
+            yield point, day
 
 
 def _list_replaced(

@@ -15,9 +15,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 ENDINGS = {".csv", ".txt", ".tsv", ".xlsx", ".xls", ".ods", ".parquet", ".xml"}
-"""Suffixes of the files that are read from a folder."""
-_MESSAGE_ENDINGS = {".edi", ".gz", ".zip"}
-"""Further suffixes, which count only for a grid operator's messages."""
+"""Suffixes of the files that are read from a folder. A grid operator's message may have any."""
 
 
 def files_in(folder: Path) -> list[Path]:
@@ -49,10 +47,7 @@ def _list_candidates(folder: Path) -> list[Path]:
         file
         for file in folder.iterdir()
         if not file.name.startswith((".", "~"))
-        and (
-            (suffix := file.suffix.lower()) in ENDINGS
-            or (suffix in _MESSAGE_ENDINGS and is_message_file(file))
-        )
+        and (file.suffix.lower() in ENDINGS or (file.is_file() and is_message_file(file)))
     )
 
 

@@ -97,6 +97,8 @@ class Delivery:
     points: frozenset[str]
     communities: frozenset[str]
     """The ids of the energy communities that the messages name."""
+    created_s: tuple[float, float]
+    """Creation of the oldest and of the newest message, in Unix seconds."""
 
 
 @dataclass(frozen=True, slots=True)

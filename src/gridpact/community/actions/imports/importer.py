@@ -28,9 +28,11 @@ from gridpact.community.readings.amounts import (
     sum_updates,
 )
 from gridpact.community.readings.deliveries import (
+    archive_cancellation,
     archive_messages,
     describe_other_communities,
     list_archived,
+    list_cancellation_files,
     list_community_ids,
     list_whole_days,
     read_own_ids,
@@ -133,6 +135,8 @@ class Import(NamedTuple):
     formats: Sequence[FileFormat]
     digests: list[str]
     """SHA-256 digests of the files."""
+    cancellations: list[Path]
+    """The cancellations that come with another folder's archive of messages."""
 
     @property
     def left_out(self) -> list[str]:
@@ -195,6 +199,7 @@ def import_of(
         InputError: a file cannot be read, or no series belongs to a member.
     """
     require_issued(office)
+    cancellations = list_cancellation_files(files)
     skipped_files, files = describe_skipped(files), listed(files)
     people, mode = read_people(office.folder), get_mode(office)
     require_enrolled(office, people)
@@ -246,6 +251,14 @@ def import_of(
     aligned = align_intervals(office, people, energies, unsettled)
     energies = aligned.imported
     notes: list[str | Message] = [*about_files]
+    if cancellations:
+        notes.append(
+            Message(
+                "{count} file with cancellations is copied too.",
+                "{count} files with cancellations are copied too.",
+                count=len(cancellations),
+            )
+        )
     if any(file_format.overrides_unit for file_format in formats):
         notes.append(Message("The unit contradicts the file, so it applies to this import only."))
     if aligned.days:
@@ -299,6 +312,7 @@ def import_of(
         span=(readings.days[0], readings.days[-1]),
         formats=formats,
         digests=digests,
+        cancellations=cancellations,
     )
 
 
@@ -323,6 +337,8 @@ def differences_file(office: Office, plan: Import) -> Path:
 
 def keep_findings(office: Office, plan: Import) -> list[Path]:
     """Save an import's allocation differences, points, digests and formats; return new formats."""
+    for cancellation in plan.cancellations:
+        archive_cancellation(office.folder, cancellation)
     archive_messages(office.folder, plan.formats)
     if plan.differences:
         path = differences_file(office, plan)

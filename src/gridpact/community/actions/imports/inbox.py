@@ -7,6 +7,7 @@ from datetime import date, datetime
 from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
+from zipfile import is_zipfile
 
 from gridpact.community import clock
 from gridpact.community.actions.imports import importer
@@ -151,14 +152,15 @@ class _InboxPass:
                 try:
                     curves = self._parsed[path] = read_message_file(path)
                 except InputError as error:
-                    if read_cancellations(path):
+                    ids = {item.community for item in read_cancellations(path)}
+                    # The other messages of a ZIP archive may be ours.
+                    foreign = None if is_zipfile(path) else self._check_ids(ids, own_ids)
+                    if ids and not foreign:
                         archive_cancellation(self._office.folder, path)
-                    self._conclude([path], explain_rejection(path, error))
+                    self._conclude([path], foreign or explain_rejection(path, error))
                     continue
-                ids = {curve.community for curve in curves}
-                if ids and all(is_foreign(name, own_ids) for name in ids):
-                    details = list(map(str, describe_other_communities(self._office, ids)))
-                    self._conclude([path], Hold(Reason.FOREIGN, details))
+                if foreign := self._check_ids({curve.community for curve in curves}, own_ids):
+                    self._conclude([path], foreign)
                 elif key := frozenset((curve.point, curve.community) for curve in curves):
                     batches[self._digests[path] in held].setdefault(key, []).append(path)
                 else:  # It has only series that are not billed, such as reactive energy.
@@ -176,6 +178,13 @@ class _InboxPass:
             if self._digests[path] in imported and read_file_state(path) == state:
                 with store_errors(path):
                     path.unlink()  # Its import has copied it to the archive.
+
+    def _check_ids(self, ids: set[str], own_ids: set[str]) -> Hold | None:
+        """Return the reason to hold a file whose messages all belong to other communities."""
+        if ids and all(is_foreign(name, own_ids) for name in ids):
+            details = list(map(str, describe_other_communities(self._office, ids)))
+            return Hold(Reason.FOREIGN, details)
+        return None
 
     def _import_batch(self, batch: _Batch) -> None:
         ids = {community for key in batch for _, community in key if community}

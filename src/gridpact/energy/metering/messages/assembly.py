@@ -109,7 +109,9 @@ def _describe_file(path: Path, curves: Sequence[LoadCurve], zone: tzinfo) -> Fil
         count=len(points),
     )
     communities = frozenset(curve.community for curve in curves if curve.community)
-    delivery = Delivery(*_find_days(curves, zone), points, communities)
+    times_s = [curve.created_s for curve in curves]
+    created_s = min(times_s), max(times_s)
+    delivery = Delivery(*_find_days(curves, zone), points, communities, created_s)
     return FileFormat(path, _PROFILE, "bundled", description, delivery=delivery)
 
 

@@ -77,6 +77,6 @@ def read_cancellations(root: Element) -> Iterator[Cancellation]:
         start, end = (get_text(data, f"Interval/{side}DateTime") for side in ("Start", "End"))
         start_s = parse_time("StartDateTime", start) if start else 0
         end_s = parse_time("EndDateTime", end) if end else created_s
-        yield Cancellation(
-            point, roles[bool(producer)] if roles else None, created_s, start_s, end_s
-        )
+        role = roles[bool(producer)] if roles else None
+        community = get_text(data, "Community/CommunityID")
+        yield Cancellation(point, role, created_s, start_s, end_s, community)

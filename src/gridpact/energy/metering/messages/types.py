@@ -13,6 +13,7 @@ import numpy as np
 from gridpact.core.errors import shown
 from gridpact.core.text.translation import Message
 from gridpact.core.units import QUANTITY_MAX
+from gridpact.energy.metering.profile import Role
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -20,7 +21,6 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from gridpact.core.quantize import IntArray
-    from gridpact.energy.metering.profile import Role
 
 Meaning = TypeVar("Meaning")
 INTERVALS_S = {900, 1800, 3600}
@@ -66,6 +66,8 @@ class Cancellation(NamedTuple):
     start_s: float
     """Start of the cancelled time in Unix seconds; 0 if the message names no time."""
     end_s: float
+    community: str = ""
+    """The grid operator's id of the energy community; empty if the message has none."""
 
 
 def build_curve(

@@ -39,6 +39,7 @@ from gridpact.community.office import Office
 from gridpact.community.readings.cancellations import describe_cancelled
 from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.community.readings.inbox import HELD, Reason, describe_held_days
+from gridpact.community.readings.message_log import read_logged_cancellations, read_logged_files
 from gridpact.community.readings.silent_plants import check_plants
 from gridpact.community.restore import confirm_restore
 from gridpact.community.views.checks import check_drafts
@@ -206,6 +207,18 @@ def test_close_asks_about_cancelled_readings_until_they_are_replaced(tmp_path, w
     assert "cancelled_readings" not in [item.code for item in plan_close(folder).findings]
 
 
+def test_a_cancellation_of_another_community_does_not_count(tmp_path):
+    folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
+    ours = sdat_e66(ADA, values, CREATED)
+    theirs = ours.replace(b"<Status>9", b"<Status>1").replace(
+        b"<Product>", b"<Community><CommunityID>X</CommunityID></Community><Product>"
+    )
+    assert list_held(folder, ours, theirs) == [Reason.CANCELLATION]  # Our id is not known yet.
+    set_eda(folder, 25, "office")
+    assert list_held(folder) == [Reason.FOREIGN]
+    assert not list(describe_cancelled(Office.open(folder), *DAYS))
+
+
 def test_a_cancellation_without_a_time_counts_for_all_earlier_values(tmp_path):
     folder = new_office(tmp_path, TABLE).folder
     head = mscons(ADA, {}, CREATED).replace(b"BGM+7+1+9", b"BGM+7+1+1")
@@ -264,6 +277,33 @@ def test_a_message_waits_if_the_archive_lacks_the_readings_that_it_changes(tmp_p
     assert "unknown_age" in [finding.code for finding in plan.findings]
 
 
+def test_a_deleted_archive_hides_neither_a_newer_version_nor_a_cancellation(tmp_path):
+    folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
+    other = {start: wh + 1 for start, wh in values.items()}
+    first, second, third, fourth = (
+        mscons(ADA, version, CREATED + age * STEP)
+        for age, version in enumerate((values, other, values, other))
+    )
+    list_held(folder, third, third.replace(b"BGM+7+1+9", b"BGM+7+1+1"))
+    for name in (ARCHIVE, "inbox"):
+        shutil.rmtree(folder / name)
+    assert list(describe_cancelled(Office.open(folder), *DAYS))
+    assert [list_held(folder, data) for data in (first, second)] == [[], [Reason.OVERTAKEN]]
+    assert list_held(folder, fourth) == []
+    assert not list(describe_cancelled(Office.open(folder), *DAYS))
+
+
+def test_the_archive_of_a_lost_folder_brings_its_cancellations(tmp_path):
+    folder, message = (
+        new_office(tmp_path, TABLE).folder,
+        mscons(ADA, invent_day(ADA, DAYS[0]), CREATED),
+    )
+    lost = shutil.copytree(folder, tmp_path / "lost")
+    list_held(lost, message, message.replace(b"BGM+7+1+9", b"BGM+7+1+1"))
+    import_by_hand(folder, lost / ARCHIVE)
+    assert list(describe_cancelled(Office.open(folder), *DAYS))
+
+
 def test_an_erasure_reaches_the_archive(tmp_path):
     office = new_office(tmp_path, TABLE)
     cancellation = mscons(BEN, {}, CREATED).replace(b"BGM+7+1+9", b"BGM+7+1+1")
@@ -274,6 +314,7 @@ def test_an_erasure_reaches_the_archive(tmp_path):
     assert len(list((office.folder / ARCHIVE).rglob("*.dat"))) == 2
     forget(Office.open(office.folder), "Ben", unlock(office.folder / KEY))
     assert list((office.folder / ARCHIVE).rglob("*.dat")) == []
+    assert read_logged_files(office.folder) == read_logged_cancellations(office.folder) == []
 
 
 @pytest.mark.parametrize("found", [new_office, found_contracts, found_trading])
