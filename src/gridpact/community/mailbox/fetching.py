@@ -2,7 +2,8 @@
 
 A file is on the disk before its fingerprint is logged, and that is logged before the position moves
 past its message. After a crash a message is therefore read again, and never missed. Reading it
-again is harmless: a file that is logged, waiting or imported is not saved a second time.
+again is harmless: a file that is logged or waiting is not saved a second time, nor is an imported
+table, and the inbox recognises an imported message.
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ from gridpact.community.mailbox.state import (
 )
 from gridpact.community.readings.import_log import hash_file, read_imported
 from gridpact.community.readings.inbox import IMPORTED, INBOX, REJECTED
+from gridpact.community.readings.message_log import DIGEST_LENGTH, read_logged_files
 from gridpact.core.codec import sha256
 from gridpact.core.errors import StoreError
 from gridpact.core.files import OWNER_ONLY, make_folder, sync_folder, take_lock, write_durably
@@ -86,7 +88,11 @@ class _Fetch:
         self.state, self.report = read_state(folder, mailbox), FetchReport()
         self._fingerprints = set(read_list(folder / FETCHED, str))
         self._logged_count = len(self._fingerprints)
-        self._imported = read_imported(folder)
+        # The inbox decides on a repeated message, which a member who was added since may need.
+        messages = {item.digest for item in read_logged_files(folder)}
+        self._imported = {
+            digest for digest in read_imported(folder) if digest[:DIGEST_LENGTH] not in messages
+        }
 
     def read_folder(self, remote: RemoteFolder) -> None:
         if remote.uid_validity != self.state.uid_validity:

@@ -40,3 +40,9 @@ def record_imported(folder: Path, digests: Iterable[str]) -> None:
     known = read_imported(folder)
     if new := set(digests) - known:
         write_list(folder / IMPORT_LOG, sorted(known | new))
+
+
+def unrecord_imported(folder: Path, digests: set[str]) -> None:
+    """Remove digests from the log, so that their files count as new."""
+    if digests:
+        write_list(folder / IMPORT_LOG, sorted(read_imported(folder) - digests))

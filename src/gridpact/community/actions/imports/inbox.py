@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from datetime import date, datetime
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from datetime import date
 from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
@@ -19,6 +20,7 @@ from gridpact.community.actions.imports.holds import (
     is_eda_message,
 )
 from gridpact.community.actions.imports.importer import Import
+from gridpact.community.actions.imports.repeats import find_needed
 from gridpact.community.findings import Finding, Level
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import Office
@@ -28,7 +30,7 @@ from gridpact.community.readings.deliveries import (
     is_foreign,
     read_own_ids,
 )
-from gridpact.community.readings.import_log import hash_file, read_imported
+from gridpact.community.readings.import_log import hash_file, read_imported, unrecord_imported
 from gridpact.community.readings.inbox import (
     HELD,
     IMPORTED,
@@ -44,6 +46,7 @@ from gridpact.community.readings.inbox import (
 )
 from gridpact.core.errors import InputError
 from gridpact.core.files import make_folder
+from gridpact.energy.metering.messages.assembly import find_days
 from gridpact.energy.metering.messages.files import (
     is_message_file,
     read_cancellations,
@@ -143,7 +146,7 @@ class _InboxPass:
 
     def import_messages(self, states: Mapping[Path, FileState]) -> None:
         """Import messages together, and hold only those of the metering points that are unusual."""
-        imported = read_imported(self._office.folder)
+        imported = self._release_needed(states)
         held, own_ids = {item.sha256 for item in self.held_before}, read_own_ids(self._office)
         # Held messages form their own batch, so that new ones neither hide nor share their fault.
         batches: dict[bool, _Batch] = {False: {}, True: {}}
@@ -178,6 +181,17 @@ class _InboxPass:
             if self._digests[path] in imported and read_file_state(path) == state:
                 with store_errors(path):
                     path.unlink()  # Its import has copied it to the archive.
+
+    def _release_needed(self, paths: Iterable[Path]) -> set[str]:
+        """Let repeated messages count as new if they are needed; return the imported digests."""
+        imported, repeated = read_imported(self._office.folder), {}
+        for path in paths:
+            with suppress(InputError):  # `_register` holds the file.
+                if (digest := hash_file(path)) in imported:
+                    repeated[digest] = path
+        needed = find_needed(self._office, repeated)
+        unrecord_imported(self._office.folder, needed)
+        return imported - needed
 
     def _check_ids(self, ids: set[str], own_ids: set[str]) -> Hold | None:
         """Return the reason to hold a file whose messages all belong to other communities."""
@@ -223,9 +237,8 @@ class _InboxPass:
 
     def _find_days(self, path: Path) -> tuple[date, date] | None:
         """Return the first and the last day of a file's messages, if they have been read."""
-        times_s = [int(c.starts_s[end]) for c in self._parsed.get(path, ()) for end in (0, -1)]
-        days = [datetime.fromtimestamp(item, self._office.settings.zone).date() for item in times_s]
-        return (min(days), max(days)) if days else None
+        curves = self._parsed.get(path)
+        return find_days(curves, self._office.settings.zone) if curves else None
 
     def _conclude(self, paths: Sequence[Path], outcome: Import | Hold | None) -> None:
         """Import or hold files, or report them as repeated if the outcome is None."""

@@ -65,12 +65,12 @@ def read_messages(files: Sequence[Path], options: ReadOptions) -> MeterData:
         text = Message("The messages have no energy that is billed.")
         raise InputError(problems or [Problem(files[0].name, text)])
     new_days: defaultdict[str, set[date]] = defaultdict(set)
-    first, last = _find_days(curves, zone)
+    first, last = find_days(curves, zone)
     if (len({curve.point for curve in curves}) + 20) * (last - first).days * 96 > SPARE_SLOTS:
         text = Message("The messages span too long a time. Import shorter periods separately.")
         raise InputError([Problem(files[0].name, text)])
     for curve in curves:
-        new_days[curve.point].update(days_between(*_find_days([curve], zone)))
+        new_days[curve.point].update(days_between(*find_days([curve], zone)))
     if options.list_earlier:
         ids = {"", *options.communities, *(curve.community for curve in curves)}
         curves += [
@@ -94,7 +94,8 @@ def read_messages(files: Sequence[Path], options: ReadOptions) -> MeterData:
     return MeterData(days, first_slots, edges[:-1], slot_s, series, formats, [])
 
 
-def _find_days(curves: Sequence[LoadCurve], zone: tzinfo) -> tuple[date, date]:
+def find_days(curves: Sequence[LoadCurve], zone: tzinfo) -> tuple[date, date]:
+    """Return the first and the last local day of some curves."""
     first_s = min(int(curve.starts_s[0]) for curve in curves)
     last_s = max(int(curve.starts_s[-1]) for curve in curves)
     return datetime.fromtimestamp(first_s, zone).date(), datetime.fromtimestamp(last_s, zone).date()
@@ -111,7 +112,7 @@ def _describe_file(path: Path, curves: Sequence[LoadCurve], zone: tzinfo) -> Fil
     communities = frozenset(curve.community for curve in curves if curve.community)
     times_s = [curve.created_s for curve in curves]
     created_s = min(times_s), max(times_s)
-    delivery = Delivery(*_find_days(curves, zone), points, communities, created_s)
+    delivery = Delivery(*find_days(curves, zone), points, communities, created_s)
     return FileFormat(path, _PROFILE, "bundled", description, delivery=delivery)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import gzip
 import json
 import shutil
+import zipfile
 import zlib
 from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta
@@ -302,6 +303,20 @@ def test_the_archive_of_a_lost_folder_brings_its_cancellations(tmp_path):
     list_held(lost, message, message.replace(b"BGM+7+1+9", b"BGM+7+1+1"))
     import_by_hand(folder, lost / ARCHIVE)
     assert list(describe_cancelled(Office.open(folder), *DAYS))
+
+
+def test_a_repeated_message_is_imported_for_a_member_who_was_added_since(tmp_path):
+    table = f"Name;Zählpunkt;Richtung\nAda;{ADA};Verbrauch\n"
+    folder, path = new_office(tmp_path, table).folder, tmp_path / "all.zip"
+    with zipfile.ZipFile(path, "w") as archive:
+        for point in (ADA, BEN):
+            archive.writestr(point, mscons(point, invent_day(point, DAYS[0]), CREATED))
+    import_by_hand(folder, path)
+    files = [("again.zip", path.read_bytes())]
+    assert deliver(folder, files).repeated == ["again.zip"]
+    join(Office.open(folder), f"{table}Ben;{BEN};Verbrauch\n")
+    assert deliver(folder, files).imported["again.zip"].settled == DAYS[:1]
+    assert deliver(folder, files).repeated == ["again.zip"]
 
 
 def test_an_erasure_reaches_the_archive(tmp_path):
