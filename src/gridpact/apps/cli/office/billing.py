@@ -56,6 +56,7 @@ def close(
             kind = "invoice" if document.kind == "invoice" else "credit note"
             amount = f"{document.total_cents / 100:,.2f} {office.settings.currency}"
             typer.echo(f"{document.number}: {kind} for {document.member.name}, {amount}")
+        runner.check_strict(plan)
         typer.echo(DRY_RUN)
         output.print(dry_run=True, period=period, drafts=drafts, findings=runner.encode_findings())
         return

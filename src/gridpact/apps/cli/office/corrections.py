@@ -58,6 +58,7 @@ def correct(
             typer.echo(f"  {command_line('correct', folder, period, item.fact, '--dry-run')}")
     if plan:
         runner.report(plan.findings)
+        runner.check_strict(plan)
         typer.echo(DRY_RUN if dry_run else str(runner.apply(action, plan).summary))
     elif not differences:
         typer.echo(f"No setting differs from those of {period}.")

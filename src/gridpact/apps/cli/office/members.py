@@ -65,6 +65,7 @@ def members(
         else:
             typer.echo("nothing has changed")
     if dry_run:
+        runner.check_strict(plan)
         typer.echo(DRY_RUN)
     duties = () if dry_run else runner.apply(action, plan).findings
     runner.report(duties)

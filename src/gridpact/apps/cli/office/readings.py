@@ -77,6 +77,7 @@ def import_(
     progress = get_mode(office).imported_state
     typer.echo(f"{days} with new readings{span}; {len(plan.settled)} {progress}")
     if dry_run:
+        runner.check_strict(planned)
         typer.echo(DRY_RUN)
     output.print(
         dry_run=dry_run,

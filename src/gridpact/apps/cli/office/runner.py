@@ -76,12 +76,18 @@ class Runner:
             if not self._quiet:
                 typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
 
+    def check_strict(self, plan: Plan[Preview]) -> None:
+        """Raise InputError if the command has `--strict` and the plan has a warning."""
+        from gridpact.community.actions.execution import require_no_warnings
+
+        if self._strict:
+            require_no_warnings(plan, "--strict")
+
     def apply(self, action: Action[Preview, Result], plan: Plan[Preview]) -> Outcome[Result]:
         """Apply a plan whose findings have been shown, after asking if they need that."""
         from gridpact.community.actions import execution
 
-        if self._strict:
-            execution.require_no_warnings(plan, "--strict")
+        self.check_strict(plan)
         # A script cannot answer, so it only gets the warnings.
         can_ask = sys.stdin.isatty() and sys.stderr.isatty() and not self._quiet
         must_ask = any(finding.level == "confirm" for finding in plan.findings)
