@@ -19,6 +19,7 @@ from gridpact.community.readings.import_log import hash_file, read_imported
 from gridpact.core.errors import StoreError
 from gridpact.core.files import make_folder
 from gridpact.core.text.translation import DayRange, Message
+from gridpact.energy.metering.messages.files import is_message_file
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -138,14 +139,28 @@ def list_held(folder: Path) -> list[HeldFile]:
 
 def describe_held(folder: Path, files: Sequence[HeldFile]) -> Iterator[str]:
     """Yield the lines that tell a terminal user why files are held and what to do."""
+    groups: dict[tuple[Reason, tuple[str, ...], Path | None], list[Path]] = {}
     for held in files:
         path = folder / INBOX / held.name
-        yield f"! {path} waits for you. {held.reason.describe()}"
-        yield from (f"    {detail}" for detail in held.details[:DETAILS_SHOWN])
-        if held.details[DETAILS_SHOWN:]:
-            yield f"    and {len(held.details) - DETAILS_SHOWN} more"
-        advice = f"run `{command_line('import', folder, path)}`, or delete the file"
-        yield f"    {_ADVICE.get(held.reason, advice)}"
+        # Only messages are examined together, and they then have the same details.
+        is_shared = held.reason not in _ADVICE and is_message_file(path)
+        key = held.reason, tuple(held.details), None if is_shared else path
+        groups.setdefault(key, []).append(path)
+    for (reason, details, single), paths in groups.items():
+        if paths[1:]:
+            names = f"{paths[0]} and {len(paths) - 1} more"
+            yield f"! {names} wait for you, because of at least one of them. {reason.describe()}"
+        else:
+            yield f"! {paths[0]} waits for you. {reason.describe()}"
+        yield from (f"    {detail}" for detail in details[:DETAILS_SHOWN])
+        if details[DETAILS_SHOWN:]:
+            yield f"    and {len(details) - DETAILS_SHOWN} more"
+        if reason is Reason.UNREADABLE and not single:  # No option of `import` helps a message.
+            remedy = "remove the cause and let the inbox try again"
+        else:
+            remedy = f"run `{command_line('import', folder, *paths)}`"
+        advice = f"{remedy}, or delete the {'wrong files' if paths[1:] else 'file'}"
+        yield f"    {_ADVICE.get(reason, advice)}"
 
 
 def describe_held_days(folder: Path, period: DayRange) -> Iterator[Message]:

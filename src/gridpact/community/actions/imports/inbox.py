@@ -171,9 +171,11 @@ class _InboxPass:
         self._import_batch(batches[False])
         # A message that has just been held may be the missing piece of those held before.
         waiting = {item.name: item for item in self.report.held}
+        keys = {series: key for key in batches[True] for series in key}
         for key, paths in batches[False].items():
-            if key in batches[True]:
-                batches[True][key] += [path for path in paths if waiting.pop(path.name, None)]
+            if shared := key & keys.keys():
+                match = key if key in batches[True] else keys[min(shared)]
+                batches[True][match] += [path for path in paths if waiting.pop(path.name, None)]
         self.report.held[:] = waiting.values()
         self._import_batch(batches[True])
         imported = read_imported(self._office.folder)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gzip
+import io
 import json
 import shutil
 import zipfile
@@ -39,7 +40,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.readings.cancellations import describe_cancelled
 from gridpact.community.readings.deliveries import ARCHIVE
-from gridpact.community.readings.inbox import HELD, Reason, describe_held_days
+from gridpact.community.readings.inbox import HELD, Reason, describe_held, describe_held_days
 from gridpact.community.readings.message_log import read_logged_cancellations, read_logged_files
 from gridpact.community.readings.silent_plants import check_plants
 from gridpact.community.restore import confirm_restore
@@ -317,6 +318,26 @@ def test_a_repeated_message_is_imported_for_a_member_who_was_added_since(tmp_pat
     join(Office.open(folder), f"{table}Ben;{BEN};Verbrauch\n")
     assert deliver(folder, files).imported["again.zip"].settled == DAYS[:1]
     assert deliver(folder, files).repeated == ["again.zip"]
+
+
+def test_messages_that_are_held_together_get_one_remedy_that_works(tmp_path):
+    folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
+    versions = values, dict.fromkeys(values, 70)
+    files = [(f"{n}.txt", mscons(ADA, item, CREATED)) for n, item in enumerate(versions)]
+    lines = list(describe_held(folder, deliver(folder, files).held))
+    assert sum(line.startswith("!") for line in lines) == 1
+    assert not any("community import" in line for line in lines)
+
+
+def test_a_direction_completes_a_held_file_that_has_further_points(tmp_path):
+    table = f"Name;Zählpunkt;Richtung\nAda;{ADA};both\nBen;{BEN};Verbrauch\n"
+    folder, packed = new_office(tmp_path, table).folder, io.BytesIO()
+    with zipfile.ZipFile(packed, "w") as archive:
+        for point in (ADA, BEN):
+            archive.writestr(point, mscons(point, invent_day(point, DAYS[0]), CREATED))
+    assert list_held(folder, packed.getvalue()) == [Reason.DOUBT]
+    given = mscons(ADA, invent_day(ADA, DAYS[0], feeds_in=True), CREATED, feeds_in=True)
+    assert list_held(folder, given) == []
 
 
 def test_an_erasure_reaches_the_archive(tmp_path):
