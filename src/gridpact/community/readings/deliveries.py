@@ -12,6 +12,7 @@ from bisect import bisect_left, bisect_right
 from typing import TYPE_CHECKING
 
 from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.member_types import key_of
 from gridpact.community.readings.import_log import hash_file
 from gridpact.community.readings.message_log import (
     DIGEST_LENGTH,
@@ -140,6 +141,23 @@ def list_whole_days(readings: Readings, members: Sequence[Member]) -> list[date]
             if holding.first_day <= day <= holding.last_day
         )
     ]
+
+
+def has_partial_days(
+    readings: Readings, members: Sequence[Member], formats: Sequence[FileFormat]
+) -> bool:
+    """Return whether messages leave a day of one of the members' metering points incomplete."""
+    ends = [*readings.firsts[1:], len(readings.starts_s)]
+    unread = dict(zip(readings.points, readings.unread, strict=True))
+    points = {key_of(point) for item in formats if item.delivery for point in item.delivery.points}
+    return any(
+        unread[holding.point][first:end].any()
+        for member in members
+        for holding in member.holdings
+        if key_of(holding.point) in points and holding.point in unread
+        for day, first, end in zip(readings.days, readings.firsts, ends, strict=True)
+        if holding.first_day <= day <= holding.last_day
+    )
 
 
 def _label_point(point: str) -> str:

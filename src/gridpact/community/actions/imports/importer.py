@@ -31,6 +31,7 @@ from gridpact.community.readings.deliveries import (
     archive_cancellation,
     archive_messages,
     describe_other_communities,
+    has_partial_days,
     list_archived,
     list_cancellation_files,
     list_community_ids,
@@ -126,6 +127,8 @@ class Import(NamedTuple):
     """The new or changed readings and the estimates, by metering point and day."""
     replaces: bool
     """Whether any stored readings change."""
+    awaits_rest: bool
+    """Whether the files are messages with only a part of a member's day."""
     unknown_age: list[Message]
     """Warnings about stored readings that may be newer than the messages that change them."""
     imbalance: list[Message]
@@ -298,7 +301,8 @@ def import_of(
         gaps={} if estimates else _find_gaps(people, readings),
         doubts=warnings,
         foreign=list(describe_other_communities(office, list_community_ids(formats))),
-        gross_values=list(warn_of_gross_values(readings, members)),
+        # A message has the registers at the grid connection, and no columns that could be renamed.
+        gross_values=[] if is_partial else list(warn_of_gross_values(readings, members)),
         differences=differing,
         tasks=tasks,
         operator_points=None if is_partial else reported,
@@ -307,6 +311,7 @@ def import_of(
         shapes=check_shapes(members, updates, history),
         totals=sum_updates(office, new),
         replaces=_replaces_readings(office, energies),
+        awaits_rest=has_partial_days(readings, members, formats),
         unknown_age=unknown_age,
         imbalance=_describe_invoiced_imbalance(office, people, energies),
         span=(readings.days[0], readings.days[-1]),

@@ -340,6 +340,26 @@ def test_a_direction_completes_a_held_file_that_has_further_points(tmp_path):
     assert list_held(folder, given) == []
 
 
+def test_only_a_part_of_a_members_day_awaits_later_messages(tmp_path):
+    office, path = new_office(tmp_path, TABLE), tmp_path / "a.xml"
+    values = invent_day(ADA, DAYS[0])
+    half = dict(list(values.items())[:48])
+    for point, own, expected in ((ADA, half, True), (ADA, values, False), ("AT99", half, False)):
+        path.write_bytes(consumption_record(point, own, CREATED, shared=own))
+        assert import_of(office, [path], {}, estimates=False).awaits_rest is expected
+
+
+def test_messages_are_never_taken_for_gross_values(tmp_path):
+    folder = new_office(tmp_path, f"Name;Zählpunkt;Richtung\nAda;{ADA};both\n").folder
+    files = [
+        (str(side), mscons(ADA, invent_day(ADA, DAYS[0], feeds_in=side), CREATED, feeds_in=side))
+        for side in (False, True)
+    ]
+    report = deliver(folder, files)
+    assert report.imported
+    assert report.warnings == []
+
+
 def test_an_erasure_reaches_the_archive(tmp_path):
     office = new_office(tmp_path, TABLE)
     cancellation = mscons(BEN, {}, CREATED).replace(b"BGM+7+1+9", b"BGM+7+1+1")
