@@ -198,6 +198,17 @@ def _check_overlaps(terms: Sequence[tuple[Holding, str, Row]]) -> None:
                 )
             )
             continue
+        is_one_each = earlier.takes != later.takes and earlier.gives != later.gives
+        if owner == name and is_one_each:
+            row.reject(
+                Message(
+                    "{point}: has one row for each direction, see {row}; write one row, and leave "
+                    "its direction empty",
+                    point=later.point,
+                    row=place,
+                )
+            )
+            continue
         fault = (
             Message("assigned to both {owner} and {name}", owner=owner, name=name)
             if owner != name

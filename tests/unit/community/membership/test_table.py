@@ -393,3 +393,8 @@ def test_text_that_no_document_can_hold_is_rejected(tmp_path, column, text):
     with pytest.raises(InputError) as error:
         read_table(tmp_path, f"Name;{column}\nAda;{text}\n")
     assert [problem.where for problem in error.value.problems] == ["members.csv:2"]
+
+
+def test_a_row_for_each_direction_of_a_point_is_not_a_change_of_dates(tmp_path: Path) -> None:
+    with pytest.raises(InputError, match="direction empty"):
+        read(tmp_path, f"name;meter;direction\nada;{HUBER};consumption\nada;{HUBER};generation\n")
