@@ -2,6 +2,7 @@
 
 from gridpact.community.ledger_days import find_first_correctable_day
 from gridpact.community.readings.amounts import Comparison, DayTotals, compare_meters, sum_ledger
+from gridpact.community.readings.cancellations import describe_cancelled
 from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.community.readings.formats import (
     FORMATS,
@@ -39,6 +40,7 @@ __all__ = [
     "check_plants",
     "compare_meters",
     "days_with_readings",
+    "describe_cancelled",
     "describe_columns",
     "describe_held",
     "describe_preliminary",

@@ -26,6 +26,7 @@ def status(folder: Folder) -> None:
     from gridpact.community.views.readings import (
         check_plants,
         days_with_readings,
+        describe_cancelled,
         describe_held,
         find_marks,
         list_held,
@@ -44,9 +45,12 @@ def status(folder: Folder) -> None:
     if settled := [*days, *get_mode(office).list_unbilled_days()]:
         periods = counted(len(office.issued_periods()), "period")
         typer.echo(f"last settled day: {max(settled)}; documents of {periods}")
-    waiting = waiting_days(office, people, days_with_readings(office))
+    read = days_with_readings(office)
+    waiting = waiting_days(office, people, read)
     provisional = find_marks(office, people, days).describe_provisional()
     for warning in (*waiting, *provisional, *not_yet_active(members), *describe_erasures(office)):
+        typer.echo(f"! {warning}")
+    for warning in describe_cancelled(office, read[0], read[-1]) if read else ():
         typer.echo(f"! {warning}")
     for finding in check_plants(office, members):
         typer.echo(f"! {finding}")

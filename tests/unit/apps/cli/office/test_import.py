@@ -75,6 +75,12 @@ def test_a_dry_run_shows_amounts_and_confirms_no_format(folder, tmp_path):
     assert sorted(folder.glob("[!.]*")) == before
 
 
+def test_a_strict_dry_run_fails_on_a_warning(folder, tmp_path):
+    for sun, code in ((20, 2), (2, 0)):
+        path = day_file(tmp_path, DAY, sun=sun)
+        assert call("community", "import", folder, path, "--dry-run", "--strict").code == code
+
+
 def test_status_names_held_files_until_their_format_is_confirmed(folder):
     assert call("community", "inbox", folder).out == ""
     first, second = (day_file(folder / "inbox", DAY + timedelta(number)) for number in (0, 1))

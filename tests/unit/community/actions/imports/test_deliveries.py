@@ -27,6 +27,7 @@ from tests.support.operator_messages import (
     sdat_e66,
     write_clean_table,
 )
+from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.billing import ClosePeriod
@@ -304,6 +305,7 @@ def test_the_archive_of_a_lost_folder_brings_its_cancellations(tmp_path):
     list_held(lost, message, message.replace(b"BGM+7+1+9", b"BGM+7+1+1"))
     import_by_hand(folder, lost / ARCHIVE)
     assert list(describe_cancelled(Office.open(folder), *DAYS))
+    assert ADA in call("community", "status", folder).out
 
 
 def test_a_repeated_message_is_imported_for_a_member_who_was_added_since(tmp_path):
