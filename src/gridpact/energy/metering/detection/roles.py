@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 OUTGOING = frozenset({Role.EXPORT, Role.GENERATION, Role.SURPLUS})
 NAMES_SHOWN = 3
+_POINT = re.compile(r"\b[A-Z]{2}\d{11}\w{20}\b")
 _ANSWERS = {
     Role.IMPORT: Message("energy drawn from the grid"),
     Role.EXPORT: Message("energy fed into the grid"),
@@ -127,7 +128,9 @@ def _find_home(channels: Sequence[Channel], options: ReadOptions) -> dict[Channe
     used = in_use(channels)
     plants = [c for c in used if c.role is Role.GENERATION or (c.is_solar and c.is_assumed)]
     loads = [channel for channel in used if channel not in plants]
-    if len(loads) != 1 or not plants or sum(_is_member(c, options) for c in used) > 1:
+    # A metering point is a meter of its own, also if its holder has left or has not joined yet.
+    meters = sum(bool(_is_member(c, options) or _POINT.search(c.name)) for c in used)
+    if len(loads) != 1 or not plants or meters > 1:
         return {}
     (load,) = loads
     if load.owner.casefold() in by_owner(plants) or not (load.role is Role.LOAD or load.is_assumed):
@@ -360,7 +363,7 @@ def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions
     """
     groups = by_owner(channels)
     used = in_use(channels)
-    points = set(re.findall(r"\b[A-Z]{2}\d{11}\w{20}\b", " ".join(table.preamble)))
+    points = set(_POINT.findall(" ".join(table.preamble)))
     is_one_meter = "" in groups or (len(points) == 1 and not table.points)
     # A table of several members has either registers or interval values.
     is_one_meter |= len({channel.is_register for channel in used}) > 1
