@@ -40,6 +40,7 @@ TITLES = {
 _STAGES = {REGISTER: 0, REVOKE: 0, "ANTWORT_ECON": 1, "ZUSTIMMUNG_ECON": 2}
 _LAST_STAGE = 3
 """The order of the messages in a conversation. All other codes end it."""
+_REGISTERED, _ALREADY_REGISTERED = {"ANTWORT_ECON", "ZUSTIMMUNG_ECON", *LISTS}, 156
 _REASONS = {
     56: Message("unknown metering point"),
     82: Message("invalid dates"),
@@ -153,6 +154,9 @@ def find_states(events: Sequence[Event]) -> dict[tuple[str, str], Event]:
         before = states.get((event.member, event.point))
         # A list that lacks an ended point only confirms the end, and does not name its day.
         is_repeat = before and before.code in ENDINGS and before.last_day and event.is_missing
+        # The answer "already registered" to a second request leaves the first one in force.
+        if before and _ALREADY_REGISTERED in event.responses and event.code in REJECTIONS:
+            is_repeat = before.code in _REGISTERED and not before.is_missing
         if not is_repeat and _get_stage(event) == reached[event.point, event.conversation_id]:
             states[event.member, event.point] = event
     return states

@@ -96,6 +96,13 @@ def list_warnings(community):
     return [(finding.code, finding.values["point"]) for finding in findings]
 
 
+def test_a_superfluous_registration_does_not_hide_the_consent(community, server):
+    first, second = (community.apply(REGISTER).result for _ in range(2))
+    consent = write_notification("ZUSTIMMUNG_ECON", 175, 2, first, "<ConsentId>K1</ConsentId>")
+    receive(community, consent, write_notification("ABLEHNUNG_ECON", 156, 3, second))
+    assert (get_state(community).consent_id, list_warnings(community)) == ("K1", [])
+
+
 def test_a_point_is_registered_and_revoked_whatever_the_order_of_the_answers(community, server):
     sent = community.apply(REGISTER).result
     mail, values = read_sent(server)
