@@ -73,7 +73,7 @@ def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> No
         RemainingFile(member, path.relative_to(folder).as_posix(), hash_file(path))
         for member, path in (
             *((item.member, folder / item.path) for item in earlier),
-            *((person.id, path) for path in messages),
+            *((person.id, path) for path in messages if _may_concern(office, path, person, others)),
         )
         if path.exists()
     ]
@@ -133,6 +133,28 @@ def _redact_messages(
         elif any(point in key_of(path.name) for point in points):
             messages.append(path)
     return tables, messages
+
+
+def _may_concern(office: Office, path: Path, person: Person, others: set[str]) -> bool:
+    """Return False for messages that have the member's points only on another holder's days."""
+    from gridpact.energy.metering.messages.assembly import find_days
+    from gridpact.energy.metering.messages.files import read_message_file
+
+    try:
+        curves = read_message_file(path)
+    except InputError:
+        return True
+    spans = [
+        (holding, *find_days([curve], office.settings.zone))
+        for curve in curves
+        for holding in person.member.points
+        if key_of(holding.point) == key_of(curve.point)
+    ]
+    return not spans or any(
+        key_of(holding.point) not in others
+        or (holding.first_day <= last_day and first_day <= holding.last_day)
+        for holding, first_day, last_day in spans
+    )
 
 
 def _read_tables(
