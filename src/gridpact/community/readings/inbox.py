@@ -139,14 +139,18 @@ def list_held(folder: Path) -> list[HeldFile]:
 
 def describe_held(folder: Path, files: Sequence[HeldFile]) -> Iterator[str]:
     """Yield the lines that tell a terminal user why files are held and what to do."""
-    groups: dict[tuple[Reason, tuple[str, ...], Path | None], list[Path]] = {}
+    groups: dict[tuple[Reason, tuple[str, ...], Path | None], list[HeldFile]] = {}
     for held in files:
         path = folder / INBOX / held.name
         # Only messages are examined together, and they then have the same details.
         is_shared = held.reason not in _ADVICE and is_message_file(path)
-        key = held.reason, tuple(held.details), None if is_shared else path
-        groups.setdefault(key, []).append(path)
-    for (reason, details, single), paths in groups.items():
+        # A corrected allocation is balanced only with all metering points, so one command has all.
+        is_correction = is_shared and held.reason is Reason.INVOICED
+        key = held.reason, () if is_correction else tuple(held.details), None if is_shared else path
+        groups.setdefault(key, []).append(held)
+    for (reason, _, single), group in groups.items():
+        paths = [folder / INBOX / held.name for held in group]
+        details = list(dict.fromkeys(detail for held in group for detail in held.details))
         if paths[1:]:
             names = f"{paths[0]} and {len(paths) - 1} more"
             yield f"! {names} wait for you, because of at least one of them. {reason.describe()}"

@@ -11,7 +11,7 @@ import numpy as np
 
 from gridpact.community.member_types import key_of
 from gridpact.community.readings.directions import require_directions
-from gridpact.community.readings.operator_report import map_report
+from gridpact.community.readings.operator_report import describe_excess, map_report
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Energy, Message
@@ -43,7 +43,7 @@ class MeterFiles(NamedTuple):
     notes: list[str | Message]
     """Sentences on how the files were read."""
     warnings: list[Message]
-    """Sentences on energy that was skipped."""
+    """Sentences on energy that was skipped or is impossible."""
     absent: dict[str, Role]
     """The direction that no message has, by metering point with both directions."""
 
@@ -69,8 +69,9 @@ def read_member_readings(
     absent: dict[str, Role] = {}
     if is_message := any(file_format.delivery for file_format in data.formats):
         data, absent = require_directions(data, members)
-    if report := map_report(data, members, parse_zone(options.time_zone)):
-        return MeterFiles(report, data.formats, notes, [], absent)
+    zone = parse_zone(options.time_zone)
+    if report := map_report(data, members, zone):
+        return MeterFiles(report, data.formats, notes, list(describe_excess(data, zone)), absent)
     readings, warnings = _assign_series(data, members, finder)
     is_known = any(map(finder.find_holdings, data.series))
     # A member's message may complete no interval, because its other direction comes later.

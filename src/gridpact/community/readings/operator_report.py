@@ -13,7 +13,7 @@ import numpy as np
 from gridpact.community.member_types import key_of
 from gridpact.community.readings.series import ALLOCATED, FED_IN, SHARED, TAKEN, Readings, split
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Energy, Message
 from gridpact.energy.metering.profile import ALLOCATIONS, Role
 from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import local_text
@@ -85,6 +85,23 @@ def map_report(data: MeterData, members: Sequence[Member], zone: tzinfo) -> Read
     spellings = {key_of(held.point): held.point for member in members for held in member.holdings}
     points = [spellings.get(key_of(meter), meter) for meter in rows]
     return Readings(points, data.days, data.first_slots, data.starts_s, wh, flags, stated=True)
+
+
+def describe_excess(data: MeterData, zone: tzinfo) -> Iterator[Message]:
+    """Name the metering points that were allocated more energy than they consumed."""
+    imports = {series.meter: series for series in data.series if series.role is Role.IMPORT}
+    for series in data.series:
+        if series.role is Role.ALLOCATED and (drawn := imports.get(series.meter)):
+            known = np.maximum(series.flags, drawn.flags) < Flag.FILLED
+            excess_wh = (series.energy_wh - drawn.energy_wh) * known
+            if (is_excess := excess_wh > ROUNDING_WH).any():
+                yield Message(
+                    "The allocation of {point} exceeds its consumption by {energy}, first at "
+                    "{time}. Ask the grid operator for corrected values.",
+                    point=series.meter,
+                    energy=Energy(int(excess_wh[is_excess].sum())),
+                    time=local_text(int(data.starts_s[is_excess.argmax()]), zone),
+                )
 
 
 class Difference(NamedTuple):

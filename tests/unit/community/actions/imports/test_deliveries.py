@@ -40,6 +40,7 @@ from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.readings.cancellations import describe_cancelled
+from gridpact.community.readings.copies import erase_copies, list_remaining
 from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.community.readings.inbox import HELD, Reason, describe_held, describe_held_days
 from gridpact.community.readings.message_log import read_logged_cancellations, read_logged_files
@@ -362,6 +363,28 @@ def test_messages_are_never_taken_for_gross_values(tmp_path):
     assert report.warnings == []
 
 
+def test_an_allocation_above_the_consumption_waits_for_its_correction(tmp_path):
+    folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
+
+    def write(shared, created):
+        return consumption_record(ADA, values, created, shared=values | shared)
+
+    noon = list(values)[48]
+    assert list_held(folder, write({noon: values[noon] + 2}, CREATED)) == [Reason.DOUBT]
+    # Rounding explains one Wh.
+    assert list_held(folder, write({noon: values[noon] + 1}, CREATED + STEP)) == []
+
+
+def test_an_erasure_names_no_message_of_the_next_holder(tmp_path):
+    rows = f"Ada;{ADA};Verbrauch;29.11.2026;29.11.2026\nBen;{ADA};Verbrauch;30.11.2026;\n"
+    office = new_office(tmp_path, f"Name;Zählpunkt;Richtung;von;bis\n{rows}")
+    list_held(office.folder, *(mscons(ADA, invent_day(ADA, day), CREATED) for day in DAYS))
+    people = read_people(office.folder)
+    erase_copies(Office.open(office.folder), people[0], people)
+    [remaining] = list_remaining(office.folder)
+    assert str(DAYS[0]) in remaining.path
+
+
 def test_an_erasure_reaches_the_archive(tmp_path):
     office = new_office(tmp_path, TABLE)
     cancellation = mscons(BEN, {}, CREATED).replace(b"BGM+7+1+9", b"BGM+7+1+1")
@@ -396,9 +419,11 @@ def test_a_one_sided_correction_of_an_invoiced_day_is_reported(tmp_path, monkeyp
     shares = {ADA: 20, BEN: 0, SUN: 20}
     list_held(folder, *(write_allocation(p, day, wh) for p, wh in shares.items() for day in DAYS))
     close(Office.open(folder), "2026-11", unlock(folder / KEY), TODAY)
-    paths = [tmp_path / "ada.xml", tmp_path / "sun.xml"]
-    for path, point in zip(paths, (ADA, SUN), strict=True):
-        path.write_bytes(write_allocation(point, DAYS[0], 40, CREATED + STEP))
+    files = [(point, write_allocation(point, DAYS[0], 40, CREATED + STEP)) for point in (ADA, SUN)]
+    paths = [folder / "inbox" / name for name, _ in files]
+    lines = describe_held(folder, deliver(folder, files).held)
+    [command] = [line for line in lines if "community import" in line]
+    assert all(str(path) in command for path in paths)
     office = Office.open(folder)
     assert not import_of(office, paths, {}, estimates=False).imbalance
     plan = ImportReadings(paths[:1]).plan(office, TODAY)
