@@ -343,3 +343,14 @@ def test_a_sellers_vat_is_corrected_after_the_contract_has_ended(tmp_path):
     assert books.close(DECEMBER) == {("Ada", "invoice"): invoice.net_cents - invoice.total_cents}
     assert (books.new[0].seller.name, books.new[0].is_direct) == ("Sol", False)
     assert books.close(JANUARY) == {}
+
+
+def test_a_farmers_correction_adopts_the_buyers_status_on_which_its_rate_depends(tmp_path):
+    books = Books(seller_invoices.make_market(tmp_path).folder)
+    books.close(NOVEMBER)
+    table = seller_invoices.TABLE.replace("standard", "flat_rate_farmer")
+    join(books.office, table.replace("013000;;;", "013000;standard;ATU13585627;"))
+    books.apply(CorrectPeriod(NOVEMBER, books.list_facts()))
+    books.close(DECEMBER)
+    (correction,) = (item for item in books.new if item.seller.name == "Sol")
+    assert {line.vat.rate_permille for line in correction.lines} == {200, 130}

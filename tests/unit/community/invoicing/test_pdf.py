@@ -222,6 +222,8 @@ def test_preview_has_no_xml_and_needs_no_account() -> None:
         (replace(INVOICE, buyer=replace(MEMBER, country="at")), "two capital letters"),
         (replace(INVOICE, buyer=replace(MEMBER, town="Li\x00nz")), "buyer.town: 'Li\\x00nz'"),
         (replace(INVOICE, buyer=replace(MEMBER, name="\U0010fffd")), "install a font"),
+        (replace(INVOICE, buyer=replace(MEMBER, town="Li\ud800nz")), "cannot be printed"),
+        (replace(INVOICE, notes=("Thank you", "\x07")), "notes.2: "),
         (replace(INVOICE, mandate=MANDATE, buyer=replace(MEMBER, iban="")), "collects from"),
         (replace(SELF_BILLED, seller=replace(MEMBER, tax_number="")), "seller.tax_number"),
         (

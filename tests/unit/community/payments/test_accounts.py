@@ -34,6 +34,7 @@ from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import account_items, unconfirmed_refunds
 from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.accountant.bookings import list_bookings
 from gridpact.community.views.books.records import read_records
@@ -323,3 +324,22 @@ def test_a_small_amount_is_paid_with_the_next_document_even_if_that_is_replaced(
     close_month(office, 7)
     assert list_documents(office, ADA)[-1].due_cents == 192
     assert [plan(office, m, date(2026, 8, 5)) for m in (ADA, SUN)] == [([192], []), ([-320], [])]
+
+
+def test_a_payout_does_not_wait_for_a_debit_that_the_office_sends_late(tmp_path, monkeypatch):
+    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    table = TABLE.replace(f"{SUN_IBAN};;", f"{SUN_IBAN};M-2;11.01.2026")
+    close_month(office := configure(build_office(tmp_path, table), fee_per_month=0.6), 6)
+    cents, codes = plan(office, SUN, date(2026, 7, 20))
+    assert (sorted(cents), codes) == ([-160, 60], [])
+
+
+def test_cash_is_booked_from_one_cent_up_to_the_open_amount(close_june):
+    office = close_june()
+    number, key = list_documents(office, BEN)[0].number, unlock(office.folder / KEY)
+    for cents in (0, 97):
+        with pytest.raises(InputError):
+            record_cash_payment(office, number, cents, LATE, "", key)
+    for cents in (1, 95):
+        record_cash_payment(office, number, cents, LATE, "", key)
+    assert list_open(office, BEN) == [0]
