@@ -15,6 +15,7 @@ from tests.support.sepa_office import (
     build_office,
     close_month,
     configure,
+    edit_members,
 )
 
 from gridpact import Community
@@ -27,6 +28,7 @@ from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.opening_balances import SetOpeningBalances
 from gridpact.community.actions.payments import ConfirmRefunds, CreateBankFiles, WriteOff
 from gridpact.community.actions.reminders import Remind
+from gridpact.community.banking import BankRow, Payment
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.year_lock import save_locked_year
 from gridpact.community.invoicing.factur_x import write_xml
@@ -44,6 +46,8 @@ from gridpact.community.views.books.statements import (
     compute_producer_statements,
 )
 from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Money
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.signer.keyfile import unlock
 
 ADA, SUN, BEN = "m1", "m2", "m3"
@@ -61,8 +65,10 @@ def folder(tmp_path_factory):
 def close_june(folder, tmp_path, monkeypatch):
     monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
 
-    def close(**settings):
+    def close(*table_changes, **settings):
         office = Office.open(shutil.copytree(folder, tmp_path / "c"))
+        if table_changes:
+            edit_members(office, *table_changes)
         close_month(office := configure(office, language='"en"', **settings), 6)
         return office
 
@@ -102,6 +108,19 @@ def take_back_june(office):
 
 def write_off(office, document):
     return bookings.write_off(office, [document.number], unlock(office.folder / KEY), LATE)
+
+
+def pay_cash(office, number, cents, day=date(2026, 7, 5)):
+    return record_cash_payment(office, number, cents, day, "", unlock(office.folder / KEY))
+
+
+def euros(cents):
+    return Money(cents * NANO_PER_CENT, "EUR")
+
+
+def list_problems(problems):
+    """Return the location of each problem and the values in its message."""
+    return [(problem.where, problem.message_source.parameters) for problem in problems]
 
 
 def test_a_payment_with_an_old_reference_pays_the_next_invoice(close_june):
@@ -278,8 +297,8 @@ def test_a_member_whose_debt_was_written_off_gets_no_refund_for_it(close_june):
     assert plan(office, BEN, LATE) == ([], ["payout_held"])
 
 
-def set_opening(office, text):
-    Community(office.folder).apply(SetOpeningBalances(text, date(2026, 5, 31)))
+def set_opening(office, text, day=date(2026, 5, 31)):
+    Community(office.folder).apply(SetOpeningBalances(text, day))
     return Office.open(office.folder)
 
 
@@ -335,11 +354,28 @@ def test_a_payout_does_not_wait_for_a_debit_that_the_office_sends_late(tmp_path,
 
 
 def test_cash_is_booked_from_one_cent_up_to_the_open_amount(close_june):
-    office = close_june()
-    number, key = list_documents(office, BEN)[0].number, unlock(office.folder / KEY)
+    Run(office := close_june(), 7, 3)  # Only the other members' amounts are in these files.
+    invoice, key = list_documents(office, BEN)[0], unlock(office.folder / KEY)
     for cents in (0, 97):
-        with pytest.raises(InputError):
-            record_cash_payment(office, number, cents, LATE, "", key)
-    for cents in (1, 95):
-        record_cash_payment(office, number, cents, LATE, "", key)
+        with pytest.raises(InputError) as error:
+            record_cash_payment(office, invoice.number, cents, LATE, "", key)
+        assert list_problems(error.value.problems) == [("amount", {"amount": euros(96)})]
+    for cents in (1, 94, 1):
+        entry = record_cash_payment(office, invoice.number, cents, LATE, "Receipt 7", key)
+        row, parts = BankRow(LATE, cents, "Receipt 7"), ((invoice.reference, cents),)
+        assert (entry.payment, entry.is_cash) == (Payment(row, parts), True)
     assert list_open(office, BEN) == [0]
+
+
+def test_no_cash_is_booked_on_an_amount_at_the_bank_or_on_a_cancelled_invoice(close_june):
+    Run(office := close_june(), 7, 3)
+    pay(office, BEN, 96)
+    cancel(office, "2026-0003", key := unlock(office.folder / KEY), LATE)
+    for number, reason in (
+        ("2026-0001", {"day": date(2026, 7, 17)}),
+        ("2026-0003", {"period": "2026-06"}),
+    ):
+        with pytest.raises(InputError) as error:
+            record_cash_payment(office, number, 96, LATE, "", key)
+        assert list_problems(error.value.problems) == [(number, reason)]
+    assert [list_open(office, member) for member in (ADA, BEN)] == [[96], [-96]]

@@ -1,6 +1,6 @@
 """Changes of the creditor, new mandates, announced dates, and returns for unknown reasons."""
 
-from datetime import date
+from datetime import date, datetime, time
 
 import pytest
 from tests.support.sepa_office import (
@@ -24,7 +24,9 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.versions import read_version
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY
-from gridpact.community.payments.balances import entries_of
+from gridpact.community.payments.balances import batches_of, entries_of
+from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.debit_history import DebitHistory
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
@@ -172,6 +174,44 @@ def test_a_later_successful_debit_needs_no_answer(june):
     book_entries(june, "2026-07-20", first.entries()[:1], "999")
     run = Run(june, 8, 18)
     assert (run.entries(), run.codes) == ([], [""])  # The returned amount is not tried again.
+
+
+def test_a_debit_that_is_pending_returned_or_no_later_than_the_return_is_no_answer(june):
+    def list_questions():
+        files = files_for_bank(june, datetime.combine(date(2026, 8, 25), time()))
+        return [
+            (p.where, *(p.message_source.parameters[name] for name in ("entry", "day", "reason")))
+            for p in files.left_out
+            if p.code == "return_reason_unknown"
+        ]
+
+    first, second = collect_june(june).entries(), collect_july(june).entries()
+    book_entries(june, "2026-07-20", first[:1], "999")
+    book_entries(june, "2026-08-17", first[1:], "998")
+    adas, bens = (
+        ("Ada Moser", "E3", date(2026, 7, 20), "999"),
+        ("Ben Kern", "E4", date(2026, 8, 17), "998"),
+    )
+    assert list_questions() == [adas, bens]
+    book_entries(june, "2026-08-17", second)
+    assert list_questions() == [bens]
+    book_entries(june, "2026-08-20", second[:1], "AM04")
+    assert list_questions() == [adas, bens]
+
+
+def test_only_debits_with_an_unknown_reason_are_listed_for_an_answer(june):
+    def list_unclear():
+        unclear = DebitHistory(june, batches_of(june)).unclear
+        return {label: (entry.row.reason, answer) for label, (entry, answer) in unclear.items()}
+
+    run = Run(june, 7, 3)
+    (adas, bens), (suns,) = run.entries(), run.entries("payout")
+    book_entries(june, "2026-07-17", [adas, bens, suns])
+    book_entries(june, "2026-07-20", [adas, suns], "999")
+    book_entries(june, "2026-07-21", [bens], "AM04")
+    assert list_unclear() == {"E4": ("999", "")}
+    Community(june.folder).apply(EnterReturnReason("E4", "AC04"))
+    assert list_unclear() == {"E4": ("999", "AC04")}
 
 
 @pytest.mark.parametrize(
