@@ -84,6 +84,7 @@ def test_a_withdrawn_file_is_written_again_with_new_ids_and_what_is_open(june):
     assert f"withdrawn: {lost.name}: 2 payments, 1.92 EUR together\n" in output
     second = Run(june, 7, 5)
     assert (second.texts("InstdAmt"), second.texts("SeqTp")) == (["0.60", "0.96"], ["FRST"])
+    assert second.texts("EndToEndId") == [f"{name}-R2" for name in first.texts("EndToEndId")]
     assert not set(first.ids) & set(second.ids)
     book_entries(june, "2026-07-17", second.entries() + first.entries("payout"))
     assert not any(item.open_cents for item in account_items(june))

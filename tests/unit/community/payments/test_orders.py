@@ -1,7 +1,7 @@
 """What the office collects and pays: current accounts, mandate histories, returns and timing."""
 
 from dataclasses import replace
-from datetime import date
+from datetime import UTC, date, datetime
 from pathlib import Path
 
 import pytest
@@ -32,6 +32,9 @@ from gridpact.community.invoicing import Mandate
 from gridpact.community.membership.directory import read_people, write_people
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import account_items, batches_of
+from gridpact.community.payments.batches import files_for_bank
+from gridpact.core.text.translation import Money
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.signer.keyfile import unlock
 
 SWISS_PROFILE = Path(__file__).parents[4] / "examples/tax-profiles/switzerland.toml"
@@ -150,6 +153,7 @@ def test_the_reason_of_a_return_limits_the_retries(june, reason, retries):
     for month in range(8, 8 + retries):
         retry = Run(june, month, 1)
         assert retry.texts("InstdAmt") == ["0.96"]
+        assert retry.texts("EndToEndId") == [f"RF3120260001-R{month - 6}"]
         assert not set(ids) & set(retry.ids)
         ids += retry.ids
         book_entries(june, f"2026-{month:02}-07", retry.entries())
@@ -186,6 +190,15 @@ def test_erasing_a_member_removes_the_mandates_but_not_the_batches(june):
         assert list(select_mandate_versions(db)) == ["m3"]
     assert [batch.cents for batch in batches_of(june)] == [batch.cents for batch in before]
     assert not Run(june, 12, 1).problems
+    book_entries(june, "2026-11-30", july.entries(), "AM04")
+    files = files_for_bank(june, datetime(2026, 12, 1, tzinfo=UTC))
+    assert [item.iban for batch in files.batches for item in batch.items] == [BEN_IBAN]
+    (problem,) = files.left_out
+    assert problem.where.endswith(july.entries()[0][1])
+    assert (problem.code, problem.message_source.parameters) == (
+        "member_erased",
+        {"amount": Money(96 * NANO_PER_CENT, "EUR")},
+    )
 
 
 def test_no_debit_is_written_more_than_14_days_ahead(june):
@@ -213,6 +226,7 @@ def test_a_community_without_sepa_gets_a_list_to_pay_by_hand(tmp_path, profile, 
     assert not run.written
     assert not batches_of(office)
     assert "Make the following payments by hand" in run.problems
+    assert ("CHF" in run.problems.splitlines()[0]) == bool(profile)
     (line,) = [line for line in run.problems.splitlines() if line.startswith("Sun GmbH")]
     assert all(text in line for text in (amount, "1.60", SUN_IBAN))
 

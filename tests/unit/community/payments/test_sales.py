@@ -2,6 +2,7 @@
 
 import csv
 import json
+from dataclasses import replace
 from datetime import date
 
 import pytest
@@ -13,16 +14,25 @@ from tests.support.sepa_office import Run, book_entries, configure
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking
 
-from gridpact.community.actions.bookings import book, confirm_refunds, undo, write_off
+from gridpact.community.actions.bookings import (
+    book,
+    confirm_refunds,
+    list_questions,
+    undo,
+    write_off,
+)
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.banking import Payment
+from gridpact.community.database.bank import State
 from gridpact.community.database.journal import Account
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import account_items, dues, open_lines, paid_and_sent
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.direct import mark_paid, read_direct_items, unmark_paid
+from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.records import read_records
@@ -178,6 +188,25 @@ def test_a_returned_payout_is_owed_again_and_not_repeated(market):
     assert "Enter another IBAN" in run.problems
 
 
+def test_a_returned_payout_is_sent_again_once_new_money_comes_in(market):
+    office = configure(market, payout_after_collection="true")  # Ada's debit delays no seller.
+    pay_cash(office, BEN_TO_SOL, 96, day=4)
+    payout = Run(office, 12, 18).entries("payout")
+    book_day(office, 18, payout)
+    book_day(office, 20, payout, "AC06")
+    pay_cash(office, BEN_TO_SOL, 6, day=19)
+    assert pay_out(office, 21) == []
+    pay_cash(office, BEN_TO_SOL, 10, day=20)
+    assert pay_out(office, 21) == [112]
+
+
+def test_a_payout_is_recognised_by_the_sellers_new_account(market):
+    pay_cash(market, BEN_TO_SOL, 96)
+    join(market, TABLE.replace(SOL_IBAN, "NL91ABNA0417164300"))
+    book_day(market, 20, [(-96, "NOTPROVIDED", "NL91ABNA0417164300")])
+    check_books(market, Ada=288, Ben=96)
+
+
 def test_the_fee_is_the_organisers_only_income(market):
     office = configure(market, fee_per_month=1)
     close(office, "2026-12", key_of(office), LATER)
@@ -311,6 +340,13 @@ def test_a_direct_invoice_that_was_paid_to_the_organiser_is_explained(market, tm
     question = book(market, [path], key_of(market), LATER).unmatched[0]
     assert f"{BEN_TO_ROSA} is settled directly with Rosa" in str(question.note)
     assert not question.candidates
+    books = Reconciliation(market)
+    for text in (f"Rechnung {BEN_TO_ROSA}", " ".join(reference.lower())):
+        assert books.explain_direct(text).parameters == {"number": BEN_TO_ROSA, "seller": "Rosa"}
+    assert books.explain_direct(ADA_TO_SOL) is None
+    row = replace(question.entry.row, text=f"{reference} {BEN_TO_SOL}")
+    (both,) = list_questions(books, [books.add(State.UNMATCHED, Payment(row)).id])
+    assert [item.documents for item in both.candidates] == [(BEN_TO_SOL,)]
     assert "Forward or return" in call("community", "pay", market.folder, "--unmatched").out
     with clicking(market.folder, today=LATER) as client:
         assert "Forward or return" in client.get("/office/payments/unmatched").text

@@ -1,0 +1,68 @@
+"""A batch that a restored backup does not know is adopted only on the bank's full evidence."""
+
+from dataclasses import replace
+from datetime import date, datetime, time
+
+import pytest
+from tests.support.sepa_office import ADA_IBAN, Run, configure
+from tests.unit.community.payments.test_reconciliation import (
+    ADA_JUNE,
+    BEN_JUNE,
+    add,
+    key_of,
+    row,
+)
+
+from gridpact.community.database.bank import State
+from gridpact.community.office import Office
+from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.lost_batches import find_lost_batches
+from gridpact.community.payments.reconciliation import Reconciliation
+
+TODAY = date(2026, 7, 25)
+
+
+@pytest.fixture(scope="module")
+def planned(june_folder):
+    """June's payout and direct debits."""
+    return files_for_bank(Office.open(june_folder), datetime.combine(TODAY, time())).batches
+
+
+def test_a_batch_needs_its_id_with_the_total_or_with_every_item(june, planned):
+    def find(*rows):
+        return find_lost_batches(june, rows, TODAY)
+
+    payout, debits = (replace(batch, day=date(2026, 7, 17)) for batch in planned)
+    total = row(192, debits.id)
+    ada, ben = row(96, ADA_JUNE, 18, batch_id=debits.id), row(96, BEN_JUNE, batch_id=debits.id)
+    assert find(total) == find(ada, ben) == find(total, ada, ben) == [debits]
+    assert find(row(-170, payout.id, charge_cents=-10), total) == [payout, debits]
+    for rows in (
+        [replace(total, cents=191)],
+        [replace(total, reason="AM04")],
+        [ada],
+        [ada, replace(ben, cents=95)],
+        [ada, replace(ben, batch_id="")],
+        [ada, replace(ben, batch_id=f"DD-{'0' * 20}")],
+    ):
+        assert find(*rows) == []
+
+
+def test_only_an_undecided_entry_is_evidence_and_it_holds_back_no_member(june, planned):
+    payout, debits = planned
+    books = Reconciliation(june)
+    add(books, State.IGNORED, row(-160, payout.id))
+    add(books, State.UNMATCHED, row(192, debits.id))
+    add(books, State.UNMATCHED, row(5, iban=ADA_IBAN))
+    books.commit(key_of(june))
+    assert find_lost_batches(june, [], TODAY) == [replace(debits, day=date(2026, 7, 17))]
+
+
+def test_a_known_batch_is_not_lost(june, planned):
+    Run(june, 7, 3)
+    assert find_lost_batches(june, [row(192, planned[1].id)], TODAY) == []
+
+
+def test_a_wrong_creditor_identifier_does_not_stop_an_import(june, planned):
+    office = configure(june, creditor_id='""')
+    assert find_lost_batches(office, [row(192, planned[1].id)], TODAY) == []
