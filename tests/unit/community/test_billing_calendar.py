@@ -1,5 +1,6 @@
 """Billing periods whose length changes: every settled day is invoiced exactly once."""
 
+import tomllib
 from datetime import date, timedelta
 
 import pytest
@@ -126,3 +127,64 @@ def test_the_periods_cover_each_day_once():
         day = last_day + timedelta(1)
     assert names == ["2026-05", "2026-06", "2026-q3", "2026-q4", "2027"]
     assert not any(name in calendar for name in ("2026-07", "2026-q2", "2026", "2026-13", "0000"))
+
+
+def parse_days(lengths):
+    return {date.fromisoformat(f"{month}-01"): length for month, length in lengths.items()}
+
+
+@pytest.mark.parametrize(
+    ("billing", "closed", "period", "steps"),
+    [
+        ("year", {"2026": None}, "", {}),
+        ("quarter", {"2026-q2": None}, "", {}),
+        ("month", {"2026-05": None}, "", {}),
+        ("two-months", {"2026-05": None, "2026-07": date(2026, 8, 31)}, "", {}),
+        ("month", {"2026-05": date(2026, 6, 30), "2026-06": date(2026, 6, 30)}, "", {}),
+        ("month", {"2026": None}, "2026", {"2026-01": "year", "2027-01": "month"}),
+        ("year", {"2026-q2": None}, "2026-q2", {"2026-04": "quarter", "2027-01": "year"}),
+        ("two-months", {"2026-06": None}, "2026-06", {"2026-06": "month", "2026-07": "two-months"}),
+        ("quarter", {"2026-04": None}, "2026-04", {"2026-04": "month", "2026-07": "quarter"}),
+        (
+            "month",
+            {"2026-05": date(2026, 6, 30)},
+            "2026-05",
+            {"2026-05": "two-months", "2026-07": "month"},
+        ),
+        (
+            "quarter",
+            {"2026-q4": None, "2026-02": None, "2026-01": None},
+            "2026-01",
+            {"2026-01": "month", "2026-04": "quarter"},
+        ),
+        (
+            "month",
+            {"2025": None, "2026-01": date(2026, 2, 28), "2026-q4": None},
+            "2025",
+            {"2025-01": "year", "2026-01": "two-months", "2026-07": "quarter", "2027-01": "month"},
+        ),
+    ],
+)
+def test_the_proposed_lengths_fit_all_closed_periods(billing, closed, period, steps):
+    errors = [error.parameters for error in BillingCalendar(billing).check_closed(closed)]
+    if not steps:
+        assert errors == []
+        return
+    (error,), expected = errors, parse_days(steps)
+    proposed = {
+        date.fromisoformat(day): length
+        for day, length in tomllib.loads(error["setting"])["billing"].items()
+    }
+    assert (error["period"], proposed) == (period, expected)
+    assert error["length"] == f'"{expected[min(expected)]}"'
+    calendar = BillingCalendar(proposed)
+    assert [*calendar.check_changes(), *calendar.check_closed(closed)] == []
+
+
+def test_the_first_length_also_holds_before_its_day():
+    calendar = BillingCalendar(parse_days({"2027-01": "year", "2026-07": "two-months"}))
+    assert calendar.days_of("2026-01") == (date(2026, 1, 1), date(2026, 2, 28))
+    for name, example in (("2026-q2", "2026-03"), ("May", "2026-11")):
+        with pytest.raises(InputError) as error:
+            calendar.days_of(name)
+        assert error.value.problems[0].message_source.parameters["example"] == example

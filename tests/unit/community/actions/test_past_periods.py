@@ -6,22 +6,35 @@ from shutil import copytree
 
 import pytest
 from tests.support import seller_invoices, trading_invoices
-from tests.support.community_folder import ADA, BEN, SUN, day_file, join, new_office, take
+from tests.support.community_folder import (
+    ADA,
+    BEN,
+    SUN,
+    day_file,
+    join,
+    new_office,
+    statement,
+    take,
+)
 from tests.support.tariff_settings import edit_settings
 
 from gridpact import Community
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.bookings import book
 from gridpact.community.actions.entries import AddCashEntry
 from gridpact.community.actions.issuance import close as closing
 from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod, LockYear
 from gridpact.community.database.connection import write_database
-from gridpact.community.office import Office
+from gridpact.community.database.year_lock import read_locked_year
+from gridpact.community.office import KEY, Office
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.entries import Category
 from gridpact.community.views.corrections import list_differences, list_waiting_rows
 from gridpact.community.views.erasure import list_obstacles
 from gridpact.core.errors import InputError
+from gridpact.core.units import NANO_PER_CENT
+from gridpact.node.signer.keyfile import unlock
 
 NOVEMBER, DECEMBER, JANUARY = "2026-11", "2026-12", "2027-01"
 DAYS = date(2026, 11, 29), date(2026, 11, 30)
@@ -100,13 +113,28 @@ def raise_code(function, *arguments):
     return {problem.code for problem in error.value.problems}
 
 
+def list_announced_cents(plan):
+    """Return the amount that a correction's notes give for each member; + if the member owes it."""
+    return {
+        item.values["name"]: (1 if " owes " in str(item) else -1)
+        * round(item.values["amount"]["amount_nano"] / NANO_PER_CENT)
+        for item in plan.findings
+    }
+
+
 @pytest.mark.parametrize("is_upgraded", [False, True])
 def test_an_edit_leaves_invoiced_days_alone(books, is_upgraded):
     if is_upgraded:
         forget_facts(books)
     edit_settings(books.office, shared=20, fee_per_month=9, vat='"standard"')
     join(books.office, write_table(status="standard"))
-    assert books.list_facts() == ["prices", "fees", "vat", "vat:m2"]
+    differences = list_differences(books.office, NOVEMBER)
+    assert [(item.fact, item.billed, item.present) for item in differences] == [
+        ("prices", "12/10", "20/10"),
+        ("fees", "fee_per_month 5", "fee_per_month 9"),
+        ("vat", "0 %", "20 %"),
+        ("vat:m2", "0 %", "20 %"),
+    ]
     assert books.close(DECEMBER) == {}
     take(books.office, day_file(books.folder.parent, DAYS[0], sun=0.5))
     assert books.close(DECEMBER) == {("Ada", "invoice"): -48, ("Sun", "self_billed"): -40}
@@ -136,6 +164,9 @@ def test_a_correction_bills_the_difference_and_can_be_taken_back(
     edit_settings(books.office, **setting)
     plan = books.plan(action := CorrectPeriod(NOVEMBER, [fact]))
     assert [finding.code for finding in plan.findings] == ["correction"] * len(totals)
+    if fact != "prices":
+        assert list_announced_cents(plan) == {name: cents for (name, _), cents in totals.items()}
+    assert plan.needs_key == (fact == "prices")
     books.apply(action, plan)
     assert (books.list_facts(), books.close(DECEMBER)) == ([], totals)
     edit_settings(books.office, **first)
@@ -152,15 +183,22 @@ def test_a_fact_that_does_not_differ_is_rejected(books):
 
 def test_a_producers_vat_is_corrected_on_a_credit_note(books):
     join(books.office, write_table(status="standard"))
-    books.apply(CorrectPeriod(NOVEMBER, ["vat:m2"]))
+    books.apply(AddManualRow("Ada", 100, "Not part of the correction"))
+    assert list_announced_cents(books.apply(CorrectPeriod(NOVEMBER, ["vat:m2"]))) == {"Sun": -32}
+    books.apply(WithdrawManualRow(1))
     assert books.close(DECEMBER) == {("Sun", "self_billed"): 32}
-    assert [line.vat.category for line in books.new[0].lines] == ["E", "S"]
+    assert [
+        (line.vat.category, line.net_cents, line.is_supply, line.adjustment.period, line.last_day)
+        for line in books.new[0].lines
+    ] == [("E", -160, True, NOVEMBER, DAYS[1]), ("S", 160, True, NOVEMBER, DAYS[1])]
 
 
 def test_a_status_that_changes_within_a_row_needs_a_replacement(books):
     edit_settings(books.office, vat='{2026-01-01 = "small_business", 2026-11-30 = "standard"}')
     receipt = books.apply(CorrectPeriod(NOVEMBER, ["vat"]))
     assert [finding.code for finding in receipt.findings] == ["replacement_needed"]
+    assert receipt.findings[0].values == {"numbers": "2027-0001, 2027-0002"}
+    assert list_waiting_rows(books.office) == []
     books.apply(CancelDocument("2027-0001"))
     assert books.close(NOVEMBER) == {("Ada", "invoice"): 692 + 19}
 
@@ -184,6 +222,51 @@ def test_an_upgrade_accepts_fees_that_did_not_follow_a_handover(books):
     assert "fees_accepted" in books.codes
     books.apply(CorrectPeriod(NOVEMBER, ["fees"]))
     assert books.close(JANUARY) == {("Ada", "invoice"): -500, ("Ben", "invoice"): 500}
+
+
+def test_a_replacement_repeats_the_fees_that_an_upgrade_has_accepted(books):
+    join(books.office, HANDOVER)
+    forget_facts(books)
+    books.close(DECEMBER)
+    number = "2027-0001"
+    for _ in range(2):  # The second replacement must not add up both cancelled invoices.
+        books.apply(CancelDocument(number))
+        books.close(NOVEMBER)
+        (invoice,) = books.new
+        assert [line.net_cents for line in invoice.lines if line.is_fee] == [500]
+        number = invoice.number
+
+
+def test_only_fees_that_a_period_has_billed_or_would_bill_monthly_differ(books):
+    fees = [
+        ("levy", "once", "11-30"),
+        ("meter", "meter-month", "11-30"),
+        ("later", "member-month", "12-01"),
+    ]
+    tables = (
+        f'[fees.{key}]\ntext = "{key}"\nper = "{per}"\namount = {{2026-{day} = 3}}\n'
+        for key, per, day in fees
+    )
+    edit_settings(books.office, "".join(tables), fee_per_month=0)
+    (difference,) = list_differences(books.office, NOVEMBER)
+    assert difference.present == "meter (meter-month) 2026-11-01: 0; 2026-11-30: 3"
+    plan = books.plan(CorrectPeriod(NOVEMBER, ["fees"]))
+    assert list_announced_cents(plan) == {"Ada": 10 - 500, "Sun": 10 - 500}
+
+
+def test_a_one_off_fee_is_corrected_to_its_new_amount(books):
+    table = '[fees.levy]\ntext = "Levy"\nper = "once"\namount = {2026-11-30 = 10}'
+    edit_settings(books.office, table)
+    assert books.close(DECEMBER) == {("Ada", "invoice"): 1000, ("Sun", "invoice"): 1000}
+    edit_settings(books.office, amount="{2026-11-30 = 7.5}")
+    assert books.list_facts() == []
+    (difference,) = list_differences(books.office, DECEMBER)
+    assert (difference.billed, difference.present) == (
+        "levy 10, fee_per_month 5",
+        "levy 7.5, fee_per_month 5",
+    )
+    books.apply(CorrectPeriod(DECEMBER, ["fees"]))
+    assert books.close(JANUARY) == {("Ada", "invoice"): -250, ("Sun", "invoice"): -250}
 
 
 def test_fees_are_final_with_the_energy(books):
@@ -246,6 +329,33 @@ def test_an_invalid_manual_row_is_rejected(books, row):
     books.apply(AddManualRow("Ada", 100, "First"))
     raise_code(books.apply, row)
     assert len(list_waiting_rows(books.office)) == 1
+
+
+def test_a_manual_row_may_reach_the_limits_of_its_amount_and_its_text(books):
+    for cents, text in ((1, "x"), (-(10**8), "x" * 100)):
+        row = books.plan(AddManualRow("Ada", cents, f" {text}\n")).preview
+        assert row == (0, "m1", "invoice", text, cents, "", True)
+    with pytest.raises(InputError) as error:
+        books.plan(AddManualRow("Ada", 10**8 + 1, "x" * 101, DECEMBER))
+    assert [problem.where for problem in error.value.problems] == ["amount", "text", "period"]
+
+
+def test_a_lock_covers_earlier_years_and_asks_about_their_unmatched_entries(books):
+    path = statement(books.folder.parent, ("Unknown", "1,23"))
+    book(books.office, [path], unlock(books.folder / KEY), date(2027, 2, 3))
+    raise_code(books.plan, LockYear(2026, is_locked=False))
+    assert not books.plan(LockYear(2025)).findings
+    (finding,) = books.apply(LockYear(2026)).findings
+    assert (finding.code, finding.level, finding.values) == (
+        "unmatched_entries",
+        "confirm",
+        {"count": 1},
+    )
+    for year in (2025, 2026):
+        raise_code(books.plan, LockYear(year))
+    assert not books.plan(LockYear(2026, is_locked=False)).findings
+    books.apply(LockYear(2025, is_locked=False))
+    assert read_locked_year(books.folder) == 2024
 
 
 def test_a_locked_year_takes_no_entries(books):

@@ -8,6 +8,7 @@ from datetime import UTC, date, datetime
 import pytest
 import qrcode
 from pypdf import PdfReader
+from stdnum import iban
 from tests.support.community_folder import ADA, BEN, SUN, TODAY, day_file, join, take
 from tests.support.contract_market import POINTS, import_days, sign_contract
 from tests.support.document_cases import INVOICE
@@ -21,7 +22,7 @@ from gridpact.community.actions.bookings import book, list_unmatched
 from gridpact.community.actions.issuance.close import drafts
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.invoicing.pdf import page_of
-from gridpact.community.invoicing.qr_bill import split_street
+from gridpact.community.invoicing.qr_bill import is_qr_iban, make_qr_bill, split_street
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.statement_balances import list_discrepancies
@@ -270,3 +271,31 @@ def test_the_pages_mention_neither_euros_nor_sepa(tmp_path):
         assert page.status_code == 200
         assert not any(word in words_of(page) for word in ("SEPA", "€", "EUR", "irect debit"))
     assert SELLER_IBAN in words_of(pages[-1])
+
+
+@pytest.mark.parametrize(
+    ("country", "bank", "expected"),
+    [("CH", 29_999, False), ("CH", 30_000, True), ("LI", 31_999, True), ("CH", 32_000, False)],
+)
+def test_a_qr_iban_has_a_bank_number_of_the_reserved_range(country, bank, expected):
+    account = f"{bank}123000889012"
+    digits = iban.calc_check_digits(f"{country}00{account}")
+    assert is_qr_iban(f"{country}{digits}{account}") == expected
+
+
+@pytest.mark.parametrize(
+    "change", [{"iban": INVOICE.seller.iban}, {"town": " "}, {"country": "XX"}]
+)
+def test_a_payee_without_a_swiss_account_or_an_address_gets_no_qr_bill(change):
+    assert make_qr_bill(replace(SWISS, seller=replace(PAYEE, **change)), "") is None
+
+
+def test_the_code_alone_asks_for_the_same_payment_as_the_whole_bill(payloads):
+    document = replace(SWISS, reference="RF18539007547034", qr_iban=QR_IBAN, paid_cents=722)
+    bill = make_qr_bill(document, "Invoice")
+    whole, code = bill.draw(), bill.draw_code()
+    assert ('width="210mm"' in whole, 'width="210mm"' in code) == (True, False)
+    assert code.count("<path") == whole.count("<path") > 0
+    # The reference is not one of a document number, so it has no QR reference.
+    fields = [(item[3], item[18], item[28]) for item in payloads]
+    assert fields == [(IBAN, "20.00", document.reference)] * 2

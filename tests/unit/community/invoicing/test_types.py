@@ -1,11 +1,15 @@
 """Amounts of a document add up, whatever their signs."""
 
+from dataclasses import replace
 from datetime import date
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from gridpact.community.invoicing import Document, Line, Party, Vat, round_to_cents
+from gridpact.community.invoicing.types import Adjustment, SetOff
+from gridpact.community.invoicing.write_offs import split_write_off
 
 CENT = 10_000_000
 STANDARD, REDUCED = Vat("S", 200), Vat("S", 100)
@@ -49,3 +53,106 @@ def test_vat_is_rounded_once_for_each_rate() -> None:
 
 def test_seller_owes_what_a_cancellation_takes_back() -> None:
     assert document(line(10, STANDARD), cancels="7").owed_cents == -12
+
+
+@pytest.mark.parametrize(
+    ("amounts", "cents"),
+    [
+        ([CENT // 2 - 1], [0]),
+        ([CENT // 2], [1]),
+        ([-CENT // 2], [0]),
+        ([CENT + 3_000_000, 4_000_000, 4_000_000], [1, 1, 0]),
+    ],
+)
+def test_half_a_cent_rounds_up_and_goes_to_the_largest_remainder(amounts, cents) -> None:
+    assert round_to_cents(amounts) == cents
+
+
+@pytest.mark.parametrize(("net", "vat"), [(499, 0), (500, 1), (-500, 0), (-501, -1)])
+def test_half_a_cent_of_vat_rounds_up(net, vat) -> None:
+    assert document(line(net, Vat("S", 1))).total_cents == net + vat
+
+
+@pytest.mark.parametrize(
+    ("changes", "row_type", "flags", "energy_wh"),
+    [
+        ({}, "energy", "energy on_ledger supply", 1000),
+        ({"item": "energy", "unit": "piece"}, "energy", "energy on_ledger supply", 0),
+        ({"item": "certificates"}, "certificates", "on_ledger supply", 0),
+        ({"item": "grid-energy"}, "grid-energy", "on_ledger supply", 0),
+        ({"item": "network-fee"}, "network-fee", "on_ledger", 0),
+        ({"unit": "month"}, "recurring-fee", "fee", 0),
+        ({"one_off_fee": "levy"}, "one-off-fee", "fee", 0),
+        (
+            {"unit": "month", "adjustment": Adjustment("fee", "supply", "")},
+            "recurring-fee",
+            "fee",
+            0,
+        ),
+        ({"adjustment": Adjustment("manual", "1", "")}, "manual", "", 0),
+        ({"adjustment": Adjustment("vat", "supply", "2026")}, "vat-correction", "supply", 0),
+        ({"adjustment": Adjustment("vat", "other", "2026")}, "vat-correction", "", 0),
+    ],
+)
+def test_a_line_is_classified_by_what_it_bills(changes, row_type, flags, energy_wh) -> None:
+    row = replace(line(10, STANDARD), **changes)
+    names = [
+        name for name in ("energy", "fee", "on_ledger", "supply") if getattr(row, f"is_{name}")
+    ]
+    assert (row.type, names, row.energy_wh) == (row_type, flags.split(), energy_wh)
+    assert document(row).energy_cents == (12 if row_type == "energy" else 0)
+
+
+def test_the_amount_due_is_the_total_less_all_that_is_settled() -> None:
+    invoice = replace(document(line(1000, STANDARD)), set_off=SetOff("2", 1), account_cents=20)
+    assert replace(invoice, paid_cents=300, sent_cents=4000).due_cents == 1200 - 4321
+    note, replacement = replace(invoice, kind="self_billed"), replace(invoice, replaces="0")
+    assert [item.netted_cents for item in (invoice, note, replacement)] == [1, -1, 0]
+
+
+ORGANISER = Party(id="9", name="Organiser")
+
+
+@pytest.mark.parametrize(
+    ("changes", "names"),
+    [
+        ({}, "Seller Seller Seller Buyer"),
+        ({"kind": "self_billed"}, "Buyer Buyer Buyer Seller"),
+        ({"organiser": ORGANISER}, "Organiser Seller Seller Buyer"),
+        ({"organiser": ORGANISER, "account_holder": "Holder"}, "Organiser Seller Holder Buyer"),
+        ({"organiser": ORGANISER, "through_organiser": True}, "Organiser Seller Organiser Buyer"),
+    ],
+)
+def test_the_writer_the_issuer_the_payee_and_the_addressee(changes, names) -> None:
+    parties = {"seller": Party(id="0", name="Seller"), "buyer": Party(id="1", name="Buyer")}
+    bill = replace(document(), **parties, **changes)
+    roles = bill.community, bill.issuer, bill.payee, bill.member
+    assert [party.name for party in roles] == names.split()
+
+
+MIXED = document(line(1000, STANDARD), line(700, Vat("E")), line(1000, REDUCED))
+"""Gross amounts of 12, 7 and 11 euros."""
+
+
+@pytest.mark.parametrize(
+    ("bill", "cents", "parts"),
+    [
+        (MIXED, 1500, [(200, 500, 100), (100, 500, 50)]),
+        (MIXED, 3001, [(200, 1000, 200), (100, 1000, 100)]),
+        (MIXED, 10, [(200, 3, 1), (100, 4, 0)]),
+        (MIXED, 1, []),  # The cent falls on the exempt line.
+        (MIXED, -1500, []),
+        (replace(MIXED, kind="self_billed"), -1500, [(200, 500, 100), (100, 500, 50)]),
+        (replace(MIXED, kind="self_billed"), 1500, []),
+        (replace(MIXED, organiser=ORGANISER), 1500, []),
+        (document(line(0, STANDARD)), 5, []),
+        (document(line(1, STANDARD)), 1, [(200, 1, 0)]),
+        (document(line(100, STANDARD)), 3, [(200, 2, 1)]),
+        (document(line(-100, STANDARD)), -3, [(200, -2, -1)]),
+        (document(line(-100, STANDARD)), -500, [(200, -100, -20)]),
+        (document(line(10**5, STANDARD)), 60_000, [(200, 50_000, 10_000)]),
+    ],
+)
+def test_a_write_off_takes_back_vat_in_proportion_to_the_gross_amounts(bill, cents, parts) -> None:
+    totals = split_write_off(bill, cents)
+    assert [(item.vat.rate_permille, item.net_cents, item.vat_cents) for item in totals] == parts

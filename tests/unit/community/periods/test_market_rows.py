@@ -26,9 +26,9 @@ def line(day, energy_wh, amount_nano, correction=0, kind=LineKind.PURCHASE, part
     return BillLine(midnight_s(day), kind, correction, reference, energy_wh, 0, amount_nano)
 
 
-def sum_rows(*lines, get_vat=lambda _: STANDARD):
+def sum_rows(*lines, get_vat=lambda _: STANDARD, purpose="invoice"):
     calendar, translator = BillingCalendar("month"), Translator("en", "AT")
-    return sum_market_rows(lines, "invoice", "2026-11", calendar, translator, get_vat)
+    return sum_market_rows(lines, purpose, "2026-11", calendar, translator, get_vat)
 
 
 def test_quantity_times_price_is_the_amount_and_within_a_cent_of_the_ledger():
@@ -57,6 +57,50 @@ def test_a_correction_names_its_period_and_omits_versions_that_were_never_invoic
         ("Correction of October 2026: Energy bought (old amount)", -7000, 128_571),
         ("Correction of October 2026: Energy bought (new amount)", 7000, 135_714),
     ]
+    day = date(2026, 10, 30)
+    assert [(row.first_day, row.last_day, row.vat, row.item) for row in rows] == [
+        (None, None, STANDARD, "energy"),
+        *[(day, day, STANDARD, "energy")] * 2,
+    ]
+
+
+@pytest.mark.parametrize(("energy_wh", "price_micro"), [(2, 100_001), (3, 100_000)])
+def test_a_corrected_sale_is_reversed_at_the_price_at_which_it_was_credited(energy_wh, price_micro):
+    amount_nano = 100_000 * energy_wh + 1
+    rows = sum_rows(
+        line("2026-10-30", energy_wh, amount_nano, 0, LineKind.SALE),
+        line("2026-10-31", energy_wh, -amount_nano, -1, LineKind.SALE),
+        purpose="self_billed",
+    )
+    assert [row[1:3] for row in rows] == [(-energy_wh, price_micro), (energy_wh, price_micro)]
+
+
+@pytest.mark.parametrize(
+    ("amount_nano", "expected"),
+    [
+        (4_999_999, []),
+        (5_000_000, [(-1000, 10_000)]),
+        (-5_000_000, [(1000, 10_000)]),
+        (-123_450_000_000, [(1000, 123_450_000)]),
+    ],
+)
+def test_fees_and_penalties_are_lump_sums_in_whole_cents(amount_nano, expected):
+    for kind, purpose, item in (
+        (LineKind.HANDLING_FEE, "invoice", "handling-fee"),
+        (LineKind.DAMAGES, "penalties", "penalty"),
+    ):
+        rows = sum_rows(line("2026-11-02", 5000, amount_nano, kind=kind), purpose=purpose)
+        assert [row[1:3] for row in rows] == expected
+        assert all((row.unit, row.vat, row.item) == ("piece", STANDARD, item) for row in rows)
+
+
+def test_energy_shared_after_metering_has_its_own_mean_price():
+    rows = sum_rows(
+        line("2026-11-02", 1000, -80_000_000, part="shared.midday"),
+        line("2026-11-02", 1000, -120_000_000, part="shared"),
+        line("2026-11-03", 3000, -600_000_000),
+    )
+    assert [row[1:3] for row in rows] == [(3000, 200_000), (2000, 100_000)]
 
 
 def test_a_change_of_the_vat_rate_splits_the_rows():

@@ -1,15 +1,19 @@
 """The tax profile's rates, notes and findings when a period is closed."""
 
+from dataclasses import replace
 from datetime import date
 
 import pytest
 from tests.support.community_folder import ADA, SUN, TODAY, day_file, join, new_office, take
 from tests.support.contract_market import TABLE, import_days, new_market, sign_contract
+from tests.support.document_cases import SELF_BILLED, lines
 from tests.support.tariff_settings import edit_settings
 
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.contracts.supplier_duties import list_community_duties
+from gridpact.community.invoicing.vat import vat_of
 from gridpact.community.membership.directory import read_people
+from gridpact.community.periods.tax_checks import check_taxes
 
 DAY = date(2026, 11, 30)
 
@@ -57,6 +61,17 @@ def test_only_a_german_reseller_gets_reverse_charge_without_a_question(
     assert [item.values["name"] for item in findings] == ["Sun GmbH"] * is_doubted
 
 
+def test_a_doubtful_status_is_a_question_unless_it_only_corrects_earlier_days(office):
+    settings, row = edit_settings(office, country='"DE"').settings, ("Strom", 1000, "kWh", 10**5)
+    for last_day, count in ((None, 1), (date(2026, 11, 1), 1), (date(2026, 10, 31), 0)):
+        rows = lines((*row, vat_of("DE", "reverse_charge")), last_day=last_day)
+        findings = check_taxes([replace(SELF_BILLED, lines=rows)] * 2, settings)
+        doubts = [item for item in findings if item.code == "vat_status_doubtful"]
+        assert [(item.level, item.values["status"]) for item in doubts] == [
+            ("confirm", "reverse_charge")
+        ] * count
+
+
 def test_a_missing_german_address_is_a_question_and_no_stop(tmp_path):
     office = found(tmp_path, make_table("Kleinunternehmer", address=";"), country='"DE"')
     _, (finding,) = plan_close(office, "tax_details_missing")
@@ -71,6 +86,9 @@ def test_austrian_invoices_above_400_euros_ask_once_for_the_vat_id(tmp_path, fee
     office = found(tmp_path, make_table(), fee_per_month=fee, **settings)
     _, findings = plan_close(office, "tax_details_missing")
     assert [finding.values["name"] for finding in findings] == names
+    for finding in findings:
+        assert finding.values["amount"] == {"amount_nano": 400 * 10**9, "currency": "EUR"}
+        assert finding.values["law"] == "§ 11 UStG"
 
 
 def test_a_farmers_credit_note_has_the_words_that_replace_the_vat_id(tmp_path):

@@ -53,6 +53,12 @@ def test_one_cell_cannot_be_both_date_and_amount():
         ("Hello|Datum;Soll;Haben", 2, {"date": [0], "debit": [1], "credit": [2], "unused": []}),
         ("Hello|Datum;Netto", 2, {"date": [0], "net": [1], "amount": [1], "unused": []}),
         ("Datum;Brutto;Netto;Soll", 1, {"date": [0], "amount": [1]}),
+        (
+            "Datum;Soll;Gutschrift;Haben;Belastung",
+            1,
+            {"date": [0], "debit": [1, 4], "credit": [3, 2], "unused": []},
+        ),
+        ("Datum;Brutto;Haben;Gutschrift", 1, {"date": [0], "amount": [1]}),
         ("Datum;Brutto;Haben", 1, {"date": [0], "amount": [1]}),
         (
             "Datum;Brutto;Netto;Fee",
