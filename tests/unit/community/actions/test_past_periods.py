@@ -289,6 +289,23 @@ def test_a_replacement_adopts_only_edits_after_the_cancellation(books, setting, 
     assert books.codes == ["setting_differs" if edits_first else "setting_adopted"]
 
 
+def test_a_payout_counts_towards_the_replacement_of_its_credit_note(books):
+    key, today = unlock(books.folder / KEY), date(2027, 2, 3)
+    path = statement(books.folder.parent, ("2027-0003", "-1,60"))
+    path.write_text(path.read_text("utf-8").replace("10.12.2026", "03.02.2027"), "utf-8")
+    book(books.office, [path], key, today)
+    books.apply(CancelDocument("2027-0003"))
+    edit_settings(books.office, delivered=11)
+    books.apply(CorrectPeriod(NOVEMBER, ["prices"]))
+    assert books.close(NOVEMBER) == {("Sun", "self_billed"): 176}
+    (note,) = books.new
+    assert (note.replaces, note.paid_cents, note.due_cents) == ("2027-0003", 160, 16)
+    books.apply(CancelDocument(note.reference))
+    cancellation = issued_documents(books.office)[-1].document
+    assert (cancellation.cancels, cancellation.replaces) == (note.number, "")
+    assert (cancellation.due_cents, cancellation.due, cancellation.notes) == (-176, today, ())
+
+
 def test_a_replacement_does_not_adopt_another_members_status(books):
     books.apply(CancelDocument("2027-0001"))
     join(books.office, write_table(status="standard"))
@@ -424,7 +441,18 @@ def test_rows_name_their_days_and_their_meter(tmp_path):
         line.price_micro: (line.what[-33:], line.first_day.day, line.last_day.day)
         for line in books.new[0].lines
     }
+    assert not any(SUN in line.what for line in books.new[1].lines)
     assert rows == {120_000: (ADA, 29, 29), 140_000: (ADA, 30, 30), 90_000: (BEN, 1, 30)}
+
+
+def test_a_credit_note_names_the_plants_of_each_price_on_their_last_day(tmp_path):
+    rows = (f"Ada;{ADA};Verbrauch;", f"Sun;{BEN};Erzeugung;9", f"Sun;{SUN};Erzeugung;")
+    table = "".join(f"{row};30.11.2026;30.11.2026\n" for row in rows)
+    office = new_office(tmp_path, f"Name;Zählpunkt;Richtung;Preis ct/kWh;von;bis\n{table}")
+    take(office, day_file(tmp_path, DAYS[1], ben=True))
+    (books := Books(office.folder)).close(NOVEMBER)
+    points = {line.price_micro: line.what.rpartition(", ")[2] for line in books.new[1].lines}
+    assert points == {90_000: BEN, 100_000: SUN}
 
 
 def test_a_trading_community_corrects_its_vat(tmp_path):

@@ -9,16 +9,20 @@ from itertools import product
 import msgspec
 import pytest
 from tests.support.community_folder import ADA, FIRST, TODAY, day_file, join, take
+from tests.support.document_cases import COMMUNITY, MANDATE, MEMBER
 from tests.support.document_rules import broken_rules
 
 from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.types import Day, Vat
+from gridpact.community.member_types import Holding, Member
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
+from gridpact.community.periods.billing import ComparedEnergy, Row, Writer
 from gridpact.community.periods.documents import make_writer, read_days
 from gridpact.community.periods.shared_rows import sum_shared_rows
+from gridpact.community.tariffs.prices import Comparison
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Translator
@@ -172,3 +176,77 @@ def test_each_day_is_divided_between_the_community_and_the_grid(office):
 
 def test_documents_use_the_notation_of_the_communitys_country(office):
     assert make_writer(office, "2026-11", TODAY).translator == Translator("de", "AT", "EUR")
+
+
+LAST = date(2026, 11, 30)
+WRITER = Writer(
+    community=COMMUNITY,
+    translator=Translator("en"),
+    first_day=FIRST,
+    last_day=LAST,
+    issued=TODAY,
+    due=TODAY,
+)
+FEE = Row("Fee", 1000, 1_000_000, unit="month")
+
+
+@pytest.mark.parametrize(
+    ("kind", "points"), [("invoice", "ends takes"), ("self_billed", "ends gives")]
+)
+def test_a_document_names_the_points_of_its_direction_that_take_part_in_its_period(kind, points):
+    holdings = (
+        Holding(point="before", last_day=date(2026, 10, 31)),
+        Holding(point="ends", last_day=FIRST),
+        Holding(point="takes", gives=False, first_day=LAST),
+        Holding(point="gives", takes=False, first_day=LAST),
+        Holding(point="after", first_day=date(2026, 12, 1)),
+    )
+    document = WRITER.write(Member(MEMBER, holdings), kind, [FEE], (), ())
+    assert document.metering_points == tuple(points.split())
+
+
+@pytest.mark.parametrize(
+    ("kind", "changes", "mandate"),
+    [
+        ("invoice", {}, MANDATE),
+        ("self_billed", {}, None),
+        ("invoice", {"sepa": False}, None),
+        ("invoice", {"community": dataclasses.replace(COMMUNITY, creditor_id="")}, None),
+    ],
+)
+def test_only_an_invoice_of_a_sepa_creditor_uses_the_mandate(kind, changes, mandate):
+    writer = dataclasses.replace(WRITER, **changes)
+    assert writer.write(Member(MEMBER, (), MANDATE), kind, [FEE], (), ()).mandate == mandate
+
+
+@pytest.mark.parametrize(("energy_wh", "cents", "notes"), [(-1, None, 0), (0, None, 0), (1, 3, 2)])
+def test_any_billed_energy_is_compared_at_the_prices_of_its_days(energy_wh, cents, notes):
+    compared = [
+        ComparedEnergy(LAST, 50, Comparison(450_000, 0, 50_000)),
+        ComparedEnergy(FIRST, 50, Comparison(250_000, 0, 50_000)),
+    ]
+    rows, days = [Row("Energy", energy_wh, 120_000)], (Day(FIRST, 1, 0),)
+    document = WRITER.write(Member(MEMBER, ()), "invoice", rows, days, compared)
+    assert (document.elsewhere_cents, len(document.notes)) == (cents, notes)
+    assert all(
+        price in note for price, note in zip(("25.00", "45.00"), document.notes, strict=False)
+    )
+    assert document.days == (days if energy_wh else ())
+
+
+PRIVATE, DAMAGES, EXEMPT = Vat("O", 0, "Private."), Vat("O", 0, "Damages."), Vat("E", 0, "Small.")
+
+
+@pytest.mark.parametrize(
+    ("vats", "expected"),
+    [
+        ([PRIVATE, DAMAGES], [Vat("O", 0, "Private. Damages.")] * 2),
+        ([EXEMPT, DAMAGES], [Vat("E", 0, "Small. Damages.")] * 2),
+        ([Vat("S", 200), DAMAGES], [Vat("S", 200), Vat("E", 0, "Damages.")]),
+        ([EXEMPT, Vat("E", 0, "Small. Damages.")], [Vat("E", 0, "Small. Damages.")] * 2),
+    ],
+)
+def test_rows_without_vat_share_one_category_and_name_each_reason_once(vats, expected):
+    rows = [FEE._replace(vat=vat) for vat in vats]
+    document = WRITER.write(Member(MEMBER, ()), "invoice", rows, (), ())
+    assert [line.vat for line in document.lines] == expected

@@ -1,10 +1,13 @@
 """Netting and later payouts: documents, bank files and books agree on what is paid."""
 
 import shutil
+from dataclasses import replace
 from datetime import date
 
+import msgspec
 import pytest
 from facturx import get_xml_from_pdf
+from tests.support.document_cases import COMMUNITY, INVOICE, MANDATE, SELF_BILLED, SMALL, lines
 from tests.support.document_rules import broken_rules
 from tests.support.sepa_office import (
     SUN_IBAN,
@@ -19,9 +22,11 @@ from tests.support.sepa_office import (
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.database.journal import Account
 from gridpact.community.invoicing.pdf import page_of
+from gridpact.community.invoicing.types import SetOff
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.payments.balances import account_items, unconfirmed_refunds
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.statements import compute_producer_statements
 from gridpact.node import audit_ledger
@@ -128,3 +133,54 @@ def test_a_replacement_names_the_valid_document_of_its_set_off(close_june, toget
     valid_invoice = new[invoice.number] if together else invoice
     assert new[credit_note.number].set_off.number == valid_invoice.number
     check_books(office)
+
+
+def charge(document, cents, **changes):
+    return replace(document, lines=lines(("Fee", 1000 * cents, "piece", 10_000, SMALL)), **changes)
+
+
+def apply_terms(folder, *documents, **changes):
+    settings = msgspec.structs.replace(Office.open(folder).settings, **changes)
+    return apply_payment_terms(documents, settings)
+
+
+@pytest.mark.parametrize(
+    ("owed", "earned", "cents"), [(1, 5, 1), (7, 5, 5), (0, 5, 0), (-3, 5, 0), (5, -3, 0)]
+)
+def test_only_amounts_in_opposite_directions_are_set_off(folder, owed, earned, cents):
+    documents = charge(INVOICE, owed), charge(SELF_BILLED, earned), charge(INVOICE, 9)
+    set_offs = [item.set_off or None for item in apply_terms(folder, *documents, netting=True)]
+    pair = [SetOff(item.number, cents) if cents else None for item in (SELF_BILLED, INVOICE)]
+    assert set_offs == [*pair, None]
+
+
+@pytest.mark.parametrize(
+    ("document", "day", "delayed_day"),
+    [
+        (charge(INVOICE, 1), 12, 12),
+        (charge(INVOICE, 1, mandate=MANDATE), 14, 14),
+        (charge(INVOICE, 0, mandate=MANDATE), 12, 12),
+        (charge(INVOICE, -1), 14, 21),
+        (charge(INVOICE, -1, organiser=COMMUNITY), 12, 12),
+        (charge(SELF_BILLED, 1), 14, 21),
+        (charge(SELF_BILLED, 0), 12, 12),
+        (charge(SELF_BILLED, -1), 12, 12),
+        (charge(SELF_BILLED, 1, non_sepa_currency="CHF"), 12, 19),
+    ],
+)
+def test_only_payments_in_a_sepa_file_move_from_saturday_to_monday(
+    folder, document, day, delayed_day
+):
+    document = replace(document, issued=date(2026, 12, 1), due=date(2026, 12, 12))
+    for waits, expected in ((False, day), (True, delayed_day)):
+        (result,) = apply_terms(folder, document, payout_after_collection=waits)
+        assert result == replace(document, due=date(2026, 12, expected))
+
+
+def test_a_payout_can_be_due_on_the_day_of_issue_but_a_direct_debit_cannot(folder):
+    documents = (
+        replace(item, due=item.issued)
+        for item in (charge(INVOICE, 1, mandate=MANDATE), SELF_BILLED)
+    )
+    debit, payout = apply_terms(folder, *documents)
+    assert debit.due > payout.due == INVOICE.issued

@@ -227,6 +227,18 @@ def test_dates_in_the_future_or_before_the_previous_document_are_rejected(office
     assert len(issued_documents(office)) == 3
 
 
+def test_a_period_can_be_closed_from_the_day_after_its_end(office):
+    for today, code in (
+        (date(2026, 11, 30), "period_not_over"),
+        (date(2026, 11, 29), "date_in_future"),
+    ):
+        with pytest.raises(InputError) as caught:
+            drafts(office, PERIOD, today, date(2026, 11, 30))
+        assert [problem.code for problem in caught.value.problems] == [code]
+    first = date(2026, 12, 1)
+    assert [bill.documents[0].issued for bill in drafts(office, PERIOD, first)] == [first] * 2
+
+
 def test_an_earlier_future_date_does_not_block_later_documents(office):
     key = unlock(office.folder / KEY)
     close(office, PERIOD, key, date(2062, 12, 3))
