@@ -131,3 +131,11 @@ def test_a_message_without_readings_is_named(tmp_path, pack, root, name):
     text = f'<?xml version="1.0"?>\n<a:{root} b="c">\n<a:MarketParticipantDirectory/></a:{root}>'
     with pytest.raises(InputError, match=name):
         read(tmp_path, pack(text.encode()))
+
+
+def test_values_from_luxembourg_need_a_unit(tmp_path):
+    message = mscons("LU1", {CREATED: 250}, CREATED)
+    with pytest.raises(InputError):
+        read(tmp_path, message)
+    (series,) = read(tmp_path, message.replace(b":0.250", b":0.250:KWH"))
+    assert series.energy_wh.sum() == 250

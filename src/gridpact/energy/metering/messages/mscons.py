@@ -65,7 +65,7 @@ def read_curves(data: bytes) -> Iterator[LoadCurve]:
                 if not (match := _LOAD_PROFILE.fullmatch(code)):
                     raise reject_value("PIA", code)
                 if role := _ROLES.get(match[1]):
-                    values = list(map(_read_value, _split_groups(item, "QTY")))
+                    values = [_read_value(group, point) for group in _split_groups(item, "QTY")]
                     yield build_curve(point, role, version_s, "", values)
 
 
@@ -92,9 +92,16 @@ def read_cancellations(data: bytes) -> Iterator[Cancellation]:
             yield Cancellation(_get(location[0], 2), role, created_s, *span_s)
 
 
-def _read_value(group: Sequence[str]) -> tuple[float, float, int, Flag]:
+def _read_value(group: Sequence[str], point: str) -> tuple[float, float, int, Flag]:
     if (unit := _get(group[0], 1, 2)) not in {"", "KWH"}:
         raise reject_value("QTY", unit)
+    if not unit and point.startswith("LU"):  # Leneda gives the same OBIS codes in kW.
+        raise MessageError(
+            Message(
+                "The values have no unit, and in Luxembourg they may be kW instead of kWh. Import "
+                "Leneda's table instead."
+            )
+        )
     flag = look_up("QTY", _get(group[0], 1), _QUALITIES)
     wh = 0 if flag is Flag.MISSING else parse_kwh("QTY", _get(group[0], 1, 1).replace(",", "."))
     return _read_time(group, "163"), _read_time(group, "164"), wh, flag
