@@ -376,7 +376,22 @@ class ChannelReader:
         """Return a register's increase in each interval, and a mask of where it is known."""
         valid = self._check_dropouts(channel, track, readings, valid)
         follows = np.diff(track.starts_s, prepend=0) == self._interval_s
+        usable = np.flatnonzero(valid)
         valid = valid & np.roll(valid, 1) & follows
+        # A gap next to the first or last reading is outside the series, so nothing else shows it.
+        unplaced = np.diff(readings[usable]).clip(0) * ~valid[usable[1:]]
+        if unplaced.any():
+            self.notes.append(
+                Message(
+                    "{file}: the register {column} rose by {energy} kWh where readings are "
+                    "missing, first before {time}; that energy belongs to no interval until they "
+                    "are added",
+                    file=self._problems.file,
+                    column=channel.column,
+                    energy=Plain(float(int(unplaced.sum()) * factor / 1000)),
+                    time=self._layout.labels[int(track.rows[usable[1:][unplaced > 0][0]])],
+                )
+            )
         steps = readings - np.roll(readings, 1)
         limit, _ = self._limit(factor)
         # A replaced register starts at 0, so its whole reading belongs to this interval.

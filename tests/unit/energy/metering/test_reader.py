@@ -127,6 +127,16 @@ def test_a_register_is_differenced_and_never_taken_for_interval_energy(read):
         read(PLAIN, lines)
 
 
+@pytest.mark.parametrize("gap", [1, 23])
+def test_energy_in_a_gap_at_either_end_of_a_register_is_reported(read, gap):
+    lines = hourly([9000 + hour * 7 for hour in range(25)])
+    assert not read(PLAIN, lines, values="total").notes
+    del lines[1 + gap]
+    data = read(PLAIN, lines, values="total")
+    assert sum(energies(data)["m/import"]) == 22 * 7000
+    assert any("14 kWh" in str(note) for note in data.notes)
+
+
 def test_quality_codes_become_flags(read):
     lines = hourly(["1,L1", "2,L2", "3,L3", "0,L0", "1,L1"], header="time,kwh,code")
     flags = read(CODED, lines).series[0].flags
