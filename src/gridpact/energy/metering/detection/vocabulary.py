@@ -131,6 +131,7 @@ _FILLER = Words(
     r"|\bk wh\b|electricity|strom|\bmessung\b|gemeinschaft|lastprofil|lastgang"
     r"|\b(?:ins|vom|usage)\b|\b(?:einheit|unit)(?=\W+[km]?wh?\b)"
     r"|\b(?:hourly|daily|stündlich|täglich)\b|\btari(?:ff?|ef)\b|\bcolumn \d+|\b\d-\d:"
+    r"|wolumen|elektryczn|\b(?:z|do) sieci|\b(?:przed|po) z?bilansowani|godzinow"
 )
 _NOT_OWNER = (
     *(SHARE, DERIVED, EXPORT, IMPORT, TWO_SIDED, GENERATION, PRODUCTION, CONSUMPTION),

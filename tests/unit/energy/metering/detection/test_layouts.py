@@ -389,3 +389,12 @@ def test_a_running_total_of_net_energy_is_not_counted(tmp_path):
     totals = [sum(NET[: index + 1]) for index in range(COUNT)]
     columns = {"Zeit": times(), "Net kWh": kwh(NET), "Cumulative net kWh": kwh(totals)}
     assert sums(read(write(tmp_path, columns))) == NET_SUMS
+
+
+def test_polish_columns_before_and_after_netting_are_one_meter(tmp_path):
+    before, after = (
+        f"Energia oddana do sieci {x} kWh" for x in ("przed bilansowaniem", "po bilansowaniu")
+    )
+    netted = [max(0, wh - 100) for wh in SUN]
+    path = write(tmp_path, {"Data": times(), before: kwh(SUN), after: kwh(netted)})
+    assert {"/export": sum(netted)} in list_results(path)
