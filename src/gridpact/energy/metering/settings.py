@@ -34,6 +34,7 @@ _CHOICES = {
     "unit": tuple(UNIT_NAMES),
     "values": ("interval", "total"),
     "label": ("start", "end"),
+    "fixed_day": ("true",),
     "delimiter": tuple(DELIMITERS),
     "decimal": (".", ","),
     "split": ("refuse", "even"),
@@ -92,7 +93,9 @@ def _check_setting(key: str, value: str) -> Iterator[str | Message]:
 def apply_settings(profile: FormatProfile, settings: Mapping[str, str]) -> FormatProfile:
     """Return a profile in which the user's settings take precedence."""
     time_keys = {"time_zone": "zone", "label": "label", "dates": "dates"}
-    time = {field: settings[key] for key, field in time_keys.items() if key in settings}
+    time: dict[str, Any] = {name: settings[k] for k, name in time_keys.items() if k in settings}
+    if "fixed_day" in settings:
+        time["fixed_day"] = True
     rules = list(profile.columns)
     codes = {name: getattr(profile.quality, name) for name in _QUALITIES}
     for key, value in settings.items():

@@ -15,6 +15,7 @@ import polars as pl
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel, Repeats
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.metering.clock_changes import (
     list_guessed_pairs,
     place_fixed_days,
@@ -166,7 +167,13 @@ class Timeline:
             return Track(rows, starts_s)
         starts_s, repeats_s = place_fixed_days(starts_s, self.interval_s, rules)
         exists = starts_s >= 0
-        return Track(rows[exists], starts_s[exists], repeats_s[exists], rows[~exists])
+        is_skipped = ~exists
+        if rules.label is IntervalLabel.END and self.interval_s < SECONDS_PER_HOUR:
+            # 02:00 and 03:00 are the same end, so some senders write that interval at both.
+            for index in np.flatnonzero(is_skipped & (times % SECONDS_PER_HOUR == 0)).tolist():
+                pair = rows[np.isin(times, [times[index] - SECONDS_PER_HOUR, times[index]])]
+                is_skipped[index] = len(pair) < 2 or self._values_differ(pair)
+        return Track(rows[exists], starts_s[exists], repeats_s[exists], rows[is_skipped])
 
     def _resolve(self, rows: IntArray, times: IntArray) -> tuple[IntArray, IntArray]:
         """Resolve the timestamps near clock changes, and report those that denote no instant."""
@@ -231,10 +238,13 @@ class Timeline:
                 is_padding[end] = is_empty(end)
         return is_padding
 
+    def _values_differ(self, rows: IntArray) -> bool:
+        columns = dict.fromkeys(channel.column for channel in self.layout.channels)
+        return any(self.layout.rows.columns[name].gather(rows).n_unique() > 1 for name in columns)
+
     def _note_guess(self, rows: IntArray, time_s: int) -> None:
         """Record the repeated hour at `time_s`, unless its two rows have the same values."""
-        columns = dict.fromkeys(channel.column for channel in self.layout.channels)
-        if any(self.layout.rows.columns[name].gather(rows).n_unique() > 1 for name in columns):
+        if self._values_differ(rows):
             start_s = time_s - self.interval_s * (self.layout.time.label is IntervalLabel.END)
             start = datetime.fromtimestamp(start_s, self.layout.time.zone)
             self.guessed_hours.add(f"{start:%Y-%m-%d %H}:00")

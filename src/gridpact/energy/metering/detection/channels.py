@@ -123,10 +123,14 @@ def read_channels(axis: TimeAxis, layout: Layout, zone: tzinfo) -> list[Channel]
                 continue
             values, row_keys = numbers[rows], keys[rows]
             places = np.searchsorted(row_keys, sampled).clip(max=len(rows) - 1)
-            steps = np.diff(values, prepend=values[0])
+            # Sorting interleaves the passes of the repeated hour, in which a register would seem
+            # to fall. So only the first row of each time counts for the trend.
+            levels, repeats = values.copy(), np.flatnonzero(np.diff(row_keys) == 0) + 1
+            levels[repeats] = values[np.searchsorted(row_keys, row_keys[repeats])]
+            steps = np.diff(levels, prepend=levels[0])
             steps[np.diff(meters[rows], prepend=-1) != 0] = 0
             text = " ".join([column, *where.values()])
-            trend = _find_trend(values, steps, text, several_meters=bool(np.ptp(meters[rows])))
+            trend = _find_trend(levels, steps, text, several_meters=bool(np.ptp(meters[rows])))
             # A flat load with a few steps looks like a register that hardly moves. It is taken
             # for one only if its name or the other columns suggest that, as a constant column is.
             is_flat = np.count_nonzero(steps) < REGISTER_STEPS_MIN and text not in words.REGISTER

@@ -63,6 +63,7 @@ def choose_clock(
     if max(rows, default=0) > np.median(np.bincount(codes)):
         return time
     skipped_starts, _ = _find_changed_hours(starts_s[near_change], zone)
+    local_time = {"time_zone": user_zone}
     # An end label may name the first skipped time, so one of them proves nothing.
     if min(len(skipped), len(skipped_starts)) >= max(1, SECONDS_PER_HOUR // axis.interval_s):
         is_skipped = np.isin(starts_s, skipped_starts)
@@ -91,19 +92,17 @@ def choose_clock(
         if axis.zone or has_energy[starts_s == before_s].any():
             return replace(time, fixed_day=True)
         question = Message("the hour that the clocks skip has rows, but the night has no energy")
-        local_time = Message("local time, with 24 hours every day")
+        answers = {Message("local time, with 24 hours every day"): local_time}
     elif repeated and not axis.zone:
         question = Message("the hour that repeats when the clocks go back occurs only once")
-        local_time = Message("local time, with one hour missing")
+        answers = {
+            Message("local time, with one hour missing"): local_time,
+            Message("local time, with both hours added up"): local_time | {"fixed_day": "true"},
+        }
     else:
         return time
-    raise UndecidedError(
-        question,
-        {
-            Message("standard time all year"): {"time_zone": _format_standard_offset(axis, zone)},
-            local_time: {"time_zone": user_zone},
-        },
-    )
+    standard_time = {"time_zone": _format_standard_offset(axis, zone)}
+    raise UndecidedError(question, {Message("standard time all year"): standard_time, **answers})
 
 
 def _find_changed_hours(wall_s: IntArray, zone: tzinfo) -> tuple[list[int], list[int]]:

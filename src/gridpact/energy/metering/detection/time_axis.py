@@ -364,7 +364,8 @@ def choose_time_format(
             ),
             {Message("start times"): {"label": "start"}, Message("end times"): {"label": "end"}},
         )
-    return TimeFormat(axis.columns, axis.kind, label, axis.zone, axis.dates)
+    fixed_day = "fixed_day" in settings
+    return TimeFormat(axis.columns, axis.kind, label, axis.zone, axis.dates, fixed_day)
 
 
 def find_stated_label(table: Table, columns: Sequence[str]) -> Label | None:

@@ -344,7 +344,27 @@ def test_rows_without_energy_in_the_skipped_hour_mean_local_time(tmp_path, paddi
 
 def test_an_interval_at_both_names_of_its_end_does_not_mean_standard_time(tmp_path):
     path = write_spring_days(tmp_path, [*HOME[:104], *[None] * 3, HOME[103], *HOME[108:]], "Ende")
-    assert propose(open_table(path), ReadOptions(ZONE)).time.zone == ""
+    assert read(path).series[0].energy_wh.tolist() == HOME[:104] + HOME[108:]
+    path = write_spring_days(tmp_path, [*HOME[:104], *[None] * 3, 999, *HOME[108:]], "Ende")
+    with pytest.raises(InputError):
+        read(path)
+
+
+def test_one_row_may_hold_both_passes_of_the_repeated_hour(tmp_path):
+    stamps = [f"{day}.10.2024 {hour:02}:00" for day in (26, 27) for hour in range(24)]
+    path = write(tmp_path, {"Beginn": stamps, "Bezug kWh": kwh([*HOME[:26], 500, *HOME[27:48]])})
+    with pytest.raises(AmbiguousFormatError) as caught:
+        read(path)
+    data = read(path, caught.value.interpretations[-1].settings)
+    assert data.series[0].energy_wh.tolist() == [*HOME[:26], 250, 250, *HOME[27:48]]
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_a_register_is_not_reset_in_the_repeated_hour(tmp_path, order):
+    hours = [*range(3), *range(2, 24)]
+    stamps = [f"27.10.2024 {hour:02}:{minute:02}" for hour in hours for minute in (0, 15, 30, 45)]
+    columns = {"Zeit": stamps[::order], "Bezug kWh": register(HOME)[:100][::order]}
+    assert sums(read(write(tmp_path, columns))) == {"/import": sum(HOME[1:100])}
 
 
 @pytest.mark.parametrize(("zone", "delay"), [(ZONE, 0), ("+01:00", 4)])
