@@ -174,6 +174,15 @@ def test_a_correction_bills_the_difference_and_can_be_taken_back(
     assert books.close(JANUARY) == {key: -cents for key, cents in totals.items()}
 
 
+def test_a_correction_is_not_applied_if_the_fee_changed_after_its_preview(books):
+    edit_settings(books.office, fee_per_month=3)
+    plan = books.plan(action := CorrectPeriod(NOVEMBER, ["fees"]))
+    edit_settings(books.office, fee_per_month=30)
+    with pytest.raises(InputError) as caught:
+        books.apply(action, plan)
+    assert (caught.value.problems[0].code, books.list_facts()) == ("plan_outdated", ["fees"])
+
+
 def test_a_fact_that_does_not_differ_is_rejected(books):
     edit_settings(books.office, fee_per_month=3)
     for facts in (["vat"], ["fees", "price"], []):
