@@ -58,7 +58,9 @@ class Reason(StrEnum):
             Reason.UNREADABLE: Message("It cannot be imported as it is."),
             Reason.FORMAT: Message("Its format has not been confirmed yet."),
             Reason.OUTLIER: Message("Some amounts are far from the usual ones."),
-            Reason.DOUBT: Message("It does not match the member table or the open days."),
+            Reason.DOUBT: Message(
+                "Its readings are doubtful, or do not match the member table or the open days."
+            ),
             Reason.GAPS: Message("Some days are incomplete; the file may be cut off."),
             Reason.INVOICED: Message("It corrects days that are already invoiced."),
             Reason.OVERTAKEN: Message("It would replace readings that may be newer."),
