@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
     Meter = dict[int, IntArray]
     """Wh by direction, with a row per day."""
+    Report = tuple[str, str]
+    """A finding's code and text. The text tells a planted fault from a false alarm beside it."""
 
 DATA = Path(gridpact.__file__).parent / "data"
 FIRST, MONTH = date(2017, 1, 1), 30
@@ -90,8 +92,8 @@ class Community:
             for series, by_day in totals.items()
         }
 
-    def deliver(self, name: str, meter: Meter, first: int, stored: DayTotals) -> set[str]:
-        """Return the codes of the findings on one meter's days from `first` on."""
+    def deliver(self, name: str, meter: Meter, first: int, stored: DayTotals) -> set[Report]:
+        """Return the findings on one meter's days from `first` on."""
         own = self.meters[name]
         holding = Holding(point=name, takes=CONSUMPTION in own, gives=FEED_IN in own)
         member = Member(party=Party(id=name, name=name), holdings=(holding,))
@@ -100,7 +102,7 @@ class Community:
             series: {day: total for day, total in stored[series].items() if day not in days}
             for series, days in new.items()
         }
-        return {finding.code for finding in check_shapes([member], new, stored)}
+        return {(item.code, str(item.message)) for item in check_shapes([member], new, stored)}
 
 
 def cut(meter: Meter, first: int, count: int) -> Meter:
@@ -114,9 +116,9 @@ def find_alarms(community: Community, length: int) -> dict[tuple[str, int], set[
     for first in range(0, community.days // MONTH * MONTH, length):
         stored = community.select(first - HISTORY_DAYS, first + length)
         for name, meter in community.meters.items():
-            codes = community.deliver(name, cut(meter, first, length), first, stored)
+            reports = community.deliver(name, cut(meter, first, length), first, stored)
             # Some real plants are silent for weeks, so that warning is no false alarm.
-            alarms[name, first // MONTH] |= codes - {"silent_plant"}
+            alarms[name, first // MONTH] |= {code for code, _ in reports} - {"silent_plant"}
     return alarms
 
 

@@ -1,6 +1,6 @@
 """Checks of the shape of imported readings, against each meter's history and its neighbours.
 
-Each day is judged by itself, so that a daily message is checked like a monthly file.
+Each day is judged with the days before it, so that a daily message is checked like a monthly file.
 `tools/measure_checks.py` measures the false alarms and the detection of planted faults.
 """
 
@@ -50,6 +50,13 @@ WEATHER_FACTOR, NEIGHBOURS = 2.0, range(2, 21)
 """The largest change of all neighbours that weather explains, and how many of them are asked."""
 WEAK_FACTOR, WEAK_DAYS = 6, 3
 """A plant is weak if it is so many times below its neighbours on so many days in a row."""
+WEEK_DAYS, WEEK_ENERGY_FACTOR, WEEK_PEAK_FACTOR = 7, 4, 5
+"""Consumption is also scaled if a week's median energy and median peak are so many times off."""
+WEEK_MARGIN = 2
+"""A low week also needs its base load and its highest peak so many times below the usual ones. A
+holiday keeps the base load, and a house with a battery, which has none, keeps some peaks."""
+DIM_WEEK_FACTOR = 3.5
+"""Any plant is weak if a week's highest peak is so many times below the median day's."""
 SILENT_DAYS = 14
 REFRESH_DAYS = 7
 """Number of a long file's days that share one set of reference days."""
@@ -66,6 +73,8 @@ class _Norm(NamedTuple):
     bases_w: list[int]
     """The base loads of the days that have one, in ascending order."""
     peak_w: int
+    """The highest peak of all days."""
+    median_peak_w: float
 
 
 def check_shapes(members: Sequence[Member], new: DayTotals, stored: DayTotals) -> list[Finding]:
@@ -102,6 +111,12 @@ class _Meters:
     def _get(self, series: tuple[str, int], day: date) -> DayTotal | None:
         return self._new.get(series, {}).get(day) or self._stored.get(series, {}).get(day)
 
+    def _list_week(self, series: tuple[str, int], day: date) -> list[DayTotal]:
+        """Return the week that ends on a day, or nothing if one of its days is not measured."""
+        totals = (self._get(series, day - timedelta(back)) for back in range(WEEK_DAYS))
+        week = [total for total in totals if total and total.shape]
+        return week if len(week) == WEEK_DAYS else []
+
     def find_faults(
         self,
         series: tuple[str, int],
@@ -131,10 +146,14 @@ class _Meters:
                 code = "register_as_energy"
             elif series[1] == CONSUMPTION:
                 code = self._judge_consumption(series, day, total, norm, plants)
+                if not code and _is_scaled(self._list_week(series, day), norm):
+                    code = "constant_factor"
             else:
                 code = self._judge_feed_in(series, day, total, norm)
                 recent = (day - timedelta(back) for back in range(WEAK_DAYS))
                 if not code and is_plant and all(self._is_weak(series, d, norm) for d in recent):
+                    code = "weak_plant"
+                if not code and self._had_dim_week(series, day, norm):
                     code = "weak_plant"
             if code:
                 faults[code][day] = total.energy_wh / (norm.energy_wh or total.energy_wh)
@@ -190,6 +209,16 @@ class _Meters:
         neighbours = self._ask_neighbours(series, day) or 0
         return total.energy_wh * WEAK_FACTOR < norm.energy_wh * neighbours
 
+    def _had_dim_week(self, series: tuple[str, int], day: date, norm: _Norm) -> bool:
+        """Return whether a plant stayed low for a week; a household's own use lasts only hours."""
+        week = self._list_week(series, day)
+        if norm.solar_days < REFERENCE_DAYS_MIN or not week:
+            return False
+        if max(total.peak_w for total in week) * DIM_WEEK_FACTOR > norm.median_peak_w:
+            return False
+        # Fog or snow on all roofs is no fault.
+        return (self._ask_neighbours(series, day) or 1) * WEATHER_FACTOR >= 1
+
     def _estimate_weather(self, series: tuple[str, int], day: date) -> float:
         """Return the neighbours' change, unless it is too large to be right."""
         ratio = self._ask_neighbours(series, day) or 1
@@ -217,6 +246,8 @@ class _Meters:
 
 def _find_norm(known: Days, day: date, direction: int) -> _Norm:
     usable = {other: total for other, total in known.items() if total.shape and total.energy_wh}
+    # Dim days count for this median, so that it follows the season.
+    peaks_w = [usable[other].peak_w for other in find_nearest(usable, day)]
     if direction == FEED_IN:
         usable = drop_covered_days(usable)
     totals = [usable[other] for other in find_nearest(usable, day)]
@@ -229,7 +260,27 @@ def _find_norm(known: Days, day: date, direction: int) -> _Norm:
             total.shape.base_w for total in totals if total.shape and total.shape.base_w
         ),
         peak_w=max((total.peak_w for total in totals), default=0),
+        median_peak_w=median(peaks_w or [0]),
     )
+
+
+def _is_scaled(week: Sequence[DayTotal], norm: _Norm) -> bool:
+    """Return whether a week's consumption, given with its last day first, is off by a factor."""
+    if norm.days < 2 * WEEK_DAYS or not week or not all(total.energy_wh for total in week):
+        return False
+    energy = median(total.energy_wh for total in week) / norm.energy_wh
+    peak = median(total.peak_w for total in week) / max(norm.median_peak_w, 1)
+    # The last day must be off too, so that the return to true values is not reported.
+    last = week[0].energy_wh / norm.energy_wh
+    if energy > WEEK_ENERGY_FACTOR and peak > WEEK_PEAK_FACTOR:
+        return last > ENERGY_FACTOR
+    if max(energy * WEEK_ENERGY_FACTOR, peak * WEEK_PEAK_FACTOR, last * ENERGY_FACTOR) >= 1:
+        return False
+    if max(total.peak_w for total in week) * WEEK_MARGIN > norm.median_peak_w:
+        return False
+    usual_base_w = median(norm.bases_w) if 2 * len(norm.bases_w) > norm.days else 0
+    base_w = median(total.shape.base_w for total in week if total.shape)
+    return usual_base_w < BASE_W_MIN or base_w * WEEK_MARGIN < usual_base_w
 
 
 def _is_solar(total: DayTotal) -> bool:
@@ -294,8 +345,8 @@ def _describe(code: str, name: str, direction: int, ratios: Mapping[date, float]
             factor=factor,
         ),
         "weak_plant": Message(
-            "The feed-in is {factor} times the usual amount, far less than at the other plants. "
-            "Unless there is snow, check the plant and the unit.",
+            "The feed-in is only {factor} times the usual amount. Unless there is snow, check the "
+            "plant and the unit.",
             factor=factor,
         ),
     }[code]

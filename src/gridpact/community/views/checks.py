@@ -182,7 +182,7 @@ def _check(
 def _check_deliveries(
     office: Office, people: Sequence[Person], days: Sequence[date]
 ) -> Iterator[Finding]:
-    """Check that the grid operator has not cancelled sorted days, and that they are balanced."""
+    """Check for cancelled readings and unbalanced allocations on days in ascending order."""
     cancelled = describe_cancelled(office, days[0], days[-1])
     yield from list_findings("cancelled_readings", Level.CONFIRM, cancelled)
     stated = {day for day, sums in office.entries.days.items() if sums.stated}

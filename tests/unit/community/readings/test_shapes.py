@@ -68,6 +68,34 @@ def test_one_day_is_judged_by_the_meters_history(side, today, code):
     assert check(side, history, today) == ([(code, Level.CONFIRM)] if code else [])
 
 
+BEHIND_BATTERY = [0] * 7 + LOAD[7:]
+
+
+@pytest.mark.parametrize("factor", [0.1, 10])
+def test_a_factor_on_a_meter_without_base_load_is_found_within_a_week(factor):
+    history, wrong = [BEHIND_BATTERY] * 20, scale(BEHIND_BATTERY, factor)
+    assert check(CONSUMPTION, history, wrong) == []
+    assert check(CONSUMPTION, history + [wrong] * 6, wrong) == [("constant_factor", Level.CONFIRM)]
+    assert check(CONSUMPTION, history + [wrong] * 6, BEHIND_BATTERY) == []
+
+
+def test_a_week_of_holiday_keeps_the_base_load_and_is_no_factor():
+    busy, empty = [200] * 7 + [3000] * 17, [190] * 24
+    assert check(CONSUMPTION, [busy] * 20 + [empty] * 6, empty) == []
+
+
+def test_a_households_dim_week_warns_unless_all_roofs_are_dim():
+    holding = Holding(point="a", takes=True, gives=True)
+    members = [Member(party=Party(id="1", name="Ada"), holdings=(holding,))]
+    days = [SOLAR] * 20 + [scale(SOLAR, 0.1)] * 7
+    stored, new = totals(FEED_IN, days[:-1]), totals(FEED_IN, days[-1:], len(days) - 1)
+    [finding] = check_shapes(members, new, stored)
+    assert (finding.code, finding.level) == ("weak_plant", Level.WARNING)
+    for point in "bc":
+        stored |= totals(FEED_IN, days, point=point)
+    assert check_shapes(members, new, stored) == []
+
+
 def test_a_water_wheel_may_run_at_night():
     assert check(FEED_IN, [[900] * 24] * 10, [900] * 24) == []
 
