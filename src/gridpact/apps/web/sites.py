@@ -18,6 +18,7 @@ from gridpact.apps.web.data.jobs import Jobs
 from gridpact.apps.web.data.ledger import LedgerSource
 from gridpact.apps.web.demo.routes import build_demo_parts
 from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.legal import LEGAL
 from gridpact.apps.web.manual import MANUAL
 from gridpact.apps.web.market.routes import build_market_parts
 from gridpact.apps.web.member.routes import build_member_parts
@@ -26,6 +27,7 @@ from gridpact.apps.web.office.routes import build_office_parts
 from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.passkeys.pages import PASSKEYS
 from gridpact.apps.web.password_reset import PASSWORD_RESET
+from gridpact.apps.web.self_service.routes import SELF_SERVICE
 from gridpact.apps.web.setup.last_steps import LAST_STEPS
 from gridpact.apps.web.site import Part, Site
 from gridpact.apps.web.words import language_for
@@ -97,7 +99,7 @@ def build_site(
             *build_office_parts(folder, board),
             *build_api_parts(folder),
             *build_demo_parts(folder),
-            *([] if folder.community is None else [LAST_STEPS]),
+            *([] if folder.community is None else [LAST_STEPS, SELF_SERVICE, LEGAL]),
             APPLYING,
             MANUAL,
             SIGNING_IN,

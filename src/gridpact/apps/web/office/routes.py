@@ -17,6 +17,7 @@ from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.office.billing import routes as billing
 from gridpact.apps.web.office.contracts import routes as contracts
 from gridpact.apps.web.office.history import show_history
+from gridpact.apps.web.office.launch import routes as launch
 from gridpact.apps.web.office.members import routes as members
 from gridpact.apps.web.office.overview import show_overview
 from gridpact.apps.web.office.payments import routes as payments
@@ -30,7 +31,7 @@ from gridpact.apps.web.site import Part
 from gridpact.core.errors import GridpactError, InputError
 
 DEMO_BYTES_MAX = 10 * 2**20
-_SECTIONS = (members, contracts, readings, billing, payments, reports, settings)
+_SECTIONS = (members, contracts, readings, billing, payments, reports, settings, launch)
 _GUARDS = [only(Role.OPERATOR)]
 
 

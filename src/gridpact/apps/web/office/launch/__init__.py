@@ -1,0 +1,1 @@
+"""The steps from the first invoices to a public site."""
