@@ -17,8 +17,10 @@ from gridpact.community.modes.lookup import find_mode
 from gridpact.community.office import LEDGER
 from gridpact.community.settings import CONTRACTS
 from gridpact.community.views.energy.service import History
+from gridpact.consensus.engines import ENGINES
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.terms import get_terms
+from gridpact.node.devnet import find_engine
 from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import StoreView, read_ledger
 
@@ -53,6 +55,19 @@ class MarketFolder:
     def has_market(self) -> bool:
         """Whether a market runs on the ledger, as opposed to an office that shares by a key."""
         return self.node is not None or self.simulation is not None
+
+    @cached_property
+    def has_validators(self) -> bool:
+        """Whether pages speak of validators: false for a community with its ledger on one computer.
+
+        The engine, like the mode, never changes while the folder is served.
+        """
+        if self.community is None:
+            return True
+        if self.node is None:
+            return False
+        with self.read_ledger() as view:
+            return ENGINES[find_engine(view.store)].network
 
     @cached_property
     def mode(self) -> type[Mode]:
