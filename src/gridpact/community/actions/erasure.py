@@ -16,6 +16,7 @@ from gridpact.community.findings import build_stop
 from gridpact.community.membership.applications import erase_applications
 from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.predecessors import erase_from_predecessors
+from gridpact.community.membership.preferences import erase_preferences
 from gridpact.community.office import LEDGER, Task
 from gridpact.community.periods.issue_log import list_own_documents
 from gridpact.community.readings.copies import erase_copies
@@ -76,6 +77,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     erase_from_predecessors(office, person.id)
     remove_bus(office.folder, person.id)
     erase_applications(office.folder, person)
+    erase_preferences(office.folder, person.id)
     erase_findings(office.folder)
     office.read()
     with write_database(office.folder) as db:

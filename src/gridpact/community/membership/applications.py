@@ -6,18 +6,15 @@ It is a database of its own, because visitors write to it without the office's l
 from __future__ import annotations
 
 import json
-import sqlite3
-from collections.abc import Iterator, Mapping
-from contextlib import closing, contextmanager
+from collections.abc import Mapping
 from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
 
 from gridpact.community.member_types import Person
+from gridpact.community.membership.side_tables import SideTable
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import OWNER_ONLY
 from gridpact.core.text.translation import Message
-from gridpact.node.storage.errors import store_errors
 
 FILE = "applications.sqlite"
 PENDING_MAX = 200
@@ -33,6 +30,7 @@ CREATE TABLE IF NOT EXISTS applications (
 ) STRICT;
 CREATE TABLE IF NOT EXISTS switches (name TEXT PRIMARY KEY, is_on INTEGER NOT NULL) STRICT;
 """
+_TABLE = SideTable(FILE, "applications", _SCHEMA)
 
 
 class Application(NamedTuple):
@@ -56,12 +54,12 @@ class Application(NamedTuple):
 
 def is_accepting(folder: Path) -> bool:
     """Return whether the application form is on. It is off until it is switched on."""
-    return bool(_select(folder, "SELECT 1 FROM switches WHERE name = 'form' AND is_on"))
+    return bool(_TABLE.select(folder, "SELECT 1 FROM switches WHERE name = 'form' AND is_on"))
 
 
 def set_accepting(folder: Path, *, is_on: bool) -> None:
     """Switch the application form on or off."""
-    with _write(folder) as db:
+    with _TABLE.write(folder) as db:
         db.execute("REPLACE INTO switches VALUES ('form', ?)", (is_on,))
 
 
@@ -74,7 +72,7 @@ def store_application(
         InputError: too many applications are pending.
     """
     text = json.dumps(dict(fields), sort_keys=True, ensure_ascii=False)
-    with _write(folder) as db:
+    with _TABLE.write(folder) as db:
         pending = db.execute(
             "SELECT number, fields, consent FROM applications WHERE NOT is_approved"
         ).fetchall()
@@ -112,7 +110,7 @@ def find_approved(folder: Path, member_id: str) -> Application | None:
 
 def link_member(folder: Path, number: int, person: Person, *, is_approved: bool) -> None:
     """Record the member that an application becomes."""
-    with _write(folder) as db:
+    with _TABLE.write(folder) as db:
         db.execute(
             "UPDATE applications SET member_id = ?, member_key = ?, is_approved = ?"
             " WHERE number = ?",
@@ -122,11 +120,7 @@ def link_member(folder: Path, number: int, person: Person, *, is_approved: bool)
 
 def delete_application(folder: Path, number: int) -> None:
     """Delete an application without leaving its data in the file."""
-    with _write(folder) as db:
-        db.execute("DELETE FROM applications WHERE number = ?", (number,))
-        db.execute("COMMIT")
-        db.execute("VACUUM")  # SQLite can leave copies of moved rows in a page's free space
-        db.execute("BEGIN")
+    _TABLE.erase(folder, "number = ?", number)
 
 
 def erase_applications(folder: Path, person: Person) -> None:
@@ -148,37 +142,5 @@ def _select_applications(folder: Path, condition: str, *values: object) -> list[
             row["member_key"],
             bool(row["is_approved"]),
         )
-        for row in _select(folder, query, *values)
+        for row in _TABLE.select(folder, query, *values)
     ]
-
-
-def _select(folder: Path, query: str, *values: object) -> list[sqlite3.Row]:
-    if not (folder / FILE).exists():
-        return []
-    with _connect(folder) as db:
-        # A crash while the file was created leaves it without tables.
-        if not db.execute("SELECT 1 FROM sqlite_schema").fetchone():
-            return []
-        return db.execute(query, values).fetchall()
-
-
-@contextmanager
-def _write(folder: Path) -> Iterator[sqlite3.Connection]:
-    with store_errors(folder):
-        (folder / FILE).touch(OWNER_ONLY)
-    with _connect(folder) as db:
-        db.execute("PRAGMA synchronous = EXTRA")
-        db.execute("PRAGMA secure_delete = ON")
-        db.executescript(f"BEGIN IMMEDIATE; {_SCHEMA}")
-        yield db
-        db.execute("COMMIT")
-
-
-@contextmanager
-def _connect(folder: Path) -> Iterator[sqlite3.Connection]:
-    with (
-        store_errors(folder),
-        closing(sqlite3.connect(folder / FILE, isolation_level=None, timeout=60)) as db,
-    ):
-        db.row_factory = sqlite3.Row
-        yield db

@@ -12,6 +12,7 @@ from gridpact.community.eda.events import read_events
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_approved
 from gridpact.community.membership.predecessors import export_from_predecessors
+from gridpact.community.membership.preferences import read_all_preferences
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.payments.balances import entries_of, read_owners
@@ -48,6 +49,8 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
             "fields": application.fields,
             "consent": application.consent,
         }
+    if preferences := read_all_preferences(office.folder).get(person.id):
+        records["preferences"] = msgspec.structs.asdict(preferences)
     if rows := [
         row._asdict() for row in read_manual_rows(office.folder) if row.member == person.id
     ]:

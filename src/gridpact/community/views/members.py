@@ -14,6 +14,11 @@ from gridpact.community.membership.fields import (
     format_point,
 )
 from gridpact.community.membership.keys import holds_own_key, is_key_pending, parse_public_key
+from gridpact.community.membership.preferences import (
+    Preferences,
+    read_all_preferences,
+    read_preferences,
+)
 from gridpact.community.membership.sites import Site
 from gridpact.community.membership.terms import point_id
 
@@ -23,6 +28,7 @@ __all__ = [
     "POINT_LABELS",
     "SITE_LABELS",
     "Fields",
+    "Preferences",
     "Site",
     "count_points",
     "format_details",
@@ -34,5 +40,7 @@ __all__ = [
     "parse_public_key",
     "person_named",
     "point_id",
+    "read_all_preferences",
     "read_people",
+    "read_preferences",
 ]

@@ -1,0 +1,58 @@
+"""The action that saves a member's own choices."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from gridpact.community.actions.types import Action, Outcome, Plan, Session
+from gridpact.community.membership.directory import find_person, read_people
+from gridpact.community.membership.preferences import (
+    Preferences,
+    read_preferences,
+    save_preferences,
+)
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.office import Office
+
+
+@dataclass(frozen=True)
+class SavePreferences(Action[str, Preferences]):
+    """Change some of a member's choices; those that are None stay as they are."""
+
+    member: str
+    """The member's id, number, name or e-mail address."""
+    invoices_by_email: bool | None = None
+    letters_by_email: bool | None = None
+    agrees_to_totals: bool | None = None
+    name = "preferences"
+    title = Message("A member's choices")
+
+    def plan(self, office: Office, today: date) -> Plan[str]:
+        """Find the member."""
+        person = find_person(read_people(office.folder), self.member)
+        if person.is_forgotten:
+            raise InputError([Problem("", Message("The member was erased."))])
+        return Plan(person.id, member=person.id, needs_key=False)
+
+    def apply(self, session: Session, preview: str) -> Outcome[Preferences]:
+        """Store the choices."""
+        old = read_preferences(session.office.folder, preview)
+        agrees = _choose(new=self.agrees_to_totals, old=old.totals_consent is not None)
+        new = Preferences(
+            invoices_by_email=_choose(new=self.invoices_by_email, old=old.invoices_by_email),
+            letters_by_email=_choose(new=self.letters_by_email, old=old.letters_by_email),
+            # A repeated consent keeps its first time, which is the proof.
+            totals_consent=(old.totals_consent or session.now) if agrees else None,
+        )
+        save_preferences(session.office.folder, preview, new)
+        return Outcome(new, Message("The choices are saved."))
+
+
+def _choose(*, new: bool | None, old: bool) -> bool:
+    return old if new is None else new
