@@ -67,7 +67,10 @@ class KeyboardUser:
         self.see(expected)
 
     def navigate(self, name: str, expected: str) -> None:
-        """Follow a link of the main navigation."""
+        """Follow a link of the main navigation, which narrow office pages keep in a menu."""
+        if (menu := self._find("Menu", None)).count():
+            self._tab_to(menu)
+            self.page.keyboard.press("Enter")
         self.press(name, expected, self.page.get_by_label("Main navigation"))
 
     def download(self, name: str) -> Path:
