@@ -10,6 +10,7 @@ import secrets
 import sqlite3
 from enum import StrEnum
 from functools import cache
+from itertools import chain
 from threading import Lock
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -19,9 +20,11 @@ from nacl.pwhash import argon2id
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY
+from gridpact.core.text.translation import Message
 from gridpact.core.units import SECONDS_PER_DAY
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
     from pathlib import Path
 
 FILE = "accounts.sqlite"
@@ -43,10 +46,17 @@ CREATE TABLE IF NOT EXISTS tokens (
 CREATE TABLE IF NOT EXISTS passkeys (
   id BLOB PRIMARY KEY, account INTEGER NOT NULL REFERENCES accounts (id) ON DELETE CASCADE,
   public_key BLOB NOT NULL, uses INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS sign_ins (
+  account INTEGER PRIMARY KEY REFERENCES accounts (id) ON DELETE CASCADE,
+  last_s INTEGER NOT NULL) STRICT;
 """
 
 
 _SELECT = "SELECT id, name, role, member, password FROM accounts"
+_INSERT = (
+    "INSERT INTO accounts (name, role, member, password) VALUES (?, ?, ?, x'') "
+    "ON CONFLICT (name) DO NOTHING"
+)
 _REVOKE_TOKEN = "DELETE FROM tokens WHERE account = ? AND use = 'household'"  # noqa: S105
 
 
@@ -56,6 +66,9 @@ class Role(StrEnum):
     MEMBER = "member"
     OPERATOR = "operator"
     AUDITOR = "auditor"
+    """Checks the ledger, and sees no names."""
+    CASH_AUDITOR = "cash-auditor"
+    """Reads the books with their names, and changes nothing."""
 
 
 class Account(NamedTuple):
@@ -67,6 +80,25 @@ class Account(NamedTuple):
     role: Role
     member: str
     """Member id on the ledger, such as `m1`; empty if the user is not a member."""
+
+
+class AccountState(NamedTuple):
+    """How far the holder of an account has come."""
+
+    account: Account
+    is_activated: bool
+    """Whether an invitation has been accepted."""
+    invited_until_s: int | None
+    """End of the invitation that is still valid, in Unix seconds."""
+    signed_in_s: int | None
+    """Time of the last sign-in; None also if it was before this server recorded sign-ins."""
+
+
+class Session(NamedTuple):
+    """A browser's sign-in."""
+
+    account: Account
+    began_s: int
 
 
 class Accounts:
@@ -88,20 +120,68 @@ class Accounts:
         """Return all accounts, sorted by name."""
         return [_account_from_row(row) for row in self._all(f"{_SELECT} ORDER BY name", ())]
 
-    def invite(self, name: str, role: Role, member: str, now_s: int) -> str:
+    def list_states(self, now_s: int) -> list[AccountState]:
+        """Return the state of each account, sorted by name."""
+        query = (
+            "SELECT id, name, role, member, password, (SELECT max(until_s) FROM tokens "
+            "WHERE account = id AND use = 'invitation' AND until_s >= ?), "
+            "(SELECT last_s FROM sign_ins WHERE account = id) FROM accounts ORDER BY name"
+        )
+        return [
+            AccountState(_account_from_row(row[:5]), bool(row[4]), *row[5:])
+            for row in self._all(query, (now_s,))
+        ]
+
+    def invite(
+        self, name: str, role: Role, member: str, now_s: int, lifetime_s: int = INVITED_S
+    ) -> str:
         """Create an account or start a password reset, and return the invitation token.
 
         This invalidates any earlier invitation for the account.
+
+        Raises:
+            InputError: the name belongs to an account with another role or member.
         """
         with self._lock, self._db:
-            self._db.execute(
-                "INSERT INTO accounts (name, role, member, password) VALUES (?, ?, ?, x'') "
-                "ON CONFLICT (name) DO UPDATE SET role = excluded.role, member = excluded.member",
-                (name, role, member),
+            self._db.execute(_INSERT, (name, role, member))
+            account = _account_from_row(
+                self._db.execute(f"{_SELECT} WHERE name = ?", (name,)).fetchone()
             )
-            (account,) = self._db.execute("SELECT id FROM accounts WHERE name = ?", (name,))
-            self._db.execute("DELETE FROM tokens WHERE account = ? AND use = 'invitation'", account)
-            return self._token(account[0], "invitation", now_s + INVITED_S)
+            if (account.role, account.member) != (role, member):
+                text = Message("{name} is already somebody else's sign-in name.", name=name)
+                raise InputError([Problem("", text)])
+            self._db.execute(
+                "DELETE FROM tokens WHERE account = ? AND use = 'invitation'", (account.id,)
+            )
+            return self._token(account.id, "invitation", now_s + lifetime_s)
+
+    def invite_member(
+        self, member: str, names: Iterable[str], now_s: int, lifetime_s: int = INVITED_S
+    ) -> tuple[str, str]:
+        """Invite a member without touching another login; return the sign-in name and the token.
+
+        Args:
+            names: sign-in names in order of preference, for a member who has no account yet.
+
+        Raises:
+            InputError: the member signs in as an office user or auditor, or all names are taken.
+        """
+        everyone = self.list_all()
+        own = [account for account in everyone if account.member == member]
+        own_names = [account.name for account in own if account.role is Role.MEMBER]
+        if own and not own_names:
+            text = Message(
+                "This member signs in as {name}, which is a login of the office or an auditor. "
+                "It gets a new password on the page for office users and auditors.",
+                name=own[0].name,
+            )
+            raise InputError([Problem("", text)])
+        used = {account.name.casefold() for account in everyone}
+        free = (name for name in names if name and name.casefold() not in used)
+        if (name := next(chain(own_names, free), None)) is None:
+            text = Message("Other logins have this member's name and e-mail address. Change one.")
+            raise InputError([Problem("", text)])
+        return name, self.invite(name, Role.MEMBER, member, now_s, lifetime_s)
 
     def guest(self, name: str, role: Role, member: str) -> Account:
         """Return a guest account without a password, as used in demonstrations.
@@ -110,11 +190,7 @@ class Accounts:
             InputError: the account has a password, so only its owner may use it.
         """
         with self._lock, self._db:
-            self._db.execute(
-                "INSERT INTO accounts (name, role, member, password) VALUES (?, ?, ?, x'') "
-                "ON CONFLICT (name) DO NOTHING",
-                (name, role, member),
-            )
+            self._db.execute(_INSERT, (name, role, member))
         row = self._all(f"{_SELECT} WHERE name = ?", (name,))[0]
         if row[-1]:
             raise InputError([Problem(name, "has a password; sign in with it")])
@@ -189,11 +265,18 @@ class Accounts:
         """Return the token of a new session."""
         with self._lock, self._db:
             self._db.execute("DELETE FROM tokens WHERE until_s < ?", (now_s,))
+            self._db.execute("REPLACE INTO sign_ins VALUES (?, ?)", (account.id, now_s))
             return self._token(account.id, "session", now_s + SIGNED_IN_S)
 
     def session(self, token: str, now_s: int) -> Account | None:
         """Return the account of a valid session token, or None."""
         return self._holder(token, "session", now_s)
+
+    def find_session(self, token: str, now_s: int) -> Session | None:
+        """Return the session of a valid token, or None."""
+        account = self.session(token, now_s)
+        rows = self._all("SELECT until_s FROM tokens WHERE hash = ?", (_hash(token),))
+        return Session(account, rows[0][0] - SIGNED_IN_S) if account and rows else None
 
     def end_session(self, token: str) -> None:
         """Sign out."""

@@ -39,7 +39,14 @@ from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 YEAR_S = 365 * 86_400
-HOME = {Role.MEMBER: "/me", Role.OPERATOR: "/office", Role.AUDITOR: "/record"}
+FRESH_S = 600
+"""How long a sign-in suffices for changes that a stolen session must not make, in seconds."""
+HOME = {
+    Role.MEMBER: "/me",
+    Role.OPERATOR: "/office",
+    Role.AUDITOR: "/record",
+    Role.CASH_AUDITOR: "/office/reports",
+}
 """Landing page of each role."""
 PASSWORD_RULE = Message(
     "Choose a password of {shortest} to {longest} characters.",
@@ -70,6 +77,9 @@ async def show_sign_in(
 ) -> Response[Any]:
     """Ask for name and password."""
     text = Message("Your session had ended, so nothing was changed. Sign in, and try again.")
+    if back and (account := get_context(request).account):
+        get_form(request).values["name"] = account.name
+        text = Message("Nothing was changed yet. Sign in again, and repeat the last step.")
     return _render_sign_in(request, back, text if lost else None)
 
 
@@ -151,6 +161,20 @@ def require_account(request: WebRequest) -> Account:
     if (account := get_context(request).account) is None:
         raise NotAuthorizedException
     return account
+
+
+def require_fresh_sign_in(request: WebRequest) -> None:
+    """Send the user to sign in again, and back to the page, unless that was done minutes ago.
+
+    Raises:
+        NotAuthorizedException: the sign-in is too old. The application answers with the redirect.
+    """
+    context = get_context(request)
+    now_s = context.site.now_s()
+    session = context.site.accounts.find_session(request.cookies.get(SESSION, ""), now_s)
+    # A guest of the demo has no password with which to sign in again.
+    if session is None or (now_s - session.began_s > FRESH_S and not is_guest(context)):
+        raise NotAuthorizedException
 
 
 def is_guest(context: RequestContext) -> bool:
