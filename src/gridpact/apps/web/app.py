@@ -2,23 +2,19 @@
 
 from __future__ import annotations
 
-import re
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING, Any
 
 from litestar import Litestar, Request, Response, Router
 from litestar.datastructures import MutableScopeHeaders, State
-from litestar.exceptions import (
-    ClientException,
-    HTTPException,
-    PermissionDeniedException,
-)
+from litestar.exceptions import ClientException, HTTPException
 from litestar.openapi.config import OpenAPIConfig
 
 from gridpact.apps.web.assets import send_asset
 from gridpact.apps.web.data.uploads import FILES_MAX
 from gridpact.apps.web.errors import API, explain_bug, explain_http_error, explain_input_error
 from gridpact.apps.web.forms import get_form, receive_form
+from gridpact.apps.web.proxy import SAFE, reject_foreign
 from gridpact.apps.web.repeats import answer_repeat, record_response
 from gridpact.apps.web.request_context import SUBMISSION
 from gridpact.apps.web.submissions import FIELD, Submissions
@@ -32,11 +28,11 @@ if TYPE_CHECKING:
 
     from gridpact.apps.web.site import Site
 
-SAFE = {"GET", "HEAD", "OPTIONS"}
 BODY_BYTES_MAX = 2**20
 POLICY = (
     "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self' data:; "
-    "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+    "connect-src 'self'; manifest-src 'self'; form-action 'self'; base-uri 'none'; "
+    "frame-ancestors 'none'"
 )
 """Content security policy: no resources from other hosts, and no inline scripts."""
 HEADERS = {
@@ -48,16 +44,19 @@ HEADERS = {
 """Default headers of every response, including errors. A handler may override them."""
 
 
-def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
+def make_app(
+    site: Site, hosts: Sequence[str], address: str = "", local_address: str = ""
+) -> Litestar:
     """Create the server's application.
 
     Args:
         site: the site to serve.
         hosts: allowed values of the Host header.
         address: public base URL for links that are shared; if empty, the request's base URL.
+        local_address: base URL of a server that only its own machine can reach.
     """
     app = build_routes(site)
-    attach_site(app, site, hosts, address)
+    attach_site(app, site, hosts, address, local_address)
     return app
 
 
@@ -87,9 +86,12 @@ def build_routes(site: Site) -> Litestar:
     )
 
 
-def attach_site(app: Litestar, site: Site, hosts: Sequence[str], address: str) -> None:
+def attach_site(
+    app: Litestar, site: Site, hosts: Sequence[str], address: str, local_address: str = ""
+) -> None:
     """Let an application that is not running serve a site with the same routes."""
     app.state = State({"site": site, "hosts": frozenset(hosts), "address": address})
+    app.state.local_address = local_address
     app.state.submissions = Submissions()
     for part in site.parts:
         app.state.update(part.state or {})
@@ -139,24 +141,6 @@ async def prepare_request(request: Request[Any, Any, Any]) -> None:
 async def _prepare_or_repeat(request: Request[Any, Any, Any]) -> Response[Any] | None:
     await prepare_request(request)
     return await answer_repeat(request) if FIELD in get_form(request).values else None
-
-
-def reject_foreign(request: Request[Any, Any, Any]) -> None:
-    """Reject cross-site requests that would act on behalf of the signed-in user.
-
-    Raises:
-        PermissionDeniedException: the Origin is another site, or the Host is not allowed.
-    """
-    host = re.sub(r":[0-9]*$", "", request.headers.get("host", "")).lower()
-    if host.startswith("[") and host.endswith("]"):  # an IPv6 address
-        host = host[1:-1]
-    if host not in request.app.state.hosts:
-        raise PermissionDeniedException(
-            "the request names another host; set the public address with --url"
-        )
-    origin = request.headers.get("origin")
-    if request.method not in SAFE and origin and origin != str(request.base_url).rstrip("/"):
-        raise PermissionDeniedException("cross-site requests are not allowed")
 
 
 async def add_headers(message: Message, _: Scope) -> None:

@@ -14,6 +14,7 @@ from litestar.response import Redirect
 
 from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.api.problems import input_problems, request_problems
+from gridpact.apps.web.proxy import ForeignRequestError
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest
 from gridpact.core.errors import InputError, Problem
@@ -71,6 +72,8 @@ def explain_http_error(request: WebRequest, error: HTTPException) -> Response[An
         return Response(request_problems(error), status_code=status, headers=error.headers)
     if isinstance(error, NotAuthorizedException):
         return _send_to_sign_in(request)
+    if isinstance(error, ForeignRequestError):
+        return render_error(request, error.fault.text, status, title=error.fault.title)
     if status == STARTING:
         text = Message("This page reloads by itself in a few seconds.")
         response = render_error(request, text, status, title=Message("The market is starting"))
@@ -80,7 +83,7 @@ def explain_http_error(request: WebRequest, error: HTTPException) -> Response[An
 
 
 def _send_to_sign_in(request: WebRequest) -> Redirect:
-    query = {"back": request.url.path}
+    query = {"back": f"{request.url.path}?{request.url.query}".rstrip("?")}
     if request.method != "GET":
         # Many forms post to an address without a page, so the user returns to the form's page.
         query = {"lost": "true"}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from itertools import chain
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.accounts import Role
@@ -36,40 +35,32 @@ def invite(
         InputError: the name matches no member or several, or belongs to a different account.
     """
     where = verbatim("NAME").in_browser(Message("Name"))
-    name, member = name.strip(), ""
-    if not name:
+    if not (name := name.strip()):
         raise InputError([Problem(where, Message("is empty; give an e-mail address or a name"))])
     if role is Role.MEMBER:
         person = person_named(people, name, "NAME")
-        member, name = person.id, _choose_sign_in_name(accounts, person)
-    for existing in accounts.list_all():
-        if existing.name.casefold() == name.casefold() and (existing.role, existing.member) != (
-            role,
-            member,
-        ):
-            whose = (
-                Message("member {member}", member=existing.member)
-                if existing.member
-                else Message("the office or an auditor")
-            )
-            text = Message(
-                "{name} is already the sign-in name of {owner}; choose another",
-                name=repr(name),
-                owner=whose,
-            )
-            raise InputError([Problem(where, text)])
+        name, token = accounts.invite_member(person.id, list_sign_in_names(person), now_s)
+        return name, f"/invitation/{token}"
+    matches = (item for item in accounts.list_all() if item.name.casefold() == name.casefold())
+    existing = next(matches, None)
+    if existing and existing.role is not role:
+        whose = (
+            Message("member {member}", member=existing.member)
+            if existing.role is Role.MEMBER
+            else Message("the office or an auditor")
+        )
+        text = Message(
+            "{name} is already the sign-in name of {owner}; choose another",
+            name=repr(name),
+            owner=whose,
+        )
+        raise InputError([Problem(where, text)])
+    # An office user who is also a member stays one.
+    name, member = (existing.name, existing.member) if existing else (name, "")
     return name, f"/invitation/{accounts.invite(name, role, member, now_s)}"
 
 
-def _choose_sign_in_name(accounts: Accounts, person: Person) -> str:
-    """Return the member's existing sign-in name, or else an unused one."""
-    everyone, party = accounts.list_all(), person.member.party
-    own_names = (
-        account.name
-        for account in everyone
-        if (account.member, account.role) == (person.id, Role.MEMBER)
-    )
-    used_names = {account.name.casefold() for account in everyone}
-    names = (address_of(party), party.name, f"{party.name} {person.id}")
-    free = (name for name in names if name and name.casefold() not in used_names)
-    return next(chain(own_names, free), party.name)
+def list_sign_in_names(person: Person) -> tuple[str, ...]:
+    """Return the names with which a member could sign in, in order of preference."""
+    party = person.member.party
+    return address_of(party), party.name, f"{party.name} {person.id}"

@@ -7,6 +7,7 @@ import os
 import socket
 import sys
 from dataclasses import dataclass
+from ipaddress import ip_network
 from threading import Timer
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
@@ -17,6 +18,7 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.addresses import LOCAL, is_local
 from gridpact.apps.web.app import make_app
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.log import get_logger
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -25,6 +27,8 @@ if TYPE_CHECKING:
     from litestar import Litestar
 
     from gridpact.apps.web.site import Site
+
+_log = get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +64,7 @@ class Place:
         """Reject a configuration that serves other machines without encryption.
 
         Raises:
-            InputError: passwords and bills would be sent in plain text, or the URL is invalid.
+            InputError: passwords and bills would be sent in plain text, or an address is invalid.
         """
         text = f"{self.url!r} is not a valid URL; give one such as https://energie.example.org"
         try:
@@ -76,6 +80,8 @@ class Place:
                 "and --key, or let a proxy encrypt and name its address with --url https://..."
             )
             raise InputError([Problem("--host", text)])
+        for proxy in self.proxies:
+            _check_proxy(proxy)
 
     def check_port(self) -> None:
         """Check that the port is available, before the server's address is shown to the user.
@@ -101,6 +107,16 @@ class Place:
                     raise InputError([Problem("--port", text)]) from error
 
 
+def _check_proxy(proxy: str) -> None:
+    """Reject a value that no connection's address can match, such as a host name."""
+    try:
+        if proxy != "*":
+            ip_network(proxy)
+    except ValueError as error:
+        text = f"{proxy!r} is not an IP address or a network; give one such as 127.0.0.1"
+        raise InputError([Problem("--proxy", text)]) from error
+
+
 def _encode_host(name: str) -> str:
     """Return a host name as browsers send it.
 
@@ -115,7 +131,9 @@ def _encode_host(name: str) -> str:
 
 def build_app(site: Site, place: Place) -> Litestar:
     """Create the application that serves a site at a listen address."""
-    return make_app(site, place.hosts, "" if is_local(place.address) else place.address)
+    if is_local(place.address):
+        return make_app(site, place.hosts, local_address=place.address)
+    return make_app(site, place.hosts, place.address)
 
 
 def first_invitation(site: Site) -> str:
@@ -133,6 +151,11 @@ def serve(site: Site, place: Place, lifetime_s: float | None = None) -> bool:
 
 def run_app(app: Callable[..., Any], place: Place, lifetime_s: float | None = None) -> bool:
     """Run an ASGI application, as `serve` does."""
+    if urlsplit(place.address).scheme == "https" and not (place.certificate or place.proxies):
+        _log.warning(
+            "nobody can sign in at the public address, because no proxy is trusted",
+            remedy="add --proxy with the proxy's IP address, such as --proxy 127.0.0.1",
+        )
     config = uvicorn.Config(
         app,
         host=place.host,

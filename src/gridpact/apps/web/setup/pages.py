@@ -20,6 +20,7 @@ from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.settings.controls import Day, Flag
 from gridpact.apps.web.office.settings.fields import Field, list_fields
 from gridpact.apps.web.office.settings.steps import format_value
+from gridpact.apps.web.proxy import ForeignRequestError
 from gridpact.apps.web.rendering import make_cookie
 from gridpact.apps.web.request_context import LANGUAGE, SESSION, WebRequest
 from gridpact.apps.web.setup.last_steps import RECOVERY
@@ -105,8 +106,9 @@ def submit_step(request: WebRequest, step: FromPath[str]) -> Response[Any]:
 
 
 def explain_error(request: WebRequest, error: HTTPException) -> Response[Any]:
-    """Tell a visitor that the community does not exist yet."""
-    return _render(request, "locked", error.status_code)
+    """Tell a visitor that the community does not exist yet, or what is wrong with the address."""
+    fault = error.fault if isinstance(error, ForeignRequestError) else None
+    return _render(request, "locked", error.status_code, fault=fault)
 
 
 def _choose_words(request: WebRequest) -> Words:
