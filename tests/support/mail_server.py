@@ -21,7 +21,7 @@ class MailServer(ThreadingTCPServer):
         self.relays = True
         """Whether it takes messages for other servers."""
         self.answers_left = 1000
-        """To messages; after them it takes one and hangs up."""
+        """To messages; after them it takes one and hangs up, once."""
 
     def handle_error(self, request: object, client_address: object) -> None:
         """A client that hangs up is the test's business."""
@@ -79,7 +79,7 @@ class Session(StreamRequestHandler):
                     data += row
                 self.server.taken.append(data)
                 self.server.answers_left -= 1
-                if self.server.answers_left < 0:
+                if self.server.answers_left == -1:
                     return
                 self.say("250 taken")
             else:

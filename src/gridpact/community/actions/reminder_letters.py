@@ -14,7 +14,7 @@ from gridpact.community.database.reminders import (
     select_reminders,
     update_mail_state,
 )
-from gridpact.community.mail_server import address_of, send_text
+from gridpact.community.mail_server import Mailer, MailFailure, address_of
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import booked_until
 from gridpact.community.payments.holds import find_suggested_members
@@ -24,7 +24,6 @@ from gridpact.community.views.books.letters import compose_reminder, name_remind
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.books.records import Records
 from gridpact.community.views.reminders import FOLDER, list_overdue, path_of
-from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Translator
 
@@ -50,8 +49,8 @@ def issue_reminders(office: Office, records: Records, reminders: list[Reminder])
 
 def send_reminders(
     office: Office, records: Records, password: str, today: date, ids: Container[int] | None = None
-) -> Iterator[tuple[Reminder, str]]:
-    """E-mail each unsent reminder that is still accurate, and yield it with any error.
+) -> Iterator[tuple[Reminder, MailFailure | None]]:
+    """E-mail each unsent reminder that is still accurate, and yield it with any failure.
 
     Args:
         ids: the reminders to consider, if not all.
@@ -66,16 +65,23 @@ def send_reminders(
         reminders = [item for item in reminders if item.member not in payers]
     overdue = list_overdue(office, records, today)
     open_cents = {row.number: row.open_cents for row, reason in overdue if not reason}
-    for reminder in reminders:
-        is_accurate = all(open_cents.get(item.number) == item.cents for item in reminder.items)
-        is_pending = reminder.mail == "unsent" and today < reminder.due
-        if is_accurate and is_pending and address_of(records.parties[reminder.member]):
-            yield _send(office, records, reminder, password)
+    pending = [
+        reminder
+        for reminder in reminders
+        if reminder.mail == "unsent"
+        and today < reminder.due
+        and all(open_cents.get(item.number) == item.cents for item in reminder.items)
+        and address_of(records.parties[reminder.member])
+    ]
+    if pending:
+        with Mailer(office, password, datetime.now(office.settings.zone)) as mailer:
+            for reminder in pending:
+                yield _send(office, records, reminder, mailer)
 
 
 def _send(
-    office: Office, records: Records, reminder: Reminder, password: str
-) -> tuple[Reminder, str]:
+    office: Office, records: Records, reminder: Reminder, mailer: Mailer
+) -> tuple[Reminder, MailFailure | None]:
     def record(state: MailState) -> None:
         nonlocal reminder
         with write_database(office.folder) as db:
@@ -93,16 +99,14 @@ def _send(
         community=settings.name,
     )
     subject = f"{settings.name}: {translator.render(name_reminder(reminder.level))}"
-    try:
+    failure = mailer.send(
+        *(member, subject, text),
+        attachments=[path_of(office, reminder)],
         # Marked beforehand, so that a lost answer or a crash never sends a letter twice.
-        send_text(
-            *(office, member, subject, text, password, datetime.now(settings.zone)),
-            attachment=path_of(office, reminder),
-            on_connected=lambda: record("unconfirmed"),
-        )
-    except InputError as error:
-        if reminder.mail == "unsent":
-            raise
-        return reminder, str(error)
-    record("sent")
-    return reminder, ""
+        before_data=lambda: record("unconfirmed"),
+    )
+    if failure is None:
+        record("sent")
+    elif failure.status != "unconfirmed" and reminder.mail != "unsent":
+        record("unsent")
+    return reminder, failure

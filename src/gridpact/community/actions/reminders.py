@@ -17,7 +17,8 @@ from gridpact.community.actions.types import (
     compute_digest,
 )
 from gridpact.community.database.reminders import Reminder
-from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.findings import Finding, Level
+from gridpact.community.mail_server import MailFailure
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.invoice_list import list_invoices
@@ -130,8 +131,8 @@ class Remind(Action[Reminders, list[Reminder]]):
 
 
 @dataclass(frozen=True)
-class SendReminders(DirectAction[list[tuple[Reminder, str]]]):
-    """E-mail recorded reminders. The result has each with the mail server's error, if any."""
+class SendReminders(DirectAction[list[tuple[Reminder, MailFailure | None]]]):
+    """E-mail recorded reminders. The result has each with its failure, if any."""
 
     ids: Collection[int] | None = None
     """The reminders to send; by default all that are unsent and still accurate."""
@@ -139,22 +140,20 @@ class SendReminders(DirectAction[list[tuple[Reminder, str]]]):
     needs_key = False
     title = Message("Send reminders")
 
-    def apply(self, session: Session, preview: None) -> Outcome[list[tuple[Reminder, str]]]:
+    def apply(
+        self, session: Session, preview: None
+    ) -> Outcome[list[tuple[Reminder, MailFailure | None]]]:
         """Send the letters."""
         office, password = session.office, session.read_mail_password()
         records, results = read_records(office), []
         for result in send_reminders(office, records, password, session.today, self.ids):
             results.append(result)
             session.progress(len(results), len(self.ids or ()))
-        failures = [
-            Problem(
-                records.parties[reminder.member].name,
-                Message("The mail server did not confirm this reminder: {error}", error=error),
-            )
-            for reminder, error in results
-            if error
+        findings = [
+            failure.to_finding(records.parties[reminder.member].name)
+            for reminder, failure in results
+            if failure
         ]
-        count = len(results) - len(failures)
+        count = len(results) - len(findings)
         summary = Message("{count} reminder was sent.", "{count} reminders were sent.", count=count)
-        findings = list_findings("mail_unconfirmed", Level.WARNING, failures)
         return Outcome(results, summary, findings, is_idle=not results)

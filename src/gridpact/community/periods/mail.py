@@ -6,27 +6,19 @@ whether it accepted the message, so the documents are sent again only on request
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
-from email.headerregistry import Address
-from email.message import EmailMessage
-from email.policy import SMTP as STRICT
-from email.utils import make_msgid
-from smtplib import (
-    SMTPDataError,
-    SMTPResponseException,
-)
 from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 from msgspec import UNSET
 
+from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.labels import format_title
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.mail_server import address_of, connect, get_sender, set_text
+from gridpact.community.mail_server import Mailer, MailFailure, address_of
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import command_line
 from gridpact.community.periods.design import read_design
@@ -38,14 +30,11 @@ from gridpact.core.text.translation import Message, Translator
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
     from datetime import datetime
-    from pathlib import Path
 
     from gridpact.community.invoicing import Document
     from gridpact.community.office import Office
 
 SENT = "sent.json"
-SUCCESS_CODES = {250, 251}
-"""SMTP replies that accept a command."""
 
 
 class Sent(msgspec.Struct, frozen=True):
@@ -144,57 +133,46 @@ def hand_over(office: Office, period: str, letters: Sequence[Letter], now: datet
 
 def send_letters(
     office: Office, period: str, letters: Sequence[Letter], password: str, now: datetime
-) -> Iterator[tuple[Letter, Message | None]]:
-    """Send letters, and yield each with the server's error, which is None on success.
+) -> Iterator[tuple[Letter, MailFailure | None]]:
+    """Send letters, and yield each with its failure, which is None on success.
+
+    Deferred and rejected letters stay pending.
 
     Raises:
-        InputError: a setting is missing, or the connection or the login failed. The next call
-            sends the remaining letters.
+        InputError: a setting is missing, or the server rejects the account.
     """
-    mail, sender = office.settings.mail, get_sender(office)
-    folder = office.folder / DOCUMENTS / period
-    messages = [_message(office, folder, letter) for letter in letters]
-    with connect(mail, password, sender[2]) as server:
-        for letter, message in zip(letters, messages, strict=True):
-            message["From"] = Address(office.settings.name, *sender.groups())
-            message["Date"], message["Message-ID"] = now, make_msgid(domain=sender[2])
-            server.rset()
-            code, answer = server.mail(sender[0])
-            if code not in SUCCESS_CODES:  # it would reject every letter alike
-                raise SMTPResponseException(code, answer.decode(errors="replace"))
-            code, answer = server.rcpt(letter.address)
-            if code in SUCCESS_CODES:
-                own = [document.number for document in letter.documents]
-                others = [sent for sent in read_list(folder / SENT, Sent) if sent.number not in own]
-                sent = [Sent(number, f"{now:%Y-%m-%d %H:%M}", accepted=False) for number in own]
-                write_list(folder / SENT, [*others, *sent])
-                try:
-                    code, answer = server.data(message.as_bytes())
-                except SMTPDataError as error:
-                    code, answer = error.smtp_code, str(error.smtp_error).encode()
-                sent = [msgspec.structs.replace(record, accepted=True) for record in sent]
-                write_list(folder / SENT, [*others, *sent] if code in SUCCESS_CODES else others)
-            # The address is removed so that equal errors can be grouped.
-            own_address = rf"<?{re.escape(letter.address)}>?\W*"
-            text = re.sub(own_address, "", answer.decode(errors="replace"))
-            rejection = Message("refused: {code} {answer}", code=str(code), answer=text)
-            yield letter, None if code in SUCCESS_CODES else rejection
+    own_text = read_design(office.folder).mail_text
+    with Mailer(office, password, now) as mailer:
+        for letter in letters:
+            yield letter, _send(office, period, mailer, letter, own_text, now)
 
 
-def _message(office: Office, folder: Path, letter: Letter) -> EmailMessage:
-    """Compose a message that attaches the documents and lists their amounts."""
-    settings = office.settings
+def _send(
+    office: Office, period: str, mailer: Mailer, letter: Letter, own_text: str, now: datetime
+) -> MailFailure | None:
+    """Send a message that attaches the documents and lists their amounts, and record it."""
+    settings, folder = office.settings, office.folder / DOCUMENTS / period
+    numbers = [document.number for document in letter.documents]
+    before = read_list(folder / SENT, Sent)
+
+    def record(*, accepted: bool) -> None:
+        own = [Sent(number, f"{now:%Y-%m-%d %H:%M}", accepted) for number in numbers]
+        write_list(folder / SENT, [*(sent for sent in before if sent.number not in numbers), *own])
+
     translator = Translator(settings.language, settings.country, settings.currency)
-    message = EmailMessage(STRICT.clone(cte_type="7bit"))
-    message["To"] = Address(letter.name, *letter.address.rsplit("@", 1))
     titles = (format_title(replace(item, rehearsal=UNSET), translator) for item in letter.documents)
-    body = compose_body(office, letter.name, letter.documents, read_design(office.folder).mail_text)
-    set_text(office, message, f"{settings.name}: {', '.join(titles)}", body)
-    for document in letter.documents:
-        name = f"{document.number}.pdf"
-        data = (folder / name).read_bytes()
-        message.add_attachment(data, maintype="application", subtype="pdf", filename=name)
-    return message
+    failure = mailer.send(
+        Party(id="", name=letter.name, email=letter.address),
+        f"{settings.name}: {', '.join(titles)}",
+        compose_body(office, letter.name, letter.documents, own_text),
+        attachments=[folder / f"{number}.pdf" for number in numbers],
+        before_data=lambda: record(accepted=False),
+    )
+    if failure is None:
+        record(accepted=True)
+    elif failure.status != "unconfirmed" and read_list(folder / SENT, Sent) != before:
+        write_list(folder / SENT, before)  # A failed repetition keeps the earlier delivery.
+    return failure
 
 
 def compose_body(office: Office, name: str, documents: Sequence[Document], own_text: str) -> str:

@@ -108,6 +108,13 @@ def send(office: Office, *again: str, password: str = "") -> dict[str, str]:
     return {letter.name: str(error or "") for letter, error in results}
 
 
+def list_statuses(office: Office, *again: str) -> dict[str, str]:
+    """Send what is left; return the kind of each member's failure."""
+    letters = [one for one in letters_of(office, PERIOD, again) if one.address and one.documents]
+    results = send_letters(office, PERIOD, letters, "", NOW)
+    return {letter.name: failure.status if failure else "" for letter, failure in results}
+
+
 def numbers(server: MailServer) -> list[str]:
     """Of the documents that the server has."""
     messages = [message_from_bytes(data, policy=policy.default) for data in server.taken]
@@ -159,15 +166,12 @@ def test_who_may_have_a_message_gets_no_second_one(issued: Office, start: Start)
     server = start()
     settle(issued, server)
     server.answers_left = 1
-    with pytest.raises(InputError, match="closed the connection; run the command again"):
-        send(issued)
-    server.answers_left = 9
+    assert list_statuses(issued) == {"Ada": "", "Ben": "unconfirmed", "Cem": ""}
     assert {one.name: one.unanswered for one in letters_of(issued, PERIOD)} == {
         "Ben": ["2026-0004"],
-        "Cem": [],
         "Sun": [],
     }
-    assert send(issued) == {"Cem": ""}
+    assert send(issued) == {}
     assert numbers(server) == ["2026-0003", "2026-0004", "2026-0005"]
     assert send(issued, "2026-0004") == {"Ben": ""}
     assert send(issued) == {}
@@ -184,8 +188,7 @@ def test_a_wrong_password_and_a_server_that_is_away_are_named(issued: Office, st
     with pytest.raises(InputError, match=r"127.0.0.1:\d+: 530 log in first; see \[mail\]"):
         send(issued, "2026-0003", password=PASSWORD)
     server.server_close()
-    with pytest.raises(InputError, match=r"127.0.0.1:\d+: [\s\S]*refused"):
-        send(issued, "2026-0003")
+    assert list_statuses(issued, "2026-0003") == {"Ada": "deferred"}
 
 
 def tls_for(folder: Path) -> ssl.SSLContext:

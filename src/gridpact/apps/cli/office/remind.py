@@ -52,11 +52,13 @@ def remind(
     mailed, sending = [], SendReminders()
     sends = send and not dry_run
     for reminder, error in runner.apply(sending, runner.plan(sending)).result if sends else ():
-        mailed.append({"id": reminder.id, "mail": reminder.mail, "error": error})
+        mailed.append({"id": reminder.id, "mail": reminder.mail, "error": str(error or "")})
         name, path = records.parties[reminder.member].name, path_of(office, reminder)
-        if error:
-            text = f"! The e-mail to {name} is unconfirmed and will not be repeated ({error})."
-            typer.echo(f"{text} Print {path} instead.", err=True)
+        if error and error.status == "unconfirmed":
+            text = f"! The e-mail to {name} is unconfirmed and will not be repeated."
+            typer.echo(f"{text} {error} Print {path} instead.", err=True)
+        elif error:
+            typer.echo(f"! {path.name} was not sent to {name}: {error}", err=True)
         elif not as_json:
             typer.echo(f"Sent {path.name} to {name}.")
     if as_json:
