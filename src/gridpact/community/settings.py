@@ -117,6 +117,10 @@ class Mailbox(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """The folder on the server that is read."""
     senders: list[str] = []
     """From addresses whose attachments are fetched; `@example.org` lists a whole domain."""
+    statement_senders: list[str] = []
+    """From addresses whose bank statements are fetched; `@example.org` lists a whole domain."""
+    book_statements: bool = False
+    """Whether fetched bank statements are booked without review, although senders can be forged."""
 
 
 class Eda(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
@@ -202,6 +206,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     contracts: ContractSettings = ContractSettings()
     mailbox: Mailbox = Mailbox()
     eda: Eda = Eda()
+    close_automatically: bool = False
+    """Whether the server approves the monthly run of a period that has no findings."""
 
     @property
     def has_contracts(self) -> bool:
@@ -433,16 +439,18 @@ def _check_contract_keys(table: dict[str, Any]) -> Iterator[tuple[str, Message]]
 
 def _check_mailbox(settings: Settings) -> Iterator[tuple[str, Message]]:
     mailbox = settings.mailbox
-    for key in ("user", "senders"):
-        if mailbox.server and not getattr(mailbox, key):
+    required = {"user": mailbox.user, "senders": mailbox.senders or mailbox.statement_senders}
+    for key, value in required.items():
+        if mailbox.server and not value:
             yield f"mailbox.{key}", Message("is empty; fill it in, or remove the server")
-    for sender in mailbox.senders:
-        if not re.match(SENDER_PATTERN, sender):
-            message = Message(
-                "{text} is not an address; write it like data@example.org or @example.org",
-                text=repr(sender),
-            )
-            yield "mailbox.senders", message
+    for key in ("senders", "statement_senders"):
+        for sender in getattr(mailbox, key):
+            if not re.match(SENDER_PATTERN, sender):
+                message = Message(
+                    "{text} is not an address; write it like data@example.org or @example.org",
+                    text=repr(sender),
+                )
+                yield f"mailbox.{key}", message
 
 
 def _check_eda(eda: Eda) -> Iterator[tuple[str, Message]]:
