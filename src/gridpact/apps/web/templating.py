@@ -9,8 +9,9 @@ from typing import Any
 from jinja2 import Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup, escape
 
-from gridpact.apps.web.assets import asset_address
+from gridpact.apps.web.assets import THEME_COLOUR, asset_address
 from gridpact.apps.web.reasons import reason
+from gridpact.apps.web.tables import label_cells
 from gridpact.apps.web.words import LANGUAGES, Words
 from gridpact.core.errors import Problem
 from gridpact.core.text.formatting import get_price_unit
@@ -53,6 +54,7 @@ def build_environment(words: Words) -> Environment:
         "date": translator.format_date,
         "month": translator.format_month,
         "time": translator.format_time,
+        "label_cells": label_cells,
         "reason": partial(reason, words),
     }
     environment.globals |= {
@@ -60,6 +62,7 @@ def build_environment(words: Words) -> Environment:
         "translator": translator,
         "languages": LANGUAGES,
         "asset": asset_address,
+        "theme_colour": THEME_COLOUR,
         "price_unit": get_price_unit(words.currency),
     }
     for name in MACROS:
