@@ -1,0 +1,236 @@
+"""An issued document's rows and notes in another language than the one in which it was written.
+
+A document stores finished sentences, and the ledger has its hash, so it cannot be given message
+ids. Its sentences are therefore recognized by their wording. Text that is not recognized is the
+office's own, and stays as it is.
+"""
+
+from __future__ import annotations
+
+import re
+from calendar import monthrange
+from collections.abc import Callable, Iterator
+from copy import copy
+from dataclasses import replace
+from datetime import date
+from decimal import Decimal
+from functools import cache
+from itertools import combinations
+from typing import TYPE_CHECKING
+
+from gridpact.community.contracts.seller_invoices import CORRECTED, GIFT, MIXED_PAYMENT
+from gridpact.community.invoicing.tax_rules import choose_text
+from gridpact.community.periods import billing
+from gridpact.community.periods.office_rows import UNTAXED
+from gridpact.core.text.formatting import MINUS
+from gridpact.core.text.translation import DayRange, Energy, Message, Money, Translator
+from gridpact.core.units import MICRO_PER_CENT, MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
+
+if TYPE_CHECKING:
+    from gridpact.community.invoicing.tax_profile import TaxProfile
+    from gridpact.community.invoicing.types import Document, Line
+
+_VALUE, _TEXT = "value", "text"
+"""Kinds of parameter: a number, an amount or days; and any text, which may be a known one."""
+_ROWS = (
+    *billing.ENERGY_LINES.values(),
+    billing.MEMBERSHIP_FEE,
+    Message("Organiser's fee"),
+    Message("Energy bought", context="invoice row"),
+    Message("Energy sold", context="invoice row"),
+    Message("Green certificates bought"),
+    Message("Green certificates sold"),
+    Message("Energy from the grid"),
+    Message("Energy fed into the grid"),
+    Message("Network fee"),
+    Message("Fees for contracts"),
+    Message("Penalties and damages, less those owed to you"),
+    Message("Correction of VAT: net amount as invoiced"),
+    Message("Correction of VAT: net amount with the right VAT"),
+    # A wording that can contain another one comes before it.
+    Message("{item}: difference to the printed price", item=_TEXT),
+    Message("Correction of {period}: {item} (old amount)", period=_VALUE, item=_TEXT),
+    Message("Correction of {period}: {item} (new amount)", period=_VALUE, item=_TEXT),
+    Message("Correction: {description}", description=_TEXT),
+    Message("{item}, from your orders", item=_TEXT),
+    Message("{item}, shared after metering", item=_TEXT),
+    Message("Energy under contract {id}", id=_TEXT),
+    Message("Energy as a gift under contract {id}", id=_TEXT),
+)
+_SENTENCES = (
+    *billing.VAT_IN_COMPARISON.values(),
+    *(billing.SHARED_ROUNDING, CORRECTED, GIFT, MIXED_PAYMENT, UNTAXED),
+    Message("No VAT: contractual penalties and damages are not payment for a supply."),
+    Message("Correction: readings or prices of that day were changed later."),
+    Message(
+        "Correction: a member's readings or participation on those days changed later, "
+        "which can affect every member's share."
+    ),
+    Message("Energy prices are means, weighted by the energy of each interval."),
+    Message("These figures use the readings that were known when each day became final."),
+)
+_NOTES = (
+    Message("From {day}: {note}", day=_VALUE, note=_TEXT),
+    Message("Compared with {price}, which the grid pays for energy fed in.", price=_VALUE),
+    Message(
+        "Compared with {price} from your own supplier, "
+        "of which {network_fee} for the grid are due here too.",
+        price=_VALUE,
+        network_fee=_VALUE,
+    ),
+    Message("Metering point of the plant: {points}", points=_TEXT),
+    Message(
+        "On {estimated} of {total} days readings are missing or estimated.",
+        estimated=_VALUE,
+        total=_VALUE,
+    ),
+    Message(
+        "On {days} of {total} days the readings include the grid operator's substitute values.",
+        days=_VALUE,
+        total=_VALUE,
+    ),
+    Message(
+        "On {days} of {total} days the readings include the grid operator's provisional "
+        "values. A later invoice or credit note corrects any difference.",
+        days=_VALUE,
+        total=_VALUE,
+    ),
+    Message(
+        "Not charged here, for comparison only: {energy} from the grid, about {amount}. "
+        "Your own supplier bills this energy.",
+        energy=_VALUE,
+        amount=_VALUE,
+    ),
+    Message(
+        "Not paid here, for comparison only: {energy} fed into the grid, about {amount}. "
+        "Your own buyer pays for this energy.",
+        energy=_VALUE,
+        amount=_VALUE,
+    ),
+    Message(
+        "Green certificates retired for you: {energy} of {total} consumed.",
+        energy=_VALUE,
+        total=_VALUE,
+    ),
+    Message(
+        "CO2 of your consumption: {location} kg location-based, {market} kg market-based.",
+        location=_VALUE,
+        market=_VALUE,
+    ),
+    Message(
+        "The location-based figure covers {traced} of {total} days.", traced=_VALUE, total=_VALUE
+    ),
+)
+
+
+def translate_document(document: Document, language: str, profile: TaxProfile) -> Document:
+    """Return a document for display in a language. No amount changes, but its hash does."""
+    if document.language == language:
+        return document
+    texts = _DocumentTexts(document, language, profile)
+    lines = tuple(map(texts.translate_line, document.lines))
+    notes = tuple(map(texts.translate_note, document.notes))
+    return replace(document, language=language, lines=lines, notes=notes)
+
+
+class _DocumentTexts:
+    """Translates the texts of one document."""
+
+    def __init__(self, document: Document, language: str, profile: TaxProfile) -> None:
+        region = document.community.country, document.currency
+        self._source = Translator(document.language, *region)
+        self._target = Translator(language, *region)
+        self._sentences = {self._source.render(m): self._target.render(m) for m in _SENTENCES}
+        for status in profile.vat.values():
+            for rule in (status, *status.buyers.values()):
+                for texts in filter(None, (rule.wording, rule.note)):
+                    self._sentences[choose_text(texts, document.language)] = choose_text(
+                        texts, language
+                    )
+        self._sentences.pop("", None)
+
+    def translate_line(self, line: Line) -> Line:
+        what = line.what if line.type == "manual" else self._translate_row(line.what)
+        vat = replace(line.vat, reason=self.translate_note(line.vat.reason))
+        return replace(line, what=what, vat=vat)
+
+    def translate_note(self, text: str) -> str:
+        # Reasons for charging no VAT are joined with spaces, and so is the note on comparing VAT.
+        for sentence in sorted(self._sentences, key=len, reverse=True):
+            if text == sentence or text.endswith(f" {sentence}"):
+                head = text.removesuffix(sentence).removesuffix(" ")
+                return f"{self.translate_note(head)} {self._sentences[sentence]}".lstrip()
+        return self._match(text, _NOTES, self.translate_note) or text
+
+    def _translate_row(self, text: str) -> str:
+        if whole := self._match(text, _ROWS, self._translate_row):
+            return whole
+        # A row of shared energy may go on with a time of day, its days and its metering points.
+        first, *others = text.split(", ")
+        if others and (known := self._match(first, _ROWS, self._translate_row)):
+            return ", ".join([known, *(self._convert(part) or part for part in others)])
+        return text
+
+    def _match(
+        self, text: str, messages: tuple[Message, ...], translate: Callable[[str], str]
+    ) -> str | None:
+        """Translate a text that has the wording of one of the messages."""
+        for message in messages:
+            if match := _compile_wording(message, self._source).fullmatch(text):
+                values = {
+                    name: (self._convert if kind == _VALUE else translate)(match[name]) or ""
+                    for name, kind in message.parameters.items()
+                }
+                if all(values.values()):
+                    return _fill(message, values, self._target)
+        return None
+
+    def _convert(self, text: str) -> str | None:
+        """Format a value anew. A reading counts only if it gives exactly the original text."""
+        source, target = self._source, self._target
+        candidates: list[Decimal | Energy | Money] = []
+        if re.search("[0-9]", text) and len(text) < 30:
+            whole, _, decimals = (
+                re.sub("[^0-9]", "", part) for part in text.partition(source.decimal_symbol)
+            )
+            number = Decimal(f"{'-' if MINUS in text else ''}{whole or 0}.{decimals}")
+            for factor in (MICRO_PER_CENT, MICRO_PER_CURRENCY):
+                if source.format_cents_per_kwh(price := int(number * factor)) == text:
+                    return target.format_cents_per_kwh(price)
+            amount = Money(int(number * NANO_PER_CURRENCY), source.currency)
+            candidates = [number, Energy(int(number * WH_PER_KWH)), amount]
+        values = (*candidates, *_list_day_ranges(text, source))
+        return next(
+            (target.render(value) for value in values if source.render(value) == text), None
+        )
+
+
+def _fill(message: Message, values: dict[str, str], translator: Translator) -> str:
+    filled = copy(message)
+    filled.parameters = dict(values)
+    return translator.render(filled)
+
+
+@cache
+def _compile_wording(message: Message, translator: Translator) -> re.Pattern[str]:
+    parts = _fill(message, {name: f"\0{name}\0" for name in message.parameters}, translator)
+    return re.compile(
+        "".join(
+            f"(?P<{part}>.+?)" if index % 2 else re.escape(part)
+            for index, part in enumerate(parts.split("\0"))
+        )
+    )
+
+
+def _list_day_ranges(text: str, translator: Translator) -> Iterator[DayRange]:
+    """Yield the months, days and ranges of days that a text could name."""
+    numbers = sorted({int(number) for number in re.findall(r"\b[0-9]{1,2}\b", text)} - {0})
+    days = []
+    for year in sorted(map(int, set(re.findall(r"\b2[0-9]{3}\b", text)))):
+        for month in range(1, 13):
+            length = monthrange(year, month)[1]
+            yield DayRange(date(year, month, 1), date(year, month, length))
+            days += [date(year, month, number) for number in numbers if number <= length]
+    days = [day for day in days if translator.format_date(day, year=False) in text]
+    yield from (DayRange(day, day) for day in days)
+    yield from (DayRange(*pair) for pair in combinations(days, 2))
