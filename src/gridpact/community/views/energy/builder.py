@@ -16,7 +16,12 @@ from gridpact.community.views.energy.day_source import DaySource, Report, read_m
 from gridpact.community.views.energy.day_table import DayTable, MemberResult
 from gridpact.community.views.energy.public_sums import sum_public_rows
 from gridpact.community.views.energy.shared_days import divide_shared_day, read_shared_results
-from gridpact.community.views.energy.totals import OfficeTerms, compute_totals, describe_terms
+from gridpact.community.views.energy.totals import (
+    OfficeTerms,
+    compute_totals,
+    describe_terms,
+    sum_by_meter,
+)
 from gridpact.community.views.energy.traded_days import divide_traded_day
 from gridpact.core.codec import decode
 from gridpact.core.model import BillLine, LineKind
@@ -96,6 +101,7 @@ class Builder:
             results = read_shared_results(source)
         totals = compute_totals(source, results, table, self.office)
         cache.write_day(self.db, day, totals, describe_terms(self.office, date.fromisoformat(day)))
+        cache.write_meters(self.db, day, sum_by_meter(source, results))
         if table is not None:
             self._write_slots(source, table)
 

@@ -12,10 +12,10 @@ import msgspec
 import numpy as np
 
 from gridpact.community.views.energy.day_table import ROWS, Rows, list_slots, merge_hours
-from gridpact.community.views.energy.types import Slot, Totals
+from gridpact.community.views.energy.types import MeteredEnergy, Slot, Totals
 from gridpact.core.files import OWNER_ONLY
 
-VERSION = 4
+VERSION = 5
 """Cache format version. Increase it when the schema or a value's meaning changes."""
 FILE = "history.sqlite"
 COMMUNITY, PUBLIC = "/community", "/public"
@@ -44,6 +44,9 @@ CREATE INDEX IF NOT EXISTS bill_lines_by_day ON bill_lines (day);
 CREATE TABLE IF NOT EXISTS members (member TEXT PRIMARY KEY, vat TEXT NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS member_days (
   day TEXT, member TEXT, {_COLUMNS}, PRIMARY KEY (day, member)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS meter_days (
+  day TEXT, member TEXT, point TEXT, import_wh INTEGER NOT NULL, export_wh INTEGER NOT NULL,
+  PRIMARY KEY (day, member, point)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS community_days (day TEXT PRIMARY KEY, {_COLUMNS}) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS member_months (
   month TEXT, member TEXT, {_COLUMNS}, PRIMARY KEY (month, member)) WITHOUT ROWID;
@@ -84,6 +87,27 @@ def write_day(db: sqlite3.Connection, day: str, totals: Mapping[str, Totals], te
         (day,),
     )
     db.execute("UPDATE days SET is_stale = 0, terms = ?, times = NULL WHERE day = ?", (terms, day))
+
+
+def write_meters(
+    db: sqlite3.Connection, day: str, energies: Mapping[tuple[str, str], MeteredEnergy]
+) -> None:
+    """Replace a day's cached energy by member and metering point."""
+    db.execute("DELETE FROM meter_days WHERE day = ?", (day,))
+    rows = [(day, *key, *energy) for key, energy in energies.items()]
+    db.executemany("INSERT INTO meter_days VALUES (?, ?, ?, ?, ?)", rows)
+
+
+def sum_meters(
+    db: sqlite3.Connection, member: str, first: date, last: date
+) -> dict[str, MeteredEnergy]:
+    """Return the energy of each of a member's metering points."""
+    query = (
+        "SELECT point, sum(import_wh), sum(export_wh) FROM days CROSS JOIN meter_days USING (day) "
+        "WHERE days.day BETWEEN ? AND ? AND member = ? GROUP BY point"
+    )
+    rows = db.execute(query, (first.isoformat(), last.isoformat(), member))
+    return {point: MeteredEnergy(*sums) for point, *sums in rows}
 
 
 def write_slots(

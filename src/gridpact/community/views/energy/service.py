@@ -17,7 +17,7 @@ from gridpact.community.views.energy import cache
 from gridpact.community.views.energy.builder import Builder, NotCachedError
 from gridpact.community.views.energy.changes import ForeignCacheError, follow_ledger, follow_office
 from gridpact.community.views.energy.totals import OfficeTerms
-from gridpact.community.views.energy.types import Slot, Totals, add_totals
+from gridpact.community.views.energy.types import MeteredEnergy, Slot, Totals, add_totals
 from gridpact.ledger.rules.terms import is_real_market
 from gridpact.node.storage.store import CACHE, delete_cache
 from gridpact.operations.view import StoreView
@@ -69,6 +69,12 @@ class History:
     def sum_member(self, member: str, first: date, last: date) -> Totals:
         """Return a member's totals over a range of days."""
         return add_totals(self.list_days(member, first, last).values())
+
+    def sum_meters(self, member: str, first: date, last: date) -> dict[str, MeteredEnergy]:
+        """Return a member's energy by metering point, on the days that have daily readings."""
+        return self._query(
+            first, last, lambda builder: cache.sum_meters(builder.db, member, first, last)
+        )
 
     def sum_members(self, first: date, last: date) -> dict[str, Totals]:
         """Return each member's totals over a range of days."""

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.bill_items import get_energy_wh
 from gridpact.community.views.energy.day_table import BOUGHT, OWN_SOLAR, SOLD
 from gridpact.community.views.energy.savings import gain_nano
-from gridpact.community.views.energy.types import Totals
+from gridpact.community.views.energy.types import MeteredEnergy, Totals
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, CarbonStatement, LineKind, SlotState
@@ -91,6 +91,23 @@ def compute_totals(
             estimated_days=int(is_estimated),
         )
     return totals
+
+
+def sum_by_meter(source: DaySource, members: Iterable[str]) -> dict[tuple[str, str], MeteredEnergy]:
+    """Return a day's energy by member and metering point.
+
+    Without daily readings, a market knows only a member's sum, so that member is left out.
+    """
+    energies = {}
+    for member in members:
+        if (readings := source.readings.get(member)) is None:
+            continue
+        if stored := source.results.get(member):  # the readings may have changed since
+            sums = [(p.point, p.taken_wh, p.given_wh) for p in stored.points]
+        else:
+            sums = [(p.point, sum(p.taken_wh), sum(p.given_wh)) for p in readings.points]
+        energies |= {(member, point): MeteredEnergy(*energy) for point, *energy in sums}
+    return energies
 
 
 def describe_terms(office: OfficeTerms | None, day: date) -> str:

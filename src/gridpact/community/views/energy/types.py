@@ -73,6 +73,13 @@ def sum_by_month(days: Mapping[date, Totals]) -> dict[date, Totals]:
     return {month: add_totals(totals) for month, totals in months.items()}
 
 
+class MeteredEnergy(NamedTuple):
+    """The energy that one metering point has drawn and fed in."""
+
+    import_wh: int = 0
+    export_wh: int = 0
+
+
 class SlotQuality(IntEnum):
     """Reliability of a slot's readings, from best to worst."""
 

@@ -1,0 +1,60 @@
+"""A member's metering points under readable names."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.database.meter_names import read_meter_names
+from gridpact.community.membership.terms import point_id
+from gridpact.core.text.translation import Message, join_messages
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.community.member_types import Holding, Person
+
+_USES = {
+    (True, True): Message("Consumption and feed-in"),
+    (True, False): Message("Consumption"),
+    (False, True): Message("Feed-in"),
+}
+
+
+class Meter(NamedTuple):
+    """A metering point with which a member takes or took part."""
+
+    id: str
+    """The metering point's id on the ledger."""
+    point: str
+    """The id as the member table has it."""
+    takes: bool
+    gives: bool
+    own_name: str
+    """The name that the member has chosen; empty if there is none."""
+    default_name: Message
+    """Its use, with a number if several meters have that use."""
+
+    @property
+    def name(self) -> str | Message:
+        """The name to show."""
+        return self.own_name or self.default_name
+
+
+def list_meters(folder: Path, person: Person) -> list[Meter]:
+    """Return a member's meters in the order of the member table."""
+    holdings: dict[str, list[Holding]] = defaultdict(list)
+    for holding in person.member.holdings:
+        holdings[point_id(holding.point)].append(holding)
+    uses = {
+        point: (any(row.takes for row in rows), any(row.gives for row in rows))
+        for point, rows in holdings.items()
+    }
+    names, counts = read_meter_names(folder).get(person.id, {}), Counter(uses.values())
+    numbers: Counter[tuple[bool, bool]] = Counter()
+    meters = []
+    for point, use in uses.items():
+        numbers[use] += 1
+        default = join_messages(" ", _USES[use], numbers[use] if counts[use] > 1 else "")
+        meters.append(Meter(point, holdings[point][0].point, *use, names.get(point, ""), default))
+    return meters
