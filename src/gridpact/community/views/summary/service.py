@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
-from datetime import date
+from datetime import date, timedelta
 from fractions import Fraction
 from functools import cache, cached_property, partial
 from itertools import groupby
@@ -18,13 +18,14 @@ from gridpact.community.payments.balances import dues, entries_of, read_owners
 from gridpact.community.payments.direct import DirectItem, read_direct_items
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.energy.savings import get_sales_rate
+from gridpact.community.views.energy.types import add_totals
 from gridpact.community.views.summary.documents import (
     Comparer,
     Supply,
     round_cents,
     sum_corrected_vat_cents,
 )
-from gridpact.community.views.summary.types import MoneySummary, Saving
+from gridpact.community.views.summary.types import Accrual, MoneySummary, Saving
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.core.units import PERMILLE
@@ -110,6 +111,26 @@ class MoneyView:
             for member, totals in sum_members(start, end).items():
                 parts[member][start] = totals
         return {member: self.estimate_saving(member, days) for member, days in parts.items()}
+
+    def sum_accrual(
+        self, list_days: Callable[[str, date, date], dict[date, Totals]], member: str
+    ) -> Accrual | None:
+        """Return a member's amounts after the last invoiced period; None without such days.
+
+        Args:
+            list_days: the method of that name of the history.
+        """
+        first = self.periods[0][1] + timedelta(days=1) if self.periods else date.min
+        if not (days := list_days(member, first, date.max)):
+            return None
+        totals = add_totals(days.values())
+        return Accrual(
+            *(min(days), max(days)),
+            *(totals.bought_wh, round_cents(totals.paid_nano)),
+            *(totals.sold_wh, round_cents(totals.earned_nano)),
+            round_cents(totals.grid_paid_nano - totals.grid_earned_nano + totals.fees_nano),
+            is_estimated=bool(totals.estimated_days),
+        )
 
     @cached_property
     def periods(self) -> list[tuple[date, date]]:

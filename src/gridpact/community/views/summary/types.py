@@ -84,6 +84,27 @@ class MoneySummary:
         return self.saving.cents
 
 
+@dataclass(frozen=True, slots=True)
+class Accrual:
+    """A member's amounts since the last invoiced period, without VAT and the community's fees."""
+
+    first_day: date
+    last_day: date
+    bought_wh: int
+    bought_cents: int
+    sold_wh: int
+    sold_cents: int
+    other_cents: int
+    """A market's grid energy, network fees, premiums and penalties; positive if the member pays."""
+    is_estimated: bool
+    """Whether some of the readings are estimated or provisional."""
+
+    @property
+    def cents(self) -> int:
+        """The balance; positive if the member pays."""
+        return self.bought_cents - self.sold_cents + self.other_cents
+
+
 def _name_prices(prices: Collection[int], unit: str) -> Message:
     low, high = (Decimal(cents_text(price)) for price in (min(prices), max(prices)))
     if low == high:
