@@ -52,7 +52,7 @@ def test_the_main_pages_are_accessible(folder: Path, phone: Page) -> None:
     visits = {
         None: ("/", "/sign-in"),
         (Role.OPERATOR, ""): ("/office", "/office/members"),
-        (Role.MEMBER, "m1"): ("/me",),
+        (Role.MEMBER, "m1"): ("/me", "/me/invoices/2026-0001"),
     }
     with serving(site) as served:
         for identity, paths in visits.items():
@@ -82,6 +82,7 @@ def test_a_guest_sets_a_price_and_sees_it_trade(tmp_path: Path, scenario, phone:
         phone.goto(served.address)
         phone.get_by_role("link", name="Try it yourself").click()
         phone.get_by_role("button", name="home-1").click()
+        phone.get_by_role("link", name="Your price limits").click()
         phone.get_by_label("Sell from").fill("12.5")
         phone.get_by_role("button", name="Save limits").click()
         phone.get_by_role("link", name="Offers and trades").click()

@@ -262,6 +262,7 @@ def sign_in(ada: KeyboardUser, invitation: str) -> None:
 
 
 def set_limit_and_see_it_trade(ada: KeyboardUser) -> None:
+    ada.press("Your price limits", "Buy up to")
     ada.type({"Buy up to": "21.5"})
     ada.press("Save limits", "Your price limits are saved")
     ada.press("Offers and trades", "Open orders")

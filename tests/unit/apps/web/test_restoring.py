@@ -36,7 +36,7 @@ def test_members_sign_in_after_a_restore_and_the_next_month_closes(
     site = open_site(restored)
     with connect(site) as client:
         assert sign_in(client, NAMES["m1"]).headers["location"] == "/me"
-        assert "2026-0001.pdf" in client.get("/me").text
+        assert "/me/invoices/2026-0001" in client.get("/me").text
         assert client.get("/documents/2026-0001.pdf").content.startswith(b"%PDF")
         office = Office.open(restored)
         days = (date(2026, 12, 2) + timedelta(days=n) for n in range(30))

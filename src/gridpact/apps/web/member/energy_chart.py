@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from datetime import date, datetime, time, timedelta
 from typing import NamedTuple
 
-from gridpact.apps.web.charts.plot import Plot, choose_ticks
+from gridpact.apps.web.charts.plot import Anchor, Plot, choose_ticks
 from gridpact.apps.web.member.periods import Period
 from gridpact.community.views.energy.types import (
     Slot,
@@ -20,6 +20,9 @@ from gridpact.core.text.translation import Energy, Translator
 from gridpact.core.units import SECONDS_PER_HOUR, WH_PER_KWH
 
 _LABEL_EVERY_HOURS, _LABEL_EVERY_DAYS = 6, 7
+_LABEL_GAP_S, _LAST_LABEL_GAP_S = 3 * SECONDS_PER_HOUR, 5 * SECONDS_PER_HOUR
+"""The room that two labels need on a phone. The last one ends at its time, and so needs more."""
+_HEIGHT = 140
 
 
 class _Bar(NamedTuple):
@@ -72,13 +75,18 @@ def draw_day(translator: Translator, day: date, slots: Sequence[Slot], now: date
         for time_s in range(start_s, end_s - SECONDS_PER_HOUR, SECONDS_PER_HOUR)
         if datetime.fromtimestamp(time_s, zone).hour % _LABEL_EVERY_HOURS == 0
     ]
-    plot = _draw(
-        translator, bars, (start_s, end_s), [*ticks, *([] if shift_s else [(end_s, "24:00")])]
-    )
-    if start_s < (now_s := now.timestamp()) < end_s:
-        top = float(plot.y_ticks[-1])
-        plot.add_guide((now_s, float(plot.y_ticks[0])), (now_s, top))
-        plot.add_label((now_s, top), translator.gettext("Now"), offset=(0, -14))
+    ticks += [] if shift_s else [(end_s, "24:00")]
+    if not start_s < (now_s := int(now.timestamp())) < end_s:
+        return _draw(translator, bars, (start_s, end_s), ticks)
+    # On the time axis, "Now" covers no value. It takes the place of the times beside it.
+    ticks = [
+        (time_s, text)
+        for time_s, text in ticks
+        if abs(time_s - now_s) >= (_LAST_LABEL_GAP_S if time_s == end_s else _LABEL_GAP_S)
+    ]
+    ticks = sorted([*ticks, (now_s, translator.gettext("Now"))])
+    plot = _draw(translator, bars, (start_s, end_s), ticks)
+    plot.add_guide((now_s, float(plot.y_ticks[0])), (now_s, float(plot.y_ticks[-1])))
     return plot
 
 
@@ -110,11 +118,11 @@ def _draw(
     fed_in = max(bars, key=lambda bar: bar.totals.export_wh)
     peaks = [(used, _get_used_wh(used.totals)), (fed_in, -fed_in.totals.export_wh)]
     high, low = (energy_wh / WH_PER_KWH for _, energy_wh in peaks)
-    margin = (high - low) / 10  # keeps the lower peak's label off the time axis
-    y_ticks = choose_ticks(low and low - margin, high, 5)
+    margin = (high - low) / 8  # keeps the peaks' labels off the unit and the time axis
+    y_ticks = choose_ticks(low and low - margin, high and high + margin, 5)
     unit = translator.gettext("kWh · ↑ used · ↓ fed in") if low else translator.gettext("kWh used")
     description = _describe(translator, add_totals(bar.totals for bar in bars))
-    plot = Plot(description, unit, x_range, y_ticks, x_ticks, is_mirrored=True)
+    plot = Plot(description, unit, x_range, y_ticks, x_ticks, _HEIGHT, is_mirrored=True)
     for centre, width, label, totals in bars:
         mark = " estimated" if totals.estimated_days else ""
         parts = (
@@ -131,7 +139,9 @@ def _draw(
             digits = 0 if abs(energy_wh) >= 100 * WH_PER_KWH else 1
             text = translator.format_fraction(abs(energy_wh), WH_PER_KWH, digits)
             point, offset = (bar.centre, energy_wh / WH_PER_KWH), (0, -5 if energy_wh > 0 else 13)
-            plot.add_label(point, text, "tag halo", offset=offset)
+            # A label that is centred on the first bar would reach the numbers of the axis.
+            anchor: Anchor = "start" if plot.scale_x(bar.centre) < 3 else "middle"
+            plot.add_label(point, text, "tag halo", anchor, offset)
     return plot
 
 

@@ -14,21 +14,24 @@ from stdnum import iban
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.checker import checker_page
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
-from gridpact.apps.web.member.payment_state import PaymentState, describe_payment
+from gridpact.apps.web.member.payment_state import PaymentState, describe_payment, sum_payments
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing import Document
+from gridpact.community.views.document_texts import translate_document
 from gridpact.community.views.documents import (
     DOCUMENTS,
     accepts_qr_bills,
     draw_payment_code,
+    format_address,
     issued_documents,
     make_qr_bill,
     name_kind,
     page_of,
     repair_bics,
 )
+from gridpact.community.views.meters import list_meters
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
@@ -59,6 +62,7 @@ class Transfer(NamedTuple):
     """The details with which a member pays by bank transfer."""
 
     payee: str
+    """The name, and for a QR-bill also the address, which Swiss banks ask for."""
     iban: str
     reference: str
     code: str
@@ -74,7 +78,8 @@ def list_invoices(request: WebRequest) -> Response[str]:
         request,
         "member/invoices.html",
         rows=rows,
-        summary=snapshot.money.summarize(require_person(context).id),
+        summary=snapshot.money.summarize(context.member),
+        accrual=snapshot.money.sum_accrual(context.folder.history.list_days, context.member),
         booked_until=snapshot.booked_until,
     )
 
@@ -83,14 +88,17 @@ def list_invoices(request: WebRequest) -> Response[str]:
 def show_invoice(request: WebRequest, number: FromPath[str]) -> Response[str]:
     """Show one of the member's documents."""
     context = get_context(request)
-    row = next((row for row in list_rows(context) if row.document.number == number), None)
+    rows = list_rows(context)
+    row = next((row for row in rows if row.document.number == number), None)
     if row is None:
         raise NotFoundException
     snapshot = context.community.read()
     return render(
         request,
         "member/invoice.html",
-        invoice=read_details(context, row),
+        invoice=_read_details(context, row),
+        paid_cents=sum_payments(snapshot, row.document),
+        related=[other for other in rows if _is_related(row.document, other.document)],
         transfer=_describe_transfer(snapshot, row),
         booked_until=snapshot.booked_until,
     )
@@ -106,7 +114,7 @@ def send_document(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
     """Send an invoice or a credit note to its member or to the office."""
     context = get_context(request)
     snapshot, number = context.community.read(), name.removesuffix(".pdf")
-    is_office = context.role is Role.OPERATOR
+    is_office = context.role is not Role.MEMBER
     member = "" if is_office else require_person(context).id
     for period, owner, document in issued_documents(snapshot.office):
         if document.number == number and (is_office or owner == member):
@@ -146,12 +154,25 @@ def list_rows(context: RequestContext) -> list[InvoiceRow]:
     return sorted(rows, key=lambda row: row.document.last_day)[::-1]
 
 
-def read_details(context: RequestContext, row: InvoiceRow) -> InvoiceDetails:
-    """Format a document's lines, and check it against the ledger."""
-    document = repair_bics(row.document)
-    texts = page_of(replace(document, language=context.translator.language), with_payment=False)
+def _is_related(document: Document, other: Document) -> bool:
+    """Return whether one document cancels, replaces or is set off against the other."""
+    return any(
+        second.number in (first.cancels, first.replaces, first.set_off and first.set_off.number)
+        for first, second in ((document, other), (other, document))
+    )
+
+
+def _read_details(context: RequestContext, row: InvoiceRow) -> InvoiceDetails:
+    """Format a document in the reader's language, and check it against the ledger."""
+    document, snapshot = repair_bics(row.document), context.community.read()
+    meters = list_meters(context.folder.path, require_person(context))
+    names = {meter.point: f"{meter.own_name} ({meter.point})" for meter in meters if meter.own_name}
+    points = tuple(names.get(point, point) for point in document.metering_points)
+    profile = snapshot.office.settings.general_profile
+    shown = translate_document(document, context.translator.language, profile)
+    texts = page_of(replace(shown, metering_points=points), with_payment=False)
     try:
-        comparison = context.community.read().verify(row.bill, document)
+        comparison = snapshot.verify(row.bill, document)
     except ProofError as error:
         _log.error("a document differs from the ledger", number=document.number, reason=str(error))
         return InvoiceDetails(row, texts, "failed")
@@ -169,12 +190,13 @@ def _describe_transfer(snapshot: Snapshot, row: InvoiceRow) -> Transfer | None:
         account = seller.member.party.iban if seller else ""
     if account != payee.iban and iban.is_valid(account):  # the payee has changed its bank
         payee = replace(payee, iban=account, bic="")
-    account, reference, picture = payee.iban, document.reference, ""
+    name, account, reference, picture = payee.name, payee.iban, document.reference, ""
     if document.uses_sepa and payee.iban:
         picture = draw_payment_code(payee, cents, reference)
     elif (bill := make_qr_bill(document, document.number)) and accepts_qr_bills(payee):
         qr_iban = "" if document.is_direct else snapshot.office.settings.sender.compact_qr_iban
         bill = replace(bill, payee=payee, qr_iban=qr_iban, cents=cents)
         account, reference, picture = bill.account, bill.reference, bill.draw_code()
+        name = ", ".join(format_address(payee))
     code = f"data:image/svg+xml;base64,{b64encode(picture.encode()).decode()}" if picture else ""
-    return Transfer(payee.name, iban.format(account), reference, code)
+    return Transfer(name, iban.format(account), reference, code)

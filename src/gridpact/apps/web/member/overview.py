@@ -1,4 +1,4 @@
-"""The member's first page, and its form for price limits."""
+"""The member's start page, and the page for price limits."""
 
 from __future__ import annotations
 
@@ -21,14 +21,21 @@ from gridpact.apps.web.member.access import (
 from gridpact.apps.web.member.best_time import find_best_time
 from gridpact.apps.web.member.daily_bills import list_daily_bills
 from gridpact.apps.web.member.energy import EnergyReader
-from gridpact.apps.web.member.invoices import InvoiceDetails, list_rows, read_details
-from gridpact.apps.web.member.limits import build_form, build_gauges, read_limits, save_limits
+from gridpact.apps.web.member.invoices import InvoiceRow, list_rows
+from gridpact.apps.web.member.limits import (
+    Limits,
+    build_form,
+    build_gauges,
+    read_limits,
+    save_limits,
+)
 from gridpact.apps.web.member.periods import Length
 from gridpact.apps.web.member.supply.signing import open_reader
 from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.supplier_form import handle_supplier_form
 from gridpact.community.views.energy.types import Totals
+from gridpact.community.views.meters import list_meters
 from gridpact.core.text.translation import Message
 
 
@@ -36,14 +43,45 @@ from gridpact.core.text.translation import Message
 def show_overview(
     request: WebRequest, period: FromQuery[Length] = "day", day: FromQuery[date | None] = None
 ) -> Response[str]:
-    """Show the member's energy, prices and latest bill."""
-    return _render_page(request, period, day, None)
+    """Show the member's open amount and energy, with links to everything else."""
+    context = get_context(request)
+    person, reader = find_person(context), EnergyReader(context)
+    view = reader.read_period(period, day)
+    left_on = find_last_day(person) if person else date.max
+    has_left = left_on < context.today
+    consumes = person is None or any(point.takes for point in person.member.holdings)
+    # A refresh replaces only the live cards, so reading the money would be wasted.
+    is_refresh = "x-refresh" in request.headers
+    supply = open_reader(context) if context.folder.has_contracts else None
+    money = context.community.read().money if person and not is_refresh else None
+    rows = list_rows(context) if money else []
+    return render(
+        request,
+        "member/overview.html",
+        status=404 if day and not (view and (view.totals.days or view.plot)) else 200,
+        name=(person.member.party.street or person.member.name) if person else context.member,
+        holder=person.member.name if person and person.member.party.street else "",
+        left_on=left_on if has_left else None,
+        supply=supply,
+        news=supply.list_news(context.translator) if supply else [],
+        split=reader.read_split(),
+        view=view,
+        best_time=find_best_time(context) if consumes and not has_left else None,
+        limits=read_limits(context),
+        meters=list_meters(context.folder.path, person) if person else [],
+        invoices=_select_latest(rows),
+        is_overdue=any(row.state.tone == "bad" and row.state.transfer_cents for row in rows),
+        owed_cents=money.summarize(context.member).owed_cents if money else 0,
+        accrual=money and money.sum_accrual(context.folder.history.list_days, context.member),
+        bills=[] if person or is_refresh else list_daily_bills(context)[:1],
+    )
 
 
 @get("/me/limits", guards=MEMBERS_ONLY, sync_to_thread=True)
-def show_limits(request: WebRequest) -> Response[str]:
-    """Show the overview at the URL of the limits form, where a rejected form leaves the browser."""
-    return _render_page(request, "day", None, None)
+def show_limits(request: WebRequest) -> Response[Any]:
+    """Show the form for price limits; a member who names no prices gets the start page."""
+    limits = read_limits(get_context(request))
+    return _render_limits(request, limits, None) if limits else redirect(request, "/me")
 
 
 @post("/me/limits", guards=MEMBERS_ONLY)
@@ -54,8 +92,8 @@ async def set_limits(request: WebRequest) -> Response[Any]:
         raise NotFoundException
     await call_market(context.folder, save_limits, request, limits, form)
     if not form.is_valid:
-        return await sync_to_thread(_render_page, request, "day", None, form)
-    return redirect(request, "/me#limits", Message("Your price limits are saved."))
+        return await sync_to_thread(_render_limits, request, limits, form)
+    return redirect(request, "/me/limits", Message("Your price limits are saved."))
 
 
 @route("/me/supplier", http_method=["GET", "POST"], guards=MEMBERS_ONLY, sync_to_thread=True)
@@ -64,47 +102,26 @@ def edit_supplier_prices(request: WebRequest) -> Response[Any]:
     return handle_supplier_form(request, require_person(get_context(request)), "/me")
 
 
-def _render_page(
-    request: WebRequest, length: Length, day: date | None, rejected: Form | None
-) -> Response[str]:
+def _render_limits(request: WebRequest, limits: Limits, rejected: Form | None) -> Response[str]:
     context = get_context(request)
-    person, reader = find_person(context), EnergyReader(context)
-    view, limits = reader.read_period(length, day), read_limits(context)
-    left_on = find_last_day(person) if person else date.max
-    has_left = left_on < context.today
-    consumes = person is None or any(point.takes for point in person.member.holdings)
-    status = 404 if day and not (view and (view.totals.days or view.plot)) else 200
-    # A refresh replaces only the live cards, so the check of the invoices would be wasted.
-    has_bills = "x-refresh" not in request.headers
-    supply = open_reader(context) if context.folder.has_contracts else None
-    summary = context.community.read().money.summarize(person.id) if person and has_bills else None
+    find_person(context)
+    view = EnergyReader(context).read_period("day", None)
     return render(
         request,
-        "member/overview.html",
-        status=422 if rejected else status,
-        name=(person.member.party.street or person.member.name) if person else context.member,
-        holder=person.member.name if person and person.member.party.street else "",
-        left_on=left_on if has_left else None,
-        supply=supply,
-        news=supply.list_news(context.translator) if supply else [],
-        split=reader.read_split(),
-        view=view,
-        best_time=find_best_time(context) if consumes and not has_left else None,
+        "member/limits.html",
+        status=422 if rejected else 200,
         limits=limits,
-        form=rejected or (limits and build_form(context, limits)),
-        gauges=limits and build_gauges(limits, view.totals if view else Totals()),
-        invoices=_read_latest_invoices(context) if person and has_bills else [],
-        owed_cents=summary.owed_cents if summary else 0,
-        bills=list_daily_bills(context)[:1] if has_bills and not person else [],
+        form=rejected or build_form(context, limits),
+        day=view and view.period.day,
+        gauges=build_gauges(limits, view.totals if view else Totals()),
     )
 
 
-def _read_latest_invoices(context: RequestContext) -> list[InvoiceDetails]:
+def _select_latest(rows: list[InvoiceRow]) -> list[InvoiceRow]:
     """Return the valid documents of the last period, or the cancellation if none is left."""
-    rows = list_rows(context)
     latest = [row for row in rows if row.document.last_day == rows[0].document.last_day]
     cancelled = {row.document.cancels for row in latest}
     valid = [
         row for row in latest if not (row.document.cancels or row.document.number in cancelled)
     ]
-    return [read_details(context, row) for row in valid or latest[:1]]
+    return valid or latest[:1]

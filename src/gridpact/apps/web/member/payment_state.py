@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from typing import NamedTuple
 
 from gridpact.community.database.bank import State
@@ -30,6 +31,8 @@ class PaymentState(NamedTuple):
     details: list[Message]
     transfer_cents: int = 0
     """Amount that the member has to transfer, because no direct debit will collect it."""
+    is_debited: bool = False
+    """Whether a direct debit collects the open amount, so that the member has nothing to do."""
 
 
 def describe_payment(snapshot: Snapshot, member: str, document: Document) -> PaymentState:
@@ -46,7 +49,21 @@ def describe_payment(snapshot: Snapshot, member: str, document: Document) -> Pay
         return _describe_settled(snapshot, document)
     label, tone, *_ = min(states, key=lambda state: _TONES.index(state.tone))
     details = [detail for state in states for detail in state.details]
-    return PaymentState(label, tone, details, sum(state.transfer_cents for state in states))
+    transfer_cents = sum(state.transfer_cents for state in states)
+    is_debited = all(state.is_debited for state in states)
+    return PaymentState(label, tone, details, transfer_cents, is_debited)
+
+
+def sum_payments(snapshot: Snapshot, document: Document) -> int:
+    """Return the cents that the member has paid under a document's reference, less payouts."""
+    if document.is_direct:
+        return snapshot.direct_items[document.reference].paid_cents
+    return sum(cents for _, cents in _list_payments(snapshot, document))
+
+
+def _list_payments(snapshot: Snapshot, document: Document) -> list[tuple[date, int]]:
+    entries = snapshot.entries_by_reference.get(document.reference, [])
+    return [(entry.row.day, cents) for entry, cents in entries if entry.state is State.BOOKED]
 
 
 def _describe_direct(item: DirectItem, document: Document) -> PaymentState:
@@ -76,15 +93,14 @@ def _describe_settled(snapshot: Snapshot, document: Document) -> PaymentState:
         return PaymentState(Message("Nothing to pay"), "", [])
     entries = snapshot.entries_by_reference.get(document.reference, [])
     written_off = [cents for entry, cents in entries if entry.state is State.WRITE_OFF]
-    days = [entry.row.day for entry, _ in entries if entry.state is State.BOOKED]
     if written_off:
         amount = _to_money(abs(sum(written_off)), document)
         return PaymentState(_SETTLED, "ok", [Message("{amount} was written off", amount=amount)])
     # Set-offs and amounts that were brought forward make the payment differ from the total.
-    paid_cents = sum(cents for entry, cents in entries if entry.state is State.BOOKED)
+    paid_cents = sum_payments(snapshot, document)
     if not paid_cents:
         return PaymentState(_SETTLED, "ok", [name_set_off(document) or _SET_OFF])
-    amount, day = _to_money(abs(paid_cents), document), max(days)
+    amount, (day, _) = _to_money(abs(paid_cents), document), max(_list_payments(snapshot, document))
     label = Message("Paid", context="payment state")
     details = [Message("Paid on {day}: {amount}", day=day, amount=amount)]
     if paid_cents < 0:
@@ -105,10 +121,13 @@ def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due)
         return PaymentState(Message("Carried forward"), "", [detail])
     # A payment may have come since the bank's last statement, so the calendar does not decide.
     is_late = snapshot.booked_until is not None and due.item.due < snapshot.booked_until
-    if due.cents > 0:
-        return _describe_debt(due, amount, is_late=is_late)
-    # Payouts go to the current account, which may differ from the one on the document.
     person = snapshot.people[member]
+    if due.cents > 0:
+        # A mandate that has ended since the invoice collects nothing.
+        if due.sent is not None or (due.item.mandate and person.member.mandate):
+            return _describe_debit(due, amount, _list_payments(snapshot, document))
+        return _describe_transfer(due, amount, is_late=is_late)
+    # Payouts go to the current account, which may differ from the one on the document.
     iban = (due.item.member if person.is_forgotten else person.member.party).iban
     tone = "wait"
     if due.sent is not None:
@@ -125,14 +144,22 @@ def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due)
     return PaymentState(_PAYOUT, tone, [detail])
 
 
-def _describe_debt(due: Due, amount: Money, *, is_late: bool) -> PaymentState:
-    day = due.item.due
+def _describe_debit(due: Due, amount: Money, payments: list[tuple[date, int]]) -> PaymentState:
     if due.sent is not None:
         detail = Message("Direct debit of {amount} on {day}", amount=amount, day=due.sent)
-        return PaymentState(Message("Direct debit"), "wait", [detail])
-    if due.item.mandate:
-        detail = Message("{amount} due on {day}, by direct debit", amount=amount, day=day)
-        return PaymentState(_OPEN, "wait", [detail])
+        return PaymentState(Message("Direct debit"), "wait", [detail], is_debited=True)
+    if returns := [day for day, cents in payments if cents < 0]:
+        details = [
+            Message("The payment was returned on {day}", day=max(returns)),
+            Message("The office will debit {amount} again or contact you", amount=amount),
+        ]
+        return PaymentState(Message("Returned", context="payment state"), "bad", details)
+    detail = Message("{amount} due on {day}, by direct debit", amount=amount, day=due.item.due)
+    return PaymentState(_OPEN, "wait", [detail], is_debited=True)
+
+
+def _describe_transfer(due: Due, amount: Money, *, is_late: bool) -> PaymentState:
+    day = due.item.due
     if is_late:
         detail = Message("{amount} overdue since {day}", amount=amount, day=day)
         return PaymentState(_OVERDUE, "bad", [detail], due.cents)

@@ -33,17 +33,17 @@ class Period:
         return date(self.day.year, month, monthrange(self.day.year, month)[1])
 
     @property
-    def address(self) -> str:
-        """The path of its page."""
-        return f"/me?period={self.length}&day={self.day}"
+    def query(self) -> str:
+        """The query with which a page shows it."""
+        return f"?period={self.length}&day={self.day}"
 
     def find_neighbours(self, span: tuple[date, date]) -> tuple[Period | None, Period | None]:
         """Return the previous and the next period within the days that have data.
 
         >>> span = date(2026, 3, 5), date(2026, 4, 9)
         >>> earlier, later = Period("month", date(2026, 4, 2)).find_neighbours(span)
-        >>> earlier.address, later
-        ('/me?period=month&day=2026-03-31', None)
+        >>> earlier.query, later
+        ('?period=month&day=2026-03-31', None)
         """
         earlier = later = None
         if span[0] < self.first:

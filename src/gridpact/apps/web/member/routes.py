@@ -15,8 +15,10 @@ from gridpact.apps.web.member import (
     daily_bills,
     devices,
     invoices,
+    meters,
     overview,
     sales,
+    statements,
 )
 from gridpact.apps.web.member.access import NoMemberError, explain_missing_member
 from gridpact.apps.web.member.energy_table import send_energy
@@ -64,7 +66,8 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers += [contracts.show_contracts, contracts.save_instructions]
     if folder.community is not None:
         handlers += [invoices.list_invoices, invoices.show_invoice, invoices.send_document]
-        handlers.append(overview.edit_supplier_prices)
+        handlers += [statements.show_statements, statements.download_own_statement]
+        handlers += [meters.show_meters, meters.name_meters, overview.edit_supplier_prices]
     else:
         handlers += [daily_bills.show_daily_bills, daily_bills.send_proof]
     return [Part([_build_router(tuple(handlers))])]

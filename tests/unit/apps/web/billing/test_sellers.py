@@ -28,6 +28,6 @@ def test_the_office_bills_each_pair_and_a_buyer_pays_its_seller(tmp_path):
         assert "Invoice 2026-m5-0001 · From Sol" in words_of(buyer.get("/me/invoices"))
         text = words_of(buyer.get("/me/invoices/2026-m1-0001"))
         assert "Payee Rosa IBAN AT02 2050 3021 0102 3600" in text  # her new account
-        assert "The amounts for energy match the ledger." in text
+        assert "The amounts for energy match the records." in text
         switch_member(buyer, "m3")
         assert buyer.get("/documents/2026-m1-0001.pdf").status_code == 404

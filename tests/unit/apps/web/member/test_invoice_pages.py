@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from dataclasses import replace
 from datetime import UTC, date, datetime
 
+import lxml.html
 import msgspec
 import pytest
+from tests.support import sepa_office
 from tests.support.community_folder import ADA, BOOKED, KEY, SUN, TODAY, join, statement, unlock
 from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
+from tests.unit.community.invoicing import test_switzerland as swiss
 
 from gridpact.apps.web.member import invoices
 from gridpact.apps.web.member.payment_state import describe_payment
@@ -46,6 +50,15 @@ def pay(office: Office, number: str, amount: str) -> None:
     book(office, [path], unlock(office.folder / KEY), BOOKED, [number])
 
 
+def list_copied(page) -> list[str]:
+    """Return the texts of the copy buttons, which only a script reveals."""
+    return lxml.html.fromstring(page.text).xpath("//button[@hidden]/@data-copy")
+
+
+def reference_of(office: Office) -> str:
+    return read_bills(office, "2026-11")[0].documents[0].reference
+
+
 def reissue(office: Office, number: str, price: str) -> None:
     """Issue a document again with another price for the member's energy."""
     cents = {"2026-0001": (price, ""), "2026-0002": ("", price)}[number]
@@ -64,11 +77,13 @@ def test_an_invoice_asks_for_the_open_amount_until_it_is_paid(office):
         assert "You owe €8.80 You get €0.00" in text
         assert "Payments are booked up to 10 December 2026." in text
         page = client.get("/me/invoices/2026-0001")
-        assert "How to pay Amount €8.80 Payee Sonnfeld IBAN AT" in words_of(page)
+        assert "How to pay Open €8.80 €8.80 due on 17 December 2026" in words_of(page)
+        assert "You have already paid €20.00. Payee Sonnfeld IBAN AT61 1904" in words_of(page)
+        assert list_copied(page) == ["AT611904300234573201", reference_of(office)]
         assert "data:image/svg+xml" in page.text
         pay(office, "2026-0001", "8,80")
         text = words_of(client.get("/me/invoices/2026-0001"))
-    assert "€28.80 Paid Paid on 10 December 2026" in text
+    assert "Payment Paid Paid on 10 December 2026: €28.80" in text
     assert "How to pay" not in text
 
 
@@ -85,7 +100,11 @@ def test_a_cancelled_invoice_asks_for_nothing(office):
     cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
     assert (describe(office, 1), describe(office, 3)) == ("Cancelled", "Nothing to pay")
     with browse(office.folder) as client:
-        assert "Cancellation November 2026 Checked" in words_of(client.get("/me"))
+        assert "November 2026 Cancellation" in words_of(client.get("/me"))
+        page = client.get("/me/invoices/2026-0001")
+    assert "Payment Cancelled" in words_of(page)
+    assert list_copied(page) == []
+    assert 'href="/me/invoices/2026-0003"' in page.text
 
 
 def test_a_payment_for_a_cancelled_invoice_waits_for_the_replacement(office):
@@ -100,7 +119,8 @@ def test_a_smaller_replacement_refunds_the_difference(office):
     assert describe(office, 4) == "Payout pending: You get €4.80 back"
     with browse(office.folder) as client:
         text = words_of(client.get("/me"))
-    assert "Invoice November 2026 Partly checked €24.00" in text
+        assert "Partly checked" in client.get("/me/invoices/2026-0004").text
+    assert "November 2026 Invoice €24.00 Payout pending" in text
     assert "Cancellation" not in text
     prepare(office, datetime(2026, 12, 18, tzinfo=UTC))
     assert describe(office, 4).startswith("Payout pending: You get €4.80 on ")
@@ -127,6 +147,43 @@ def test_a_credit_note_says_when_the_money_comes_and_asks_for_a_missing_iban(off
     table = "Name;Zählpunkt;Richtung;IBAN"
     join(office, f"{table}\nAda Moser;{ADA};Verbrauch;\nSun GmbH;{SUN};Erzeugung;{IBAN}\n")
     assert describe(office, 2, "m2") == expected
+
+
+def test_a_debit_needs_no_transfer_until_the_mandate_ends(tmp_path):
+    office = sepa_office.build_office(tmp_path)
+    sepa_office.close_month(office, 6)
+    path = "/me/invoices/2026-0001"
+    with browse(office.folder) as client:
+        page = client.get(path)
+        assert "by direct debit You do not have to transfer anything." in words_of(page)
+        assert list_copied(page) == []
+        debit = sepa_office.Run(office, 7, 10).entries()[:1]
+        assert "Direct debit of €0.96 on 17 July 2026" in words_of(client.get(path))
+        sepa_office.book_entries(office, "2026-07-17", debit)
+        sepa_office.book_entries(office, "2026-07-20", debit, "AM04")
+        assert "Returned The payment was returned on 20 July 2026" in words_of(client.get(path))
+        sepa_office.edit_members(office, ("M-1;10.01.2026", ";"))
+        page = client.get(path)
+        assert "How to pay Overdue €0.96" in words_of(page)
+        assert len(list_copied(page)) == 2
+        assert "You owe €0.96 in total, and a payment is overdue" in words_of(client.get("/me"))
+
+
+def test_a_swiss_invoice_offers_the_qr_iban_with_its_reference(tmp_path):
+    office = swiss.found(tmp_path, qr_iban=f'"{swiss.QR_IBAN}"')
+    swiss.close_november(office)
+    with browse(office.folder) as client:
+        page = client.get("/me/invoices/2026-0001")
+    assert list_copied(page) == [swiss.QR_IBAN, swiss.QR_REFERENCES[0]]
+    assert "Dorfplatz 1, 6280 Hochdorf IBAN CH44" in words_of(page)
+    assert "Rp./kWh from your own supplier" in words_of(page)
+
+
+def test_the_page_has_the_readers_language_and_numbers(ada):
+    text = words_of(ada.get("/me/invoices/2026-0001"))
+    assert "Energy from the community 240 kWh × 12.00 ct/kWh" in text  # noqa: RUF001
+    assert "Compared with 32.00 ct/kWh from your own supplier" in text
+    assert not re.search(r"\d,\d|Umsatzsteuer", text)
 
 
 def test_documents_are_for_their_member_only(office):
@@ -160,4 +217,4 @@ def test_the_check_rejects_another_amount_code_or_proof(folder):
 def test_a_failed_check_is_shown(ada, monkeypatch):
     assert "Checked" in ada.get("/me/invoices/2026-0001").text
     monkeypatch.setattr(invoices, "repair_bics", lambda old: replace(old, check_code="0" * 32))
-    assert "does not match the ledger" in ada.get("/me/invoices/2026-0001").text
+    assert "does not match the records" in ada.get("/me/invoices/2026-0001").text

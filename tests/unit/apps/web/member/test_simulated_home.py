@@ -46,7 +46,7 @@ def guest(tmp_path_factory, clocks):
     [("900", "Enter a price from "), ("cheap", "Enter a number"), ("inf", "Enter a number")],
 )
 def test_an_impossible_limit_is_rejected(guest, price, message):
-    before = read_form(guest.get("/me"), "limits")
+    before = read_form(guest.get("/me/limits"), "limits")
     page = guest.post("/me/limits", data={"sell_above": price})
     assert (page.status_code, message in page.text) == (422, True)
     assert read_form(page, "limits")["sell_above"] == [price]
@@ -61,7 +61,7 @@ def test_a_limit_trades(guest, clocks):
     assert "shared with neighbours at the average price" in page.text
     guest.blocking_portal.call(clocks[0].go_to, clocks[0].now_s + 5 * 3600)
     assert re.search(r"Sold .* from 12.5 ct/kWh", words_of(guest.get("/me/contracts")))
-    text = words_of(guest.get("/me"))
+    text = words_of(guest.get("/me/limits"))
     assert "Live · 13:00" in text
     assert re.search(r"You got [\d.]+ ct/kWh on average", text)
 

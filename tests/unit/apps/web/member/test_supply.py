@@ -281,7 +281,7 @@ def test_the_history_of_ended_days_has_the_sellers_sales(served, folder):
         history = client.app.state.site.folder.history
         assert history.sum_members(day, day) == expected.sum_members(day, day)
         assert history.read_members_slots(day) == expected.read_members_slots(day)
-        assert "match the ledger" in read(client, BEN, "/me")
+        assert "match the records" in read(client, BEN, "/me/invoices/2026-m1-0002")
 
 
 def test_payment_through_an_organiser_without_an_account_is_rejected(folder):

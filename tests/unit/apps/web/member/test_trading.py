@@ -56,7 +56,7 @@ def test_a_limit_replaces_the_open_orders_and_trades(own):
     report(own, 29)
     trade(own, 31)
     with browse(own, "m2") as client:
-        text = words_of(client.get("/me?day=2026-11-29"))
+        text = words_of(client.get("/me/limits"))
         assert re.search(r"You got [\d.]+ ct/kWh on average", text)
         client.post("/me/limits", data={"sell_above": ""})
         switch_member(client, "m1")
@@ -85,7 +85,7 @@ def test_instructions_and_limits_keep_each_other(own):
         fields = read_form(client.get("/me/contracts"), "instructions")
         del fields["buy"]
         client.post("/me/contracts", data=fields | {"annual_kwh": "3500"})
-        assert "switch off buying or selling" in client.get("/me").text
+        assert "switch off buying or selling" in client.get("/me/limits").text
     assert read_stored(own, 0) == {"buy_below": 20, "buy": False, "annual_kwh": 3500}
 
 
