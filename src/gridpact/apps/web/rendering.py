@@ -17,7 +17,8 @@ from gridpact.apps.web.toasts import Toast
 from gridpact.core.text.translation import Message
 
 TOAST_S = 60
-_LAYOUTS = {None: "public", Role.MEMBER: "member", Role.OPERATOR: "office", Role.AUDITOR: "office"}
+_LAYOUTS = {None: "public", Role.MEMBER: "member"}
+"""All other roles have the office's layout."""
 
 
 def render(
@@ -38,7 +39,7 @@ def render(
         context=context,
         site=context.site,
         folder=context.folder,
-        layout=f"layouts/{_LAYOUTS[context.role]}.html",
+        layout=f"layouts/{_LAYOUTS.get(context.role, 'office')}.html",
         links=links,
         current_section=find_current(links, context.path),
         # After a rejected form, the page's own address may only accept POST.

@@ -18,6 +18,7 @@ from gridpact.apps.web.data.jobs import Jobs
 from gridpact.apps.web.data.ledger import LedgerSource
 from gridpact.apps.web.demo.routes import build_demo_parts
 from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.installation import INSTALLATION
 from gridpact.apps.web.legal import LEGAL
 from gridpact.apps.web.manual import MANUAL
 from gridpact.apps.web.market.routes import build_market_parts
@@ -101,6 +102,7 @@ def build_site(
             *build_demo_parts(folder),
             *([] if folder.community is None else [LAST_STEPS, SELF_SERVICE, LEGAL]),
             APPLYING,
+            INSTALLATION,
             MANUAL,
             SIGNING_IN,
             PASSKEYS,
