@@ -37,7 +37,7 @@ def submit_application(request: WebRequest) -> Response[Any]:
     settings, folder = context.community.read().office.settings, context.folder.path
     if not is_accepting(folder):
         return _render_form(request, form)
-    consent = _read_consent(form, compose_mandate(settings, context.translator))
+    consent = read_consent(form, compose_mandate(settings, context.translator))
     fields = _read_applicant(form, settings, context)
     if not form.is_valid:
         return _render_form(request, form, 422)
@@ -69,11 +69,11 @@ def confirm_application(request: WebRequest) -> Response[Any]:
     return render(request, "applications/received.html", contact=sender.email)
 
 
-def _read_consent(form: Form, mandate: str) -> str:
+def read_consent(form: Form, mandate: str) -> str:
     """Return the mandate's text if the applicant pays by direct debit."""
     if form.read_choice("payment", ("debit", "transfer")) != "debit":
         return ""
-    if not mandate or form.values.get("wording") != _digest(mandate):
+    if not mandate or form.values.get("wording") != digest_mandate(mandate):
         form.values["consent"] = ""
         form.problems.append(Message("The terms of payment have changed. Please read them again."))
     elif not form.read_flag("consent"):
@@ -130,11 +130,11 @@ def _render_form(request: WebRequest, form: Form, status: int = 200) -> Response
         status=status,
         form=form,
         mandate=mandate,
-        wording=_digest(mandate),
+        wording=digest_mandate(mandate),
     )
 
 
-def _digest(mandate: str) -> str:
+def digest_mandate(mandate: str) -> str:
     """Hash a direct debit mandate's text, so that consent is recorded for the wording shown."""
     return sha256(mandate.encode()).hex()
 

@@ -14,6 +14,7 @@ from gridpact.community.database.supplier_prices import SupplierPrices, save_sup
 from gridpact.community.eda.events import erase_events
 from gridpact.community.findings import build_stop
 from gridpact.community.membership.applications import erase_applications
+from gridpact.community.membership.change_requests import erase_requests
 from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.predecessors import erase_from_predecessors
 from gridpact.community.membership.preferences import erase_preferences
@@ -77,6 +78,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     erase_from_predecessors(office, person.id)
     remove_bus(office.folder, person.id)
     erase_applications(office.folder, person)
+    erase_requests(office.folder, person.id)
     erase_preferences(office.folder, person.id)
     erase_findings(office.folder)
     office.read()

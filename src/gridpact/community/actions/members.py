@@ -29,6 +29,7 @@ from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.fields import LABELS, Fields, format_member
 from gridpact.community.membership.mandates import read_debited_mandates, reuses_reference
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.views.change_requests import check_reverted_requests
 from gridpact.community.views.erasure import describe_erasures
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
@@ -67,7 +68,8 @@ class ImportMembers(Action[Update, None]):
         update = update_of(office, self.table, self.columns)
         version = compute_version(office, read_people(office.folder))
         digest = compute_digest((version, update.joined, update.changed))
-        return Plan(update, _check_update(office, update), digest)
+        reverted = check_reverted_requests(office, update.people)
+        return Plan(update, [*reverted, *_check_update(office, update)], digest)
 
     def apply(self, session: Session, preview: Update) -> Outcome[None]:
         """Store the members."""

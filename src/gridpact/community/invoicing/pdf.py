@@ -298,7 +298,7 @@ def _payment(
             "Mandate {mandate}, creditor identifier {creditor}.",
             amount=translator.format_cents(document.due_cents),
             day=document.due,
-            account=_mask_iban(member.iban),
+            account=mask_iban(member.iban),
             mandate=document.mandate.reference,
             creditor=payee.creditor_id,
         )
@@ -309,7 +309,7 @@ def _payment(
     elif payment == "receive" and (member.iban or document.uses_sepa or document.qr_bill):
         title = translator.gettext("Payout")
         lines = [
-            translator.gettext("We transfer to account {account}.", account=_mask_iban(member.iban))
+            translator.gettext("We transfer to account {account}.", account=mask_iban(member.iban))
             if member.iban
             else translator.gettext("Please tell us your IBAN, so that we can transfer the amount.")
         ]
@@ -324,6 +324,6 @@ def _payment(
     return {"title": title, "lines": lines, "code": code, "slip": slip}
 
 
-def _mask_iban(iban: str) -> str:
-    """Return an IBAN with all but its ends hidden, in case the invoice reaches a stranger."""
+def mask_iban(iban: str) -> str:
+    """Return an IBAN with all but its ends hidden, in case a document reaches a stranger."""
     return f"{iban[:4]}{NO_BREAK}…{NO_BREAK}{iban[-4:]}"

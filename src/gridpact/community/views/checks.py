@@ -15,12 +15,14 @@ from gridpact.community.database.totals import Totals, select_reference_periods,
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.payments.balances import read_owners
 from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.readings.allocation_balance import describe_imbalance
 from gridpact.community.readings.cancellations import describe_cancelled
 from gridpact.community.readings.gaps import find_market_estimates
 from gridpact.community.readings.inbox import describe_held_days
 from gridpact.community.readings.quality import describe_market_estimates, find_marks
+from gridpact.community.views.change_requests import check_pending_requests
 from gridpact.community.views.completeness import assess_days
 from gridpact.core.text.translation import DayRange, Message, Money
 from gridpact.core.units import NANO_PER_CENT, floor_divide
@@ -70,17 +72,21 @@ def check_drafts(
         for days in spans
         for text in describe_held_days(office.folder, DayRange(min(days), max(days)))
     )
+    members = {member for member, *_ in drafted}
     return [
         *list_findings("held_files", Level.CONFIRM, held),
-        *_check(office, {period: {member for member, *_ in drafted}}, drafted, corrected, today),
+        *check_pending_requests(office, members, office.settings.days_of(period)[1]),
+        *_check(office, {period: members}, drafted, corrected, today),
     ]
 
 
 def check_batches(office: Office, batches: Iterable[Batch], today: date) -> list[Finding]:
     """Return the findings on the documents that SEPA batches would collect or pay out."""
     periods, members = _read_periods(office.folder), defaultdict(set)
+    owners, member_ids = read_owners(office), set()
     for batch in batches:
         for item in batch.items:
+            member_ids.add(owners[item.reference])
             if item.reference in periods:  # A seller's sales account has no documents.
                 member, period = periods[item.reference]
                 members[period].add(member)
@@ -91,7 +97,10 @@ def check_batches(office: Office, batches: Iterable[Batch], today: date) -> list
             for bill in select_bills(db, period, with_proofs=False).get(period, ())
             if bill.member in ids
         ]
-    return _check(office, members, Counter(), _list_corrected_days(office, bills, members), today)
+    return [
+        *check_pending_requests(office, member_ids),
+        *_check(office, members, Counter(), _list_corrected_days(office, bills, members), today),
+    ]
 
 
 def check_statements(office: Office) -> list[Finding]:

@@ -11,6 +11,7 @@ from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.eda.events import read_events
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_approved
+from gridpact.community.membership.change_requests import list_own_requests
 from gridpact.community.membership.predecessors import export_from_predecessors
 from gridpact.community.membership.preferences import read_all_preferences
 from gridpact.community.modes.lookup import get_mode
@@ -49,6 +50,8 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
             "fields": application.fields,
             "consent": application.consent,
         }
+    if requests := list_own_requests(office.folder, person.id):
+        records["change_requests"] = requests
     if preferences := read_all_preferences(office.folder).get(person.id):
         records["preferences"] = msgspec.structs.asdict(preferences)
     if rows := [

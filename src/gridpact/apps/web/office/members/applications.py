@@ -33,6 +33,7 @@ from gridpact.community.membership.applications import (
     is_accepting,
     list_pending,
 )
+from gridpact.community.views.change_requests import KIND_LABELS, list_pending_requests
 from gridpact.community.views.members import count_points
 from gridpact.core.text.translation import Message
 
@@ -41,12 +42,15 @@ APPLICATIONS = f"{PATH}/applications"
 
 @get("/members/applications", sync_to_thread=True)
 def list_applications(request: WebRequest) -> Response[Any]:
-    """List the pending applications, with the switch of the form."""
+    """List the pending applications and change requests, with the switch of the form."""
     context = get_context(request)
     return render(
         request,
         "office/members/applications.html",
         applications=list_pending(context.folder.path),
+        changes=list_pending_requests(context.folder.path),
+        people=context.community.read().people,
+        kinds=KIND_LABELS,
         is_on=is_accepting(context.folder.path),
         is_local=is_local(context.address),
         has_mandate=bool(

@@ -24,10 +24,11 @@ from gridpact.community.membership.applications import find_approved
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.labels import KINDS, STATES
 from gridpact.community.views.books.statements import compute_account_statements
+from gridpact.community.views.change_requests import KIND_LABELS, list_own_requests
 from gridpact.community.views.eda import read_point_states
 from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
 from gridpact.community.views.finances import read_finances
-from gridpact.community.views.members import LABELS, format_details, format_point
+from gridpact.community.views.members import LABELS, format_details, format_point, read_preferences
 from gridpact.core.text.translation import Energy, Message, Translator
 from gridpact.core.units import WH_PER_KWH
 from gridpact.energy.tables.calendar import LAST_DATE
@@ -85,6 +86,9 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
             if row.day.year == year or row.open_cents
         ],
         application=find_approved(office.folder, member_id),
+        changes=list_own_requests(office.folder, member_id),
+        change_kinds=KIND_LABELS,
+        preferences=read_preferences(office.folder, member_id),
         accounts=[account for account in accounts.list_all() if account.member == member_id],
         activated=accounts.list_activated(),
         can_mail=can_mail(context, member.party),

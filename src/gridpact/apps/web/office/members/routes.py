@@ -6,6 +6,7 @@ from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.office.members import (
     access,
     applications,
+    change_requests,
     eda,
     editing,
     instructions,
@@ -17,7 +18,10 @@ from gridpact.apps.web.office.members.details import edit_supplier_prices, show_
 from gridpact.apps.web.office.members.listing import list_members
 from gridpact.apps.web.site import Part
 
-_MODULES = (access, applications, eda, editing, instructions, keys, personal_data, table_upload)
+_MODULES = (
+    *(access, applications, change_requests, eda, editing),
+    *(instructions, keys, personal_data, table_upload),
+)
 
 
 def build_part(_: Community) -> Part:

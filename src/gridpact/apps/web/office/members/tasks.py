@@ -7,12 +7,13 @@ from datetime import datetime
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.membership.applications import list_pending
+from gridpact.community.views.change_requests import KIND_LABELS, list_pending_requests
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 
 
 def list_tasks(snapshot: Snapshot, _: datetime) -> list[Task]:
-    """List a missing member table, pending applications, and metering points that wait."""
+    """List a missing member table, applications, change requests, and metering points that wait."""
     tasks = []
     if not snapshot.members:
         detail = Message("Add them one by one, or upload a table.")
@@ -36,6 +37,7 @@ def list_tasks(snapshot: Snapshot, _: datetime) -> list[Task]:
                 "ok",
             )
         )
+    tasks += _list_change_tasks(snapshot)
     states = (holding.state for person in snapshot.members for holding in person.member.outside)
     if count := sum(state != "refused" for state in states):
         tasks.append(
@@ -52,3 +54,20 @@ def list_tasks(snapshot: Snapshot, _: datetime) -> list[Task]:
             )
         )
     return tasks
+
+
+def _list_change_tasks(snapshot: Snapshot) -> list[Task]:
+    if not (pending := list_pending_requests(snapshot.office.folder)):
+        return []
+    first, count = pending[0], len(pending)
+    title = Message(
+        "{count} change request is waiting", "{count} change requests are waiting", count=count
+    )
+    detail = Message(
+        "{name} on {day}: {kind}.",
+        name=snapshot.people[first.member_id].member.name,
+        day=first.received.date(),
+        kind=KIND_LABELS[first.kind],
+    )
+    path = f"{PATH}/changes/{first.number}" if count == 1 else f"{PATH}/applications"
+    return [Task(title, detail, Message("Review"), path, "person", "ok")]
