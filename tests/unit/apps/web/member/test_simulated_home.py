@@ -61,8 +61,8 @@ def test_a_limit_trades(guest, clocks):
     assert "shared with neighbours at the average price" in page.text
     guest.blocking_portal.call(clocks[0].go_to, clocks[0].now_s + 5 * 3600)
     assert re.search(r"Sold .* from 12.5 ct/kWh", words_of(guest.get("/me/contracts")))
+    assert "Live · 13:00" in words_of(guest.get("/me"))
     text = words_of(guest.get("/me/limits"))
-    assert "Live · 13:00" in text
     assert re.search(r"You got [\d.]+ ct/kWh on average", text)
 
 
