@@ -11,6 +11,7 @@ payout_after_collection = false  # true: pay out only once the direct debits are
 minimum_amount = 0       # a smaller amount due is carried forward to the next document
 {market}
 wait_for_final_values = true  # false: also bill provisional values (L3) and a market's estimates
+close_automatically = false   # true: `gridpact serve` bills a period without findings by itself
 {vat}
 notes = []               # sentences on every document, in quotation marks
 # grid_co2_g_per_kwh =   # grams of CO2 for a kWh from the grid, for a comparison on the pages of

@@ -20,6 +20,7 @@ from gridpact.community.actions.types import (
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.ledger_days import settled_day
+from gridpact.community.mail_server import MailFailure
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, command_line
 from gridpact.community.payments.balances import dues, list_write_off_labels
@@ -33,7 +34,7 @@ from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.client.submission import runs_by_itself
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Collection, Iterator, Sequence
     from pathlib import Path
 
     from gridpact.community.invoicing import Document
@@ -66,13 +67,11 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         """Draft the documents."""
         bills = preview(office, self.period, today, self.issue_date)
         documents = [document for bill in bills for document in bill.documents]
-        # The check code changes with every block.
-        digest = compute_digest([replace(item, check_code="") for item in documents])
         findings = [
             *self._check(office, documents),
             *check_drafts(office, self.period, bills, today),
         ]
-        return Plan(bills, findings, digest)
+        return Plan(bills, findings, hash_documents(documents))
 
     def apply(self, session: Session, preview: list[ClosedBill]) -> Outcome[IssuedFiles]:
         """Issue the documents."""
@@ -106,6 +105,11 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
                 period=DayRange(*settings.days_of(earlier)),
             )
             yield Finding("earlier_period_open", Level.CONFIRM, text)
+
+
+def hash_documents(documents: Sequence[Document]) -> str:
+    """Hash documents without their check code, which changes with every block."""
+    return compute_digest([replace(item, check_code="") for item in documents])
 
 
 class Cancellation(NamedTuple):
@@ -169,7 +173,7 @@ class CancelDocument(Action[None, Cancellation]):
 
 
 @dataclass(frozen=True)
-class SendDocuments(Action[list[Letter], list[tuple[Letter, Message | None]]]):
+class SendDocuments(Action[list[Letter], list[tuple[Letter, MailFailure | None]]]):
     """E-mail a period's unsent documents. The result has each letter with the server's error."""
 
     period: str
@@ -177,6 +181,8 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, Message | None]]]):
     """The numbers of documents to send a second time."""
     only_again: bool = False
     """Whether members who get none of those documents are left for later."""
+    only: Collection[str] | None = None
+    """The numbers of the documents that may be sent, if not all may."""
     name = "send"
 
     @property
@@ -190,6 +196,13 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, Message | None]]]):
             for letter in letters_of(office, self.period, self.again)
             if not self.only_again or any(item.number in self.again for item in letter.documents)
         ]
+        if (only := self.only) is not None:
+            letters = [
+                letter._replace(
+                    documents=[item for item in letter.documents if item.number in only]
+                )
+                for letter in letters
+            ]
         unconfirmed = (
             Message(
                 "{number} to {name}: the mail server did not confirm it; ask the member, and if it "
@@ -218,7 +231,7 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, Message | None]]]):
 
     def apply(
         self, session: Session, preview: list[Letter]
-    ) -> Outcome[list[tuple[Letter, Message | None]]]:
+    ) -> Outcome[list[tuple[Letter, MailFailure | None]]]:
         """Send the letters."""
         results = []
         if preview:
@@ -226,14 +239,9 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, Message | None]]]):
             for result in send_letters(session.office, self.period, preview, password, session.now):
                 results.append(result)
                 session.progress(len(results), len(preview))
-        failures = [
-            Message("Not sent to {name}: {error}", name=letter.name, error=error)
-            for letter, error in results
-            if error
-        ]
-        count = len(results) - len(failures)
+        findings = [failure.to_finding(letter.name) for letter, failure in results if failure]
+        count = len(results) - len(findings)
         summary = Message("{count} e-mail sent.", "{count} e-mails sent.", count=count)
-        findings = list_findings("mail_rejected", Level.WARNING, failures)
         return Outcome(results, summary, findings, is_idle=not preview)
 
 

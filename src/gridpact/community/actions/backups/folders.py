@@ -19,6 +19,7 @@ from gridpact.community.membership.directory import seal_for_office
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.community.periods.mail import SENT, Sent
+from gridpact.community.periods.run_log import stop_runs
 from gridpact.community.restore import MARK, mark_as_backup
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, write_durably, written_aside
@@ -98,6 +99,7 @@ def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
                     raise _ChangedError
                 _verify(aside, folder)
                 mark_as_backup(aside, now)
+                stop_runs(aside)
             with suppress(StoreError):  # the backup is complete even if this disk is full
                 write_list(folder / LAST, [Backup(now, str(place))])
             return place, height

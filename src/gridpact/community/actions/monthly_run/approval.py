@@ -1,0 +1,210 @@
+"""The actions of the monthly run: approving a period, continuing it, and fetching its files."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import date, datetime, time, timedelta
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
+
+from gridpact.community.actions.billing import ClosePeriod
+from gridpact.community.actions.monthly_run.steps import Report, hash_finding, take_steps
+from gridpact.community.actions.payments import check_unmatched_entries
+from gridpact.community.actions.types import (
+    Action,
+    DirectAction,
+    Outcome,
+    Plan,
+    Session,
+    compute_digest,
+)
+from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.demo_guard import is_demo
+from gridpact.community.findings import Finding, Level, build_stop
+from gridpact.community.payments.balances import FOLDER, batches_of
+from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.periods.issue_log import plans
+from gridpact.community.periods.run_log import Run, read_runs, save_run
+from gridpact.community.restore import is_restored
+from gridpact.community.views.monthly_run import BANK_CODES, check_bank_records
+from gridpact.community.views.periods import State
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from gridpact.community.banking.items import BatchItem
+    from gridpact.community.invoicing import Document
+    from gridpact.community.office import Office
+
+
+class Proposal(NamedTuple):
+    """The documents and payments that an approval covers."""
+
+    closing: Plan[list[ClosedBill]]
+    earlier: list[BatchItem]
+    """Payments of earlier periods that are due, and so go into the same SEPA files."""
+
+    @property
+    def documents(self) -> list[Document]:
+        """The drafts."""
+        return [document for bill in self.closing.preview for document in bill.documents]
+
+
+@dataclass(frozen=True)
+class ApproveRun(Action[Proposal, Report]):
+    """Approve a period: issue and send its documents, write the SEPA files and make a backup."""
+
+    period: str
+    is_automatic: bool = False
+    """Whether the server approves it, after `may_close_automatically`."""
+    name = "run"
+    finishes_first = True
+    outdated = Message(
+        "The documents, payments or findings have changed since you saw them. Nothing was "
+        "issued. Look at them again."
+    )
+
+    @property
+    def title(self) -> Message:
+        return Message("Monthly run for {period}", period=self.period)
+
+    def plan(self, office: Office, today: date) -> Plan[Proposal]:
+        """Draft the documents, and run the checks of closing and of paying."""
+        if self.period in plans(office):
+            text = Message("This period is billed already. Nothing was issued a second time.")
+            raise build_stop("period_billed", [Problem(self.period, text)])
+        closing = ClosePeriod(self.period, today).plan(office, today)
+        earlier = _list_due_payments(office, today)
+        # Without SEPA files the mark of a restore stays for ever, so one approval settles it.
+        is_checked = any(run.follows_restore for run in read_runs(office.folder).values())
+        bank = check_bank_records(office, today)
+        findings = [
+            *closing.findings,
+            *(item for item in bank if not (is_checked and item.code == "restored")),
+            *check_unmatched_entries(office),
+            *_describe_earlier(office, earlier),
+        ]
+        digest = compute_digest([closing.digest, earlier, [*map(hash_finding, findings)]])
+        return Plan(Proposal(closing, earlier), findings, digest)
+
+    def apply(self, session: Session, preview: Proposal) -> Outcome[Report]:
+        """Store the approval, and take its steps."""
+        folder, closing = session.office.folder, preview.closing
+        run = Run(
+            period=self.period,
+            approved=session.now,
+            issue_date=session.today,
+            numbers=tuple(document.number for document in preview.documents),
+            digest=closing.digest,
+            references=tuple(item.reference for item in preview.earlier),
+            confirmed=tuple(
+                hash_finding(item) for item in closing.findings if item.code not in BANK_CODES
+            ),
+            is_automatic=self.is_automatic,
+            follows_restore=is_restored(folder),
+        )
+        return take_steps(session, save_run(folder, run), closing)
+
+
+@dataclass(frozen=True)
+class ContinueRun(Action[Run, Report]):
+    """Take the steps that a crash or a temporary error has left of an approved run."""
+
+    period: str
+    name = "continue-run"
+
+    @property
+    def title(self) -> Message:
+        return Message("Continuing the monthly run for {period}", period=self.period)
+
+    def plan(self, office: Office, today: date) -> Plan[Run]:
+        """Find the approval."""
+        run = read_runs(office.folder).get(self.period)
+        if run is None or not run.pending:
+            text = Message("The monthly run of this period has no step left to take.")
+            raise build_stop("run_finished", [Problem(self.period, text)])
+        return Plan(run)
+
+    def apply(self, session: Session, preview: Run) -> Outcome[Report]:
+        """Take the remaining steps."""
+        return take_steps(session, preview)
+
+
+@dataclass(frozen=True)
+class FetchBankFile(DirectAction[bytes]):
+    """Return a SEPA file, and note in a period's run that the office has it."""
+
+    period: str
+    file: str
+    name = "fetch-file"
+    needs_key = False
+    title = Message("Downloading a SEPA file")
+
+    def apply(self, session: Session, preview: None) -> Outcome[bytes]:
+        """Read the file, unless it was withdrawn."""
+        folder = session.office.folder
+        path = folder / FOLDER / self.file
+        if (
+            self.file not in {item.file for item in batches_of(session.office)}
+            or not path.is_file()
+        ):
+            text = Message("This file was withdrawn, or is missing. Look under Payments.")
+            raise build_stop("file_unknown", [Problem("", text)])
+        content, run = path.read_bytes(), read_runs(folder).get(self.period)
+        if run and self.file not in run.downloaded:
+            save_run(folder, replace(run, downloaded=(*run.downloaded, self.file)))
+        return Outcome(content, Message("{file} was downloaded.", file=self.file))
+
+
+def may_close_automatically(
+    office: Office, states: Mapping[str, State], period: str, plan: Plan[Proposal], today: date
+) -> bool:
+    """Return whether the server may approve a ready period without a person.
+
+    Args:
+        states: the open periods, as `list_open_periods` returns them.
+    """
+    ready = [name for name, state in states.items() if state is State.READY]
+    return (
+        office.settings.close_automatically
+        and not is_demo(office.folder)
+        # A backlog would debit members for several periods at once, which a person decides.
+        and ready == [period] == [*states][:1]
+        and is_recent(office, period, today)
+        # An approval that has lapsed would only fail again.
+        and period not in read_runs(office.folder)
+        and all(finding.level is Level.NOTE for finding in plan.findings)
+    )
+
+
+def is_recent(office: Office, period: str, today: date) -> bool:
+    """Return whether a period is one of the last two that have ended."""
+    settings = office.settings
+    first_day = settings.days_of(settings.period(today))[0]
+    for _ in range(2):
+        first_day = settings.days_of(settings.period(first_day - timedelta(1)))[0]
+    return settings.days_of(period)[0] >= first_day
+
+
+def _list_due_payments(office: Office, today: date) -> list[BatchItem]:
+    try:
+        batches = files_for_bank(office, datetime.combine(today, time())).batches
+    except InputError:  # The step that writes the files reports the community's wrong bank data.
+        return []
+    return [item for batch in batches for item in batch.items]
+
+
+def _describe_earlier(office: Office, items: list[BatchItem]) -> list[Finding]:
+    sums = (sum(max(0, sign * item.cents) for item in items) for sign in (1, -1))
+    debits, payouts = (Money(cents * NANO_PER_CENT, office.settings.currency) for cents in sums)
+    text = Message(
+        "The SEPA files will also have amounts of earlier periods: {debits} to collect and "
+        "{payouts} to pay out.",
+        debits=debits,
+        payouts=payouts,
+    )
+    return [Finding("earlier_payments", Level.WARNING, text)] if items else []
