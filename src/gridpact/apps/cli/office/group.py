@@ -30,6 +30,7 @@ from gridpact.apps.cli.office.keys import approve, key
 from gridpact.apps.cli.office.members import forget, members
 from gridpact.apps.cli.office.meters import meter
 from gridpact.apps.cli.office.money import money, supplier
+from gridpact.apps.cli.office.monthly_run import run
 from gridpact.apps.cli.office.move import move
 from gridpact.apps.cli.office.opening import opening
 from gridpact.apps.cli.office.pay import pay
@@ -66,6 +67,7 @@ community.command(name="import")(import_)
 community.command()(inbox)
 community.command()(formats)
 community.add_typer(eda)
+community.command()(run)
 community.command()(close)
 community.command()(cancel)
 community.command()(correct)

@@ -9,7 +9,9 @@ from litestar.params import FromPath, FromQuery
 from litestar.response import Redirect
 
 from gridpact.apps.web.actions import perform, report, start
+from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.office.billing.periods import PATH, Period
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
@@ -66,12 +68,16 @@ def send_documents(
     get_context(request).community.read().office.settings.days_of(name)  # rejects an invalid name
     action = SendDocuments(name, [again] if again else [], only_again=bool(again))
     nothing = JobResult(Message("There is nothing to send by e-mail."))
-    return start(
-        request, action, f"{PATH}/{name}", "", lambda sent: report(sent) if sent.result else nothing
-    )
+    back = _read_back(request, name)
+    return start(request, action, back, "", lambda sent: report(sent) if sent.result else nothing)
 
 
 @post("/closing/{name:str}/handed", sync_to_thread=True)
 def mark_delivered(request: WebRequest, name: FromPath[str]) -> Redirect:
     """Record that the documents that cannot be e-mailed were delivered on paper."""
-    return redirect(request, f"{PATH}/{name}", perform(request, MarkDelivered(name)).summary)
+    summary = perform(request, MarkDelivered(name)).summary
+    return redirect(request, _read_back(request, name), summary)
+
+
+def _read_back(request: WebRequest, period: str) -> str:
+    return own_path(get_form(request).values.get("back") or f"{PATH}/{period}")

@@ -39,9 +39,19 @@ class Period(NamedTuple):
         return f"{PATH}/{self.name}"
 
     @property
+    def run_path(self) -> str:
+        """The address of the period's monthly run."""
+        return locate_run(self.name)
+
+    @property
     def documents(self) -> list[Document]:
         """The issued documents, in the order of their numbers."""
         return [document for bill in self.bills for document in bill.documents]
+
+
+def locate_run(period: str) -> str:
+    """Return the address of a period's monthly run."""
+    return f"{PATH}/{period}/run"
 
 
 def iterate_periods(snapshot: Snapshot, today: date) -> Iterator[Period]:

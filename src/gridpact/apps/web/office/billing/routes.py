@@ -11,15 +11,23 @@ from gridpact.apps.web.office.billing import (
     documents,
     mail,
     overview,
+    run,
 )
+from gridpact.apps.web.office.billing.run_watcher import watch_runs
 from gridpact.apps.web.site import Part
 
 
 def build_part(_: Community) -> Part:
-    """Return the section's routes, relative to `/office`."""
+    """Return the section's routes, relative to `/office`, and the monthly run's watcher."""
     return Part(
         [
             overview.list_periods,
+            run.show_current_run,
+            run.show_run,
+            run.approve_run,
+            run.continue_run,
+            run.fetch_file,
+            run.upload_statement,
             close.preview_period,
             close.download_draft,
             close.close_period,
@@ -39,5 +47,6 @@ def build_part(_: Community) -> Part:
             design.change_design,
             design.download_sample,
             design.draw_sample,
-        ]
+        ],
+        watch_runs,
     )

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from gridpact.apps.web.office.billing.periods import PATH, Period, iterate_periods
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.views.documents import by_hand, letters_of
+from gridpact.community.views.monthly_run import read_runs
 from gridpact.community.views.periods import State
 from gridpact.core.text.translation import Message
 
@@ -36,7 +37,8 @@ def _find_step(period: Period) -> Task | None:
         case State.READY:
             title = Message("{period} is ready to bill", period=name)
             detail = Message("All readings are there. You see a preview first.")
-            return Task(title, detail, issue, preview, "invoice", "ok")
+            action = Message("Review and approve")
+            return Task(title, detail, action, period.run_path, "invoice", "ok")
         case State.REPLACING:
             title = Message("A cancelled document needs a replacement")
             detail = Message("Correct the mistake, then bill {period} again.", period=name)
@@ -60,15 +62,16 @@ def _list_deliveries(snapshot: Snapshot, period: Period) -> Iterator[Task]:
     letters = letters_of(snapshot.office, period.name)
     printed = sum(len(letter.documents) for letter in by_hand(snapshot.office, letters))
     detail = Message("Billing period: {period}", period=period.title)
+    path = period.run_path if period.name in read_runs(snapshot.office.folder) else period.path
     if mailed := sum(len(letter.documents) for letter in letters) - printed:
         title = Message(
             "{count} document is not sent yet", "{count} documents are not sent yet", count=mailed
         )
-        yield Task(title, detail, Message("Send invoices"), period.path, "mail", "ok")
+        yield Task(title, detail, Message("Send invoices"), path, "mail", "ok")
     if printed:
         title = Message(
             "{count} document is to be printed",
             "{count} documents are to be printed",
             count=printed,
         )
-        yield Task(title, detail, Message("Print invoices"), period.path, "invoice", "ok")
+        yield Task(title, detail, Message("Print invoices"), path, "invoice", "ok")

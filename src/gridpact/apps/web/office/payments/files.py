@@ -9,6 +9,7 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
 from gridpact.apps.web.actions import perform, start
+from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.listing import build_listing
@@ -90,7 +91,7 @@ def show_files(request: WebRequest) -> Response[str]:
         listing=listing,
         debits=[item.cents for *_, item in payments if item.cents > 0],
         payouts=[-item.cents for *_, item in payments if item.cents < 0],
-        files=_list_files(finances),
+        files=list_files(finances),
         preview=compute_digest(batches),
         left_out=[problem for problem in left_out if problem.code != UNKNOWN_REASON],
         questions=list_left_out(problem for problem in left_out if problem.code == UNKNOWN_REASON),
@@ -102,7 +103,9 @@ def show_files(request: WebRequest) -> Response[str]:
 @post("/payments/files", sync_to_thread=True)
 def create_files(request: WebRequest) -> Response[Any]:
     """Write the previewed files."""
-    return start(request, CreateBankFiles(), FILES, get_form(request).values.get("preview", ""))
+    values = get_form(request).values
+    back = own_path(values.get("back") or FILES)
+    return start(request, CreateBankFiles(), back, values.get("preview", ""))
 
 
 @get("/payments/files/{name:str}", sync_to_thread=True)
@@ -118,7 +121,7 @@ def download_file(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
 @get("/payments/files/{name:str}/lost", sync_to_thread=True)
 def confirm_withdrawal(request: WebRequest, name: FromPath[str]) -> Response[str]:
     """Ask whether the bank has really not executed a file."""
-    for file in _list_files(get_finances(request)):
+    for file in list_files(get_finances(request)):
         if file.name == name and file.batches:
             return render(request, "office/payments/withdraw.html", file=file)
     raise NotFoundException
@@ -134,7 +137,7 @@ def withdraw_file(request: WebRequest, name: FromPath[str]) -> Response[Any]:
     return redirect(request, FILES, message)
 
 
-def _list_files(finances: Finances) -> list[BankFile]:
+def list_files(finances: Finances) -> list[BankFile]:
     """Return the files, the latest first."""
     batches = batches_of(finances.office)
     stored = {path.name for path in (finances.office.folder / FOLDER).glob("*.xml")}

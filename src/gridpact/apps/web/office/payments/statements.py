@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Annotated, Any
 from urllib.parse import urlencode
 
@@ -96,20 +97,22 @@ def book_statements(request: WebRequest, upload: FromPath[str]) -> Response[Any]
     except NotFoundException:
         text = Message("This upload is booked already, or has expired. Nothing was changed.")
         return redirect(request, PATH, text)
+    seen = form.values.get("preview") or "none"
+    return _start_booking(request, upload, BookPayments(paths, answers=answers), seen)
 
-    def present(outcome: ActionOutcome[Report]) -> JobResult:
-        community.uploads.remove(upload)
-        added, changes = outcome.result.added, outcome.result.changes
-        matched = [old.id for old, _ in changes if old]
-        query = urlencode(
-            {"first": added.start, "last": added.stop - 1, "matched": matched}, doseq=True
-        )
-        path = UNMATCHED if outcome.result.unmatched else PATH
-        undo = f"{PATH}/imports/undo?{query}" if added else ""
-        return JobResult(outcome.summary, (), path, undo, outcome.findings)
 
-    back, seen = f"{STATEMENTS}/{upload}?{urlencode(answers)}", form.values.get("preview") or "none"
-    return start(request, BookPayments(paths, answers=answers), back, seen, present)
+def book_or_preview(request: WebRequest, upload: str, next_path: str) -> Response[Any]:
+    """Book an upload and go to a page, unless something about it deserves the preview first."""
+    context = get_context(request)
+    action = BookPayments(context.community.uploads.paths(upload))
+    with suppress(InputError):  # The preview explains it, or asks about the format.
+        plan = action.plan(context.community.read().office, context.today)
+        report = plan.preview.preview()
+        # A statement that pays no invoice may be that of another account.
+        is_own = any(entry.payment.parts for _, entry in report.changes)
+        if is_own and not any(statement.skipped for statement in report.statements):
+            return _start_booking(request, upload, action, plan.digest, next_path)
+    return redirect(request, f"{STATEMENTS}/{upload}")
 
 
 @post("/payments/imports/undo", sync_to_thread=True)
@@ -122,6 +125,26 @@ def undo_statements(
     """Take the latest import out of the books."""
     outcome = perform(request, UndoImport(range(first, last + 1), matched or ()))
     return redirect(request, PATH, outcome.summary)
+
+
+def _start_booking(
+    request: WebRequest, upload: str, action: BookPayments, seen: str, next_path: str = ""
+) -> Response[Any]:
+    uploads = get_context(request).community.uploads
+
+    def present(outcome: ActionOutcome[Report]) -> JobResult:
+        uploads.remove(upload)
+        added, changes = outcome.result.added, outcome.result.changes
+        matched = [old.id for old, _ in changes if old]
+        query = urlencode(
+            {"first": added.start, "last": added.stop - 1, "matched": matched}, doseq=True
+        )
+        path = next_path or (UNMATCHED if outcome.result.unmatched else PATH)
+        undo = f"{PATH}/imports/undo?{query}" if added else ""
+        return JobResult(outcome.summary, (), path, undo, outcome.findings)
+
+    back = f"{STATEMENTS}/{upload}?{urlencode(action.answers)}"
+    return start(request, action, back, seen, present)
 
 
 def _render_upload(request: WebRequest, form: Form) -> Response[str]:

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.apps.web.office.billing.periods import locate_run
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.views.finances import Finances, read_finances
 from gridpact.community.views.money import UNKNOWN_REASON
+from gridpact.community.views.monthly_run import Run, read_runs
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
     from datetime import datetime
 
     from gridpact.community.views.snapshot import Snapshot
@@ -20,7 +22,35 @@ if TYPE_CHECKING:
 def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     """Return the tasks for open amounts, SEPA files and bank entries."""
     finances = read_finances(snapshot, now.date())
-    return [*_list_amount_tasks(finances), *_list_bank_tasks(finances)]
+    runs = read_runs(snapshot.office.folder)
+    last = (
+        max(snapshot.plans, key=snapshot.office.settings.days_of) if runs and snapshot.plans else ""
+    )
+    run_path = locate_run(last) if last in runs else ""
+    return [
+        *_list_amount_tasks(finances),
+        *(_list_downloads(finances, runs, last) if run_path else ()),
+        *_list_bank_tasks(finances, run_path),
+    ]
+
+
+def _list_downloads(finances: Finances, runs: Mapping[str, Run], last: str) -> Iterator[Task]:
+    """Remind of the files since the last run that nobody has fetched, until they are due."""
+    fetched = {name for run in runs.values() for name in run.downloaded}
+    since = runs[last].issue_date.isoformat()  # A file's name begins with its date.
+    days = {
+        due.file: due.sent
+        for due in (amount.due for amount in finances.open_amounts)
+        if due.sent and due.sent >= finances.today and due.file >= since and due.file not in fetched
+    }
+    if days:
+        title = Message(
+            "{count} SEPA file is not downloaded yet",
+            "{count} SEPA files are not downloaded yet",
+            count=len(days),
+        )
+        detail = Message("Due at the bank on {day}", day=min(days.values()))
+        yield Task(title, detail, Message("Open the monthly run"), locate_run(last), "bank", "ok")
 
 
 def _list_amount_tasks(finances: Finances) -> Iterator[Task]:
@@ -59,7 +89,8 @@ def _list_amount_tasks(finances: Finances) -> Iterator[Task]:
         )
 
 
-def _list_bank_tasks(finances: Finances) -> Iterator[Task]:
+def _list_bank_tasks(finances: Finances, run_path: str) -> Iterator[Task]:
+    """List the work with the bank. The month's usual steps lead to its run, if it has one."""
     for finding in finances.statement_findings:
         is_gap = finding.code == "statement_gap"
         yield Task(
@@ -107,7 +138,7 @@ def _list_bank_tasks(finances: Finances) -> Iterator[Task]:
                 payouts=finances.as_money(sum(max(0, -batch.cents) for batch in batches)),
             ),
             Message("Create SEPA files"),
-            f"{PATH}/files",
+            run_path or f"{PATH}/files",
             "bank",
             "ok",
         )
@@ -121,6 +152,6 @@ def _list_bank_tasks(finances: Finances) -> Iterator[Task]:
             ),
             Message("Due at the bank on {day}", day=min(days)),
             Message("Import bank statement"),
-            f"{PATH}/statements",
+            run_path or f"{PATH}/statements",
             "upload",
         )

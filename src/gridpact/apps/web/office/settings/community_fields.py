@@ -166,6 +166,15 @@ FINAL_VALUES = Field(
     Flag(),
     Message("A period stays open while readings are provisional, or only a market's estimates."),
 )
+AUTOMATIC_CLOSING = Field(
+    "close_automatically",
+    Message("Close periods without findings automatically"),
+    Flag(),
+    Message(
+        "The server then issues and sends the invoices without your approval, and e-mails you a "
+        "link to the debit file. A period with findings still waits for you."
+    ),
+)
 NOTES = Field(
     "notes", Message("Notes on every invoice"), Lines(), Message("One sentence on each line.")
 )

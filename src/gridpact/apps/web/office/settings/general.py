@@ -105,6 +105,7 @@ def build_payment_groups(office: Office) -> list[Group]:
         Group(Message("Invoices"), (vat, known.DUE_DAYS, known.NOTES, known.ACKNOWLEDGED)),
         Group(Message("Payments"), (*payouts, known.MINIMUM_AMOUNT)),
         Group(Message("Readings"), (*corrections, known.FINAL_VALUES)),
+        Group(Message("Monthly run"), (known.AUTOMATIC_CLOSING,)),
         *periods,
     ]
 

@@ -1,0 +1,158 @@
+"""The page of the monthly run: one approval, and then the month's steps with the bank."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from litestar import Response, get, post
+from litestar.concurrency import sync_to_thread
+from litestar.params import FromPath
+from litestar.response import Redirect
+
+from gridpact.apps.web.actions import perform, start
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.billing import run_state
+from gridpact.apps.web.office.billing.amounts import build_rows, sum_documents
+from gridpact.apps.web.office.billing.periods import PATH, locate_run
+from gridpact.apps.web.office.payments.statements import book_or_preview
+from gridpact.apps.web.rendering import download, redirect, render
+from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
+from gridpact.community.actions.backups.schedule import read_schedule
+from gridpact.community.actions.monthly_run.approval import (
+    ApproveRun,
+    ContinueRun,
+    FetchBankFile,
+)
+from gridpact.community.actions.monthly_run.steps import Report, read_step_findings
+from gridpact.community.findings import Level
+from gridpact.community.views.monthly_run import (
+    BANK_CODES,
+    find_current_period,
+    list_open_periods,
+    read_runs,
+)
+from gridpact.community.views.periods import State
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.community.actions.types import Outcome
+
+
+@get("/closing/run", sync_to_thread=True)
+def show_current_run(request: WebRequest) -> Redirect:
+    """Lead to the run of the period that needs the office next."""
+    context = get_context(request)
+    period = find_current_period(context.community.read(), context.today)
+    return redirect(request, locate_run(period) if period else PATH)
+
+
+@get("/closing/{name:str}/run", sync_to_thread=True)
+def show_run(request: WebRequest, name: FromPath[str]) -> Response[str]:
+    """Show a period for approval, or the state of its steps."""
+    return _render(request, name, Form())
+
+
+@post("/closing/{name:str}/run", sync_to_thread=True)
+def approve_run(request: WebRequest, name: FromPath[str]) -> Redirect:
+    """Approve what the page has shown."""
+    path = _check_path(request, name)
+    run_state.forget_proposal()  # If a market has changed the drafts, the page must show it next.
+    seen = get_form(request).values.get("seen") or "none"
+    return start(request, ApproveRun(name), path, seen, _summarize)
+
+
+@post("/closing/{name:str}/run/continue", sync_to_thread=True)
+def continue_run(request: WebRequest, name: FromPath[str]) -> Redirect:
+    """Take the remaining steps now, instead of at the server's next attempt."""
+    return start(request, ContinueRun(name), _check_path(request, name), "", _summarize)
+
+
+@post("/closing/{name:str}/run/download", sync_to_thread=True)
+def fetch_file(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
+    """Send a SEPA file, and note that the office has it."""
+    _check_path(request, name)
+    file = get_form(request).values.get("file", "")
+    return download(perform(request, FetchBankFile(name, file)).result, file, "application/xml")
+
+
+@post("/closing/{name:str}/run/statement", request_max_body_size=REQUEST_BYTES_MAX)
+async def upload_statement(request: WebRequest, name: FromPath[str]) -> Response[Any]:
+    """Book a bank statement, and return to the run."""
+    path = await sync_to_thread(_check_path, request, name)
+    try:
+        upload = await get_context(request).community.uploads.receive(request)
+    except InputError as error:
+        form = Form()
+        form.add_problems(error, {"": "files"})
+        return await sync_to_thread(_render, request, name, form)
+    return await sync_to_thread(book_or_preview, request, upload, path)
+
+
+def _check_path(request: WebRequest, name: str) -> str:
+    """Return the address of a run's page; raise InputError if the name is no period's."""
+    get_context(request).community.read().office.settings.days_of(name)
+    return locate_run(name)
+
+
+def _summarize(outcome: Outcome[Report]) -> JobResult:
+    return JobResult(outcome.summary)  # The run's page shows the findings at their steps.
+
+
+def _render(request: WebRequest, name: str, form: Form) -> Response[str]:
+    context = get_context(request)
+    snapshot, today = context.community.read(), context.today
+    office, period = snapshot.office, run_state.read_period(snapshot, name, today)
+    previous = run_state.read_previous(snapshot, period, today)
+    run = read_runs(office.folder).get(name)
+    is_issuing = run is not None and "issue" in run.pending
+    issue_findings = read_step_findings(office.folder, run, "issue") if run else ()
+    values = {
+        "period": period,
+        "path": locate_run(name),
+        "previous": previous,
+        "previous_totals": sum_documents(previous.documents) if previous.documents else None,
+        "run": run,
+        "issue_errors": [item.message for item in issue_findings if item.level is Level.STOP],
+        "form": form,
+        "has_backup_place": read_schedule(office.folder) is not None,
+        "has_mail_server": bool(office.settings.mail.server) and not context.folder.is_demo,
+    }
+    status = 200 if form.is_valid else 422
+    if period.bills or is_issuing:
+        is_complete = not is_issuing and period.state is not State.INTERRUPTED
+        states = list_open_periods(snapshot, today) if is_complete else {}
+        ready = [other for other, state in states.items() if state is State.READY]
+        return render(
+            request,
+            "office/billing/run_steps.html",
+            status=status,
+            totals=sum_documents(period.documents),
+            is_issuing=is_issuing,
+            steps=run_state.describe_steps(snapshot, get_finances(request), period, run)
+            if is_complete
+            else None,
+            following=run_state.read_period(snapshot, ready[0], today) if ready else None,
+            **values,
+        )
+    plan, problems = None, []
+    try:
+        plan = run_state.load_proposal(context.folder, snapshot, name, today)
+    except InputError as error:  # The page's title names the period.
+        problems = [
+            Problem("", item.message_source, item.code) if item.where == name else item
+            for item in error.problems
+        ]
+    documents = plan.preview.documents if plan else []
+    return render(
+        request,
+        "office/billing/run_approval.html",
+        status=status,
+        plan=plan,
+        problems=problems,
+        rows=build_rows(documents),
+        totals=sum_documents(documents),
+        bank_codes=BANK_CODES,
+        **values,
+    )

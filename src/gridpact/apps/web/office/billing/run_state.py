@@ -1,0 +1,142 @@
+"""The state of a monthly run for its page: the proposal before approval, and the steps after it."""
+
+from __future__ import annotations
+
+from datetime import date, datetime, timedelta
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.apps.web.office.billing.mail import Delivery, describe_delivery
+from gridpact.apps.web.office.billing.periods import Period
+from gridpact.apps.web.office.payments.files import BankFile, list_files
+from gridpact.community.actions.backups.schedule import Failure, read_failure, read_last_backup
+from gridpact.community.actions.monthly_run.approval import ApproveRun, Proposal
+from gridpact.community.actions.monthly_run.steps import read_step_findings
+from gridpact.community.actions.types import Plan, compute_digest
+from gridpact.community.findings import Finding, Level
+from gridpact.community.views.checks import check_batches
+from gridpact.community.views.documents import read_design
+from gridpact.community.views.monthly_run import Run, check_bank_records, is_restored, read_runs
+from gridpact.community.views.periods import find_state
+from gridpact.community.views.readings import list_held
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.apps.web.folder import MarketFolder
+    from gridpact.community.views.finances import Finances
+    from gridpact.community.views.money import Due
+    from gridpact.community.views.snapshot import Snapshot
+
+_latest: list[tuple[object, Plan[Proposal]]] = []
+"""Cache of the last proposal, which would take seconds to draft for each request."""
+
+
+class Steps(NamedTuple):
+    """The state of a billed period's steps, as the records show it today."""
+
+    finances: Finances
+    delivery: Delivery | None
+    """None if the period has no documents."""
+    mail_errors: Sequence[Finding]
+    files: list[BankFile]
+    downloaded: set[str]
+    next_digest: str
+    """The digest of the SEPA files that can be created now."""
+    next_findings: list[Finding]
+    unpaid: list[Due]
+    """The amounts that members still have to pay for the period."""
+    is_backed_up: bool
+    backup_failure: Failure | None
+
+
+def read_version(folder: MarketFolder, snapshot: Snapshot) -> object:
+    """Return a value that changes with everything but a market's trades that a proposal shows."""
+    marks = snapshot.office_marks if folder.has_market else snapshot.marks
+    path = snapshot.office.folder
+    return path, marks, read_design(path), list_held(path), is_restored(path)
+
+
+def load_proposal(
+    folder: MarketFolder, snapshot: Snapshot, period: str, today: date
+) -> Plan[Proposal]:
+    """Return the plan of a period's approval; raise InputError if it cannot be billed."""
+    key = read_version(folder, snapshot), period, today
+    for cached_key, plan in _latest[:]:
+        if cached_key == key:
+            return plan
+    plan = ApproveRun(period).plan(snapshot.office, today)
+    _latest[:] = [(key, plan)]
+    return plan
+
+
+def forget_proposal() -> None:
+    """Make the next request draft its proposal again."""
+    _latest.clear()
+
+
+def read_period(snapshot: Snapshot, name: str, today: date) -> Period:
+    """Return a period by its name; raise InputError if there is none."""
+    days, bills = snapshot.office.settings.days_of(name), snapshot.plans.get(name, [])
+    return Period(name, *days, find_state(snapshot, name, bills, today), bills)
+
+
+def read_previous(snapshot: Snapshot, period: Period, today: date) -> Period:
+    """Return the period before another."""
+    name = snapshot.office.settings.period(period.first_day - timedelta(1))
+    return read_period(snapshot, name, today)
+
+
+def describe_steps(
+    snapshot: Snapshot, finances: Finances, period: Period, run: Run | None
+) -> Steps:
+    """Find out what is done and what is left, whether the run or a person has done it."""
+    office, batches = snapshot.office, finances.next_files.batches
+    references = {document.reference for document in period.documents}
+    mail = read_step_findings(office.folder, run, "send") if run else ()
+    checks = finances.statement_findings
+    if batches:
+        checks = check_batches(office, batches, finances.today)
+    return Steps(
+        finances=finances,
+        delivery=describe_delivery(snapshot, period) if period.documents else None,
+        mail_errors=[
+            item
+            for item in mail
+            if item.level is Level.STOP or item.code in {"mail_deferred", "mail_rejected"}
+        ],
+        files=_list_period_files(snapshot, finances, period),
+        downloaded={name for item in read_runs(office.folder).values() for name in item.downloaded},
+        next_digest=compute_digest(batches),
+        next_findings=[
+            *checks,
+            *(
+                item
+                for item in check_bank_records(office, finances.today)
+                if batches or (item.code == "restored" and office.settings.general_profile.sepa)
+            ),
+        ],
+        unpaid=[due for due in snapshot.dues if due.cents > 0 and due.item.reference in references],
+        is_backed_up=run is not None and (run.is_backed_up or _has_backup(snapshot, run.approved)),
+        backup_failure=read_failure(office.folder),
+    )
+
+
+def _list_period_files(snapshot: Snapshot, finances: Finances, period: Period) -> list[BankFile]:
+    """Return the files with a period's payments, and for the last period all files since."""
+    references = {document.reference for document in period.documents}
+    is_last = period.name == max(snapshot.plans, key=snapshot.office.settings.days_of)
+    issued = min((document.issued for document in period.documents), default=date.max)
+    return [
+        file
+        for file in reversed(list_files(finances))
+        if file.batches
+        and (
+            (is_last and file.name >= issued.isoformat())  # A name begins with its date.
+            or any(item.reference in references for batch in file.batches for item in batch.items)
+        )
+    ]
+
+
+def _has_backup(snapshot: Snapshot, since: datetime) -> bool:
+    last = read_last_backup(snapshot.office.folder)
+    return last is not None and last.made > since
