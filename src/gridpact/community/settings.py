@@ -118,9 +118,7 @@ class Mailbox(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     senders: list[str] = []
     """From addresses whose attachments are fetched; `@example.org` lists a whole domain."""
     statement_senders: list[str] = []
-    """From addresses whose bank statements are fetched; `@example.org` lists a whole domain."""
-    book_statements: bool = False
-    """Whether fetched bank statements are booked without review, although senders can be forged."""
+    """From addresses whose bank statements are booked without review; written like `senders`."""
 
 
 class Eda(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
