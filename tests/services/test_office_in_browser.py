@@ -84,7 +84,9 @@ def test_a_mapped_file_is_billed_with_a_logo(folder: Path, november: Path, phone
         assert phone.get_by_label("Remove the logo").is_visible()
 
         phone.get_by_label("Main navigation").get_by_role("link", name="Billing").click()
-        phone.get_by_role("link", name="Issue invoices").click()
+        phone.get_by_role("link", name="Review and approve").click()
+        check_page(phone, "Your approval starts these steps")
+        phone.get_by_role("link", name="Show full preview").click()
         phone.get_by_label("Issue date").press("Enter")  # This only updates the preview.
         phone.wait_for_url(lambda url: "&date=" in url)
         phone.get_by_label("Issue date").fill("2027-01-03")
