@@ -40,8 +40,10 @@ def test_a_member_signs_in_with_a_passkey(folder: Path, browser: Browser) -> Non
         phone.get_by_label("New password").fill("sonnenblume 17")
         phone.keyboard.press("Enter")
         phone.get_by_role("link", name="Account").click()
+        phone.get_by_role("link", name="Passkeys and authenticator app").click()
         phone.get_by_role("button", name="Add a passkey").click()
         phone.get_by_text("1 passkey").wait_for()
+        phone.get_by_role("link", name="Account").click()
         phone.get_by_role("button", name="Sign out", exact=True).click()
 
         phone.goto(f"{address}/sign-in?back=%2Faccount")

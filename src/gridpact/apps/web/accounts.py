@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import secrets
 import sqlite3
+from contextlib import contextmanager
 from enum import StrEnum
 from functools import cache
 from itertools import chain
@@ -17,6 +18,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from nacl.exceptions import InvalidkeyError
 from nacl.pwhash import argon2id
 
+from gridpact.apps.web.accounts_schema import SCHEMA
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY
@@ -24,7 +26,7 @@ from gridpact.core.text.translation import Message
 from gridpact.core.units import SECONDS_PER_DAY
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
     from pathlib import Path
 
 FILE = "accounts.sqlite"
@@ -34,24 +36,10 @@ HOUSEHOLD_S = 100 * KNOWN_S
 """Lifetime of a read-only token: 100 years, because an expiry would silently stop a device."""
 RESET_S = 3600
 """Lifetime of a link that resets a password, in seconds."""
+SECOND_STEP_S = 600
+"""Time between a correct password and the second factor, in seconds."""
 PASSWORD_LETTERS, PASSWORD_LETTERS_MAX = 10, 200
 PASSWORD_BYTES_MAX = 4 * PASSWORD_LETTERS_MAX
-_SCHEMA = """
-CREATE TABLE IF NOT EXISTS accounts (
-  id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE COLLATE NOCASE, role TEXT NOT NULL,
-  member TEXT NOT NULL, password BLOB NOT NULL) STRICT;
-CREATE TABLE IF NOT EXISTS tokens (
-  hash BLOB PRIMARY KEY, account INTEGER NOT NULL REFERENCES accounts (id) ON DELETE CASCADE,
-  use TEXT NOT NULL, until_s INTEGER NOT NULL) STRICT, WITHOUT ROWID;
-CREATE TABLE IF NOT EXISTS passkeys (
-  id BLOB PRIMARY KEY, account INTEGER NOT NULL REFERENCES accounts (id) ON DELETE CASCADE,
-  public_key BLOB NOT NULL, uses INTEGER NOT NULL) STRICT, WITHOUT ROWID;
-CREATE TABLE IF NOT EXISTS sign_ins (
-  account INTEGER PRIMARY KEY REFERENCES accounts (id) ON DELETE CASCADE,
-  last_s INTEGER NOT NULL) STRICT;
-"""
-
-
 _SELECT = "SELECT id, name, role, member, password FROM accounts"
 _INSERT = (
     "INSERT INTO accounts (name, role, member, password) VALUES (?, ?, ?, x'') "
@@ -79,7 +67,7 @@ class Account(NamedTuple):
     """E-mail address, or name where there is none."""
     role: Role
     member: str
-    """Member id on the ledger, such as `m1`; empty if the user is not a member."""
+    """Member id on the ledger, such as `m1`, with any role; empty if the user is not a member."""
 
 
 class AccountState(NamedTuple):
@@ -99,6 +87,8 @@ class Session(NamedTuple):
 
     account: Account
     began_s: int
+    is_verified: bool
+    """Whether the user has shown a passkey or a second factor."""
 
 
 class Accounts:
@@ -109,12 +99,18 @@ class Accounts:
         path.touch(OWNER_ONLY)
         self.file = path
         self._db = sqlite3.connect(path, check_same_thread=False)
-        self._db.executescript(f"PRAGMA foreign_keys = ON; {_SCHEMA}")
+        self._db.executescript(f"PRAGMA foreign_keys = ON; {SCHEMA}")
         self._lock = Lock()
 
     def close(self) -> None:
         """Close the file."""
         self._db.close()
+
+    @contextmanager
+    def transaction(self) -> Iterator[sqlite3.Connection]:
+        """Open a transaction, inside which no other method may be called."""
+        with self._lock, self._db:
+            yield self._db
 
     def list_all(self) -> list[Account]:
         """Return all accounts, sorted by name."""
@@ -133,11 +129,18 @@ class Accounts:
         ]
 
     def invite(
-        self, name: str, role: Role, member: str, now_s: int, lifetime_s: int = INVITED_S
+        self,
+        name: str,
+        role: Role,
+        member: str,
+        now_s: int,
+        lifetime_s: int = INVITED_S,
+        *,
+        keep_earlier: bool = False,
     ) -> str:
         """Create an account or start a password reset, and return the invitation token.
 
-        This invalidates any earlier invitation for the account.
+        Earlier invitations for the account end, unless `keep_earlier` is set.
 
         Raises:
             InputError: the name belongs to an account with another role or member.
@@ -150,13 +153,20 @@ class Accounts:
             if (account.role, account.member) != (role, member):
                 text = Message("{name} is already somebody else's sign-in name.", name=name)
                 raise InputError([Problem("", text)])
-            self._db.execute(
-                "DELETE FROM tokens WHERE account = ? AND use = 'invitation'", (account.id,)
-            )
+            if not keep_earlier:
+                self._db.execute(
+                    "DELETE FROM tokens WHERE account = ? AND use = 'invitation'", (account.id,)
+                )
             return self._token(account.id, "invitation", now_s + lifetime_s)
 
     def invite_member(
-        self, member: str, names: Iterable[str], now_s: int, lifetime_s: int = INVITED_S
+        self,
+        member: str,
+        names: Iterable[str],
+        now_s: int,
+        lifetime_s: int = INVITED_S,
+        *,
+        keep_earlier: bool = False,
     ) -> tuple[str, str]:
         """Invite a member without touching another login; return the sign-in name and the token.
 
@@ -181,7 +191,8 @@ class Accounts:
         if (name := next(chain(own_names, free), None)) is None:
             text = Message("Other logins have this member's name and e-mail address. Change one.")
             raise InputError([Problem("", text)])
-        return name, self.invite(name, Role.MEMBER, member, now_s, lifetime_s)
+        token = self.invite(name, Role.MEMBER, member, now_s, lifetime_s, keep_earlier=keep_earlier)
+        return name, token
 
     def guest(self, name: str, role: Role, member: str) -> Account:
         """Return a guest account without a password, as used in demonstrations.
@@ -204,12 +215,24 @@ class Accounts:
         with self._lock, self._db:
             return self._token(account.id, "reset", now_s + RESET_S)
 
+    def can_reset(self, account: Account) -> bool:
+        """Return whether a link that anybody can request may set the account's password.
+
+        If a required factor is still missing, the reader of the e-mail could add their own.
+        """
+        return not self.must_enrol(account)
+
     def find_invited(self, token: str, now_s: int) -> Account | None:
         """Return the account of a valid invitation or reset token, or None."""
-        return self._holder(token, "invitation", now_s) or self._holder(token, "reset", now_s)
+        if account := self._holder(token, "reset", now_s):
+            return account if self.can_reset(account) else None
+        return self._holder(token, "invitation", now_s)
 
     def accept(self, token: str, password: str, now_s: int) -> Account | None:
-        """Set the invited user's password and revoke the account's tokens and passkeys.
+        """Set the invited user's password, and revoke the account's other credentials.
+
+        An invitation is the way back in after a lost phone, so it also removes the second factor.
+        A reset leaves the authenticator app, and passkeys if the account needs a second factor.
 
         Raises:
             InputError: the password is too short or too long.
@@ -219,13 +242,18 @@ class Accounts:
         account = self.find_invited(token, now_s)
         if account is None:
             return None
+        is_invitation = self._holder(token, "invitation", now_s) is not None
+        keeps_passkeys = not is_invitation and self.is_second_factor_required(account)
         with self._lock, self._db:
             # Of two simultaneous requests with one token, only the first finds it here.
             if not self._db.execute("DELETE FROM tokens WHERE hash = ?", (_hash(token),)).rowcount:
                 return None
             self._db.execute("UPDATE accounts SET password = ? WHERE id = ?", (hashed, account.id))
             self._db.execute("DELETE FROM tokens WHERE account = ?", (account.id,))
-            self._db.execute("DELETE FROM passkeys WHERE account = ?", (account.id,))
+            if not keeps_passkeys:
+                self._db.execute("DELETE FROM passkeys WHERE account = ?", (account.id,))
+            if is_invitation:
+                self._db.execute("DELETE FROM authenticators WHERE account = ?", (account.id,))
         return account
 
     def change_password(self, account: Account, password: str) -> None:
@@ -239,9 +267,7 @@ class Accounts:
         with self._lock, self._db:
             self._db.execute("UPDATE accounts SET password = ? WHERE id = ?", (hashed, account.id))
             self._db.execute(
-                "DELETE FROM tokens WHERE account = ? "
-                "AND use IN ('session', 'browser', 'invitation', 'reset')",
-                (account.id,),
+                "DELETE FROM tokens WHERE account = ? AND use != 'household'", (account.id,)
             )
 
     def has_password(self, account: Account) -> bool:
@@ -261,12 +287,56 @@ class Accounts:
             return None
         return _account_from_row(rows[0])
 
-    def begin_session(self, account: Account, now_s: int) -> str:
+    def is_second_factor_required(self, account: Account | None = None) -> bool:
+        """Return whether the office and auditors need a second factor, or else this account."""
+        if account is not None and account.role is Role.MEMBER:
+            return False
+        return bool(self._all("SELECT 1 FROM requirements WHERE name = 'second factor'", ()))
+
+    def has_second_factor(self, account: Account) -> bool:
+        """Return whether an account has a passkey or an authenticator app."""
+        return bool(self._all("SELECT 1 FROM factors WHERE account = ?", (account.id,)))
+
+    def must_enrol(self, account: Account) -> bool:
+        """Return whether an account lacks the second factor that its role requires."""
+        return self.is_second_factor_required(account) and not self.has_second_factor(account)
+
+    def needs_second_step(self, account: Account) -> bool:
+        """Return whether a password alone does not sign an account in."""
+        if self.is_second_factor_required(account):
+            return self.has_second_factor(account)
+        return bool(self._all("SELECT 1 FROM authenticators WHERE account = ?", (account.id,)))
+
+    def begin_second_step(self, account: Account, now_s: int) -> str:
+        """Return a token that proves the password, and opens nothing but the second step."""
+        with self._lock, self._db:
+            return self._token(account.id, "second step", now_s + SECOND_STEP_S)
+
+    def find_second_step(self, token: str, now_s: int) -> Account | None:
+        """Return the account whose second factor is awaited, or None."""
+        return self._holder(token, "second step", now_s)
+
+    def begin_session(self, account: Account, now_s: int, *, is_verified: bool = False) -> str:
         """Return the token of a new session."""
         with self._lock, self._db:
             self._db.execute("DELETE FROM tokens WHERE until_s < ?", (now_s,))
-            self._db.execute("REPLACE INTO sign_ins VALUES (?, ?)", (account.id, now_s))
-            return self._token(account.id, "session", now_s + SIGNED_IN_S)
+            self._db.execute(
+                "INSERT INTO sign_ins VALUES (?, ?) "
+                "ON CONFLICT (account) DO UPDATE SET last_s = max(last_s, excluded.last_s)",
+                (account.id, now_s),
+            )
+            token = self._token(account.id, "session", now_s + SIGNED_IN_S)
+        if is_verified:
+            self.verify_session(token)
+        return token
+
+    def verify_session(self, token: str) -> None:
+        """Record that a session's user has shown a passkey or a second factor."""
+        with self._lock, self._db:
+            self._db.execute(
+                "INSERT OR IGNORE INTO verified_sessions SELECT hash FROM tokens WHERE hash = ?",
+                (_hash(token),),
+            )
 
     def session(self, token: str, now_s: int) -> Account | None:
         """Return the account of a valid session token, or None."""
@@ -274,9 +344,16 @@ class Accounts:
 
     def find_session(self, token: str, now_s: int) -> Session | None:
         """Return the session of a valid token, or None."""
-        account = self.session(token, now_s)
-        rows = self._all("SELECT until_s FROM tokens WHERE hash = ?", (_hash(token),))
-        return Session(account, rows[0][0] - SIGNED_IN_S) if account and rows else None
+        rows = self._all(
+            "SELECT id, name, role, member, password, until_s, hash IN verified_sessions "
+            "FROM accounts JOIN tokens ON account = id "
+            "WHERE hash = ? AND use = 'session' AND until_s >= ?",
+            (_hash(token), now_s),
+        )
+        if not rows:
+            return None
+        until_s, is_verified = rows[0][5:]
+        return Session(_account_from_row(rows[0][:5]), until_s - SIGNED_IN_S, bool(is_verified))
 
     def end_session(self, token: str) -> None:
         """Sign out."""
@@ -327,15 +404,41 @@ class Accounts:
         """Return the ids of the accounts whose invitation has been accepted."""
         return {row[0] for row in self._all("SELECT id FROM accounts WHERE password != x''", ())}
 
-    def remove(self, account: Account) -> None:
-        """Delete an account with its sessions and passkeys."""
+    def change_access(self, account: Account, role: Role, member: str) -> None:
+        """Give an account another role or member. One that is left with neither is deleted.
+
+        Raises:
+            InputError: it is the office's last account, or the member has another one.
+        """
         with self._lock, self._db:
-            self._db.execute("DELETE FROM accounts WHERE id = ?", (account.id,))
+            # Both checks are in the transaction, so two users cannot remove each other.
+            others = self._db.execute(f"{_SELECT} WHERE id != ?", (account.id,)).fetchall()
+            _check_access(account, role, member, [_account_from_row(row) for row in others])
+            if role is Role.MEMBER and not member:
+                self._db.execute("DELETE FROM accounts WHERE id = ?", (account.id,))
+                return
+            self._db.execute(
+                "UPDATE accounts SET role = ?, member = ? WHERE id = ?", (role, member, account.id)
+            )
+            if role is not account.role:
+                # A link that was issued for the former role must not lead to the new one.
+                self._db.execute(
+                    "DELETE FROM tokens WHERE account = ? AND use IN ('invitation', 'reset')",
+                    (account.id,),
+                )
+            if member != account.member:
+                self._db.execute(_REVOKE_TOKEN, (account.id,))
 
     def remove_member(self, member: str) -> None:
-        """Delete a member's accounts with their sessions."""
+        """Delete a member's accounts. One with a role in the office only ceases to be a member."""
         with self._lock, self._db:
-            self._db.execute("DELETE FROM accounts WHERE member = ?", (member,))
+            self._db.execute(
+                "DELETE FROM tokens WHERE use = 'household' "
+                "AND account IN (SELECT id FROM accounts WHERE member = ?)",
+                (member,),
+            )
+            self._db.execute("DELETE FROM accounts WHERE member = ? AND role = 'member'", (member,))
+            self._db.execute("UPDATE accounts SET member = '' WHERE member = ?", (member,))
 
     def _token(self, account: int, use: str, until_s: int) -> str:
         token = secrets.token_urlsafe(32)
@@ -364,6 +467,21 @@ def check_password(password: str) -> None:
     if not PASSWORD_LETTERS <= len(password) <= PASSWORD_LETTERS_MAX:
         text = f"has {len(password)} characters; use {PASSWORD_LETTERS} to {PASSWORD_LETTERS_MAX}"
         raise InputError([Problem("password", text)])
+
+
+def _check_access(account: Account, role: Role, member: str, others: list[Account]) -> None:
+    roles = {role, *(other.role for other in others)}
+    if account.role is Role.OPERATOR and Role.OPERATOR not in roles:
+        text = Message("This is the office's last login. Invite another office user first.")
+        raise InputError([Problem("role", text)])
+    for other in others:
+        if member and member != account.member and member == other.member:
+            text = Message(
+                "This member already signs in as {name}. Remove that access on the member's page "
+                "first.",
+                name=other.name,
+            )
+            raise InputError([Problem("member", text)])
 
 
 def _account_from_row(row: tuple[Any, ...]) -> Account:

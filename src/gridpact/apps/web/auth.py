@@ -5,6 +5,7 @@ from __future__ import annotations
 from asyncio import get_running_loop
 from concurrent.futures import ThreadPoolExecutor
 from typing import Annotated, Any
+from urllib.parse import urlencode
 
 import msgspec
 from litestar import Response, get, post
@@ -16,6 +17,7 @@ from gridpact.apps.web.accounts import (
     KNOWN_S,
     PASSWORD_LETTERS,
     PASSWORD_LETTERS_MAX,
+    SECOND_STEP_S,
     SIGNED_IN_S,
     Account,
     Role,
@@ -41,6 +43,7 @@ from gridpact.core.text.translation import Message
 YEAR_S = 365 * 86_400
 FRESH_S = 600
 """How long a sign-in suffices for changes that a stolen session must not make, in seconds."""
+SECOND_FACTOR, SECOND_STEP = "/account/second-factor", "/sign-in/code"
 HOME = {
     Role.MEMBER: "/me",
     Role.OPERATOR: "/office",
@@ -75,9 +78,12 @@ class NewPassword(msgspec.Struct, forbid_unknown_fields=True):
 async def show_sign_in(
     request: WebRequest, back: FromQuery[str] = "", lost: FromQuery[bool] = False
 ) -> Response[Any]:
-    """Ask for name and password."""
+    """Ask for name and password, or lead a user who has just given them to set up a factor."""
+    context = get_context(request)
     text = Message("Your session had ended, so nothing was changed. Sign in, and try again.")
-    if back and (account := get_context(request).account):
+    if account := context.account:
+        if context.site.accounts.must_enrol(account) and is_fresh(context):
+            return redirect(request, SECOND_FACTOR)
         get_form(request).values["name"] = account.name
         text = Message("Nothing was changed yet. Sign in again, and repeat the last step.")
     return _render_sign_in(request, back, text if lost else None)
@@ -103,7 +109,7 @@ async def sign_in(request: WebRequest, data: URLEncodedBody[SignIn]) -> Response
         problem = Message("The name or the password is wrong.")
         return _render_sign_in(request, data.back, problem, status=403)
     site.password_limiter.succeed(*attempt)
-    return start_session(request, account, data.back)
+    return _continue_after_password(request, account, data.back)
 
 
 @get("/invitation/{token:str}")
@@ -128,7 +134,9 @@ async def accept_invitation(
     except InputError:
         get_form(request).reject("password", PASSWORD_RULE)
         return _render_invitation(request, token)
-    return start_session(request, account, "") if account else _render_invitation(request, token)
+    if account is None:
+        return _render_invitation(request, token)
+    return _continue_after_password(request, account, "")
 
 
 @post("/sign-out")
@@ -163,17 +171,24 @@ def require_account(request: WebRequest) -> Account:
     return account
 
 
-def require_fresh_sign_in(request: WebRequest) -> None:
+def is_fresh(context: RequestContext, within_s: int = FRESH_S) -> bool:
+    """Return whether the user has recently signed in, with all that the account needs today."""
+    session, site = context.session, context.site
+    if session is None:
+        return False
+    is_complete = session.is_verified or not site.accounts.needs_second_step(session.account)
+    return is_complete and site.now_s() - session.began_s <= within_s
+
+
+def require_fresh_sign_in(request: WebRequest, within_s: int = FRESH_S) -> None:
     """Send the user to sign in again, and back to the page, unless that was done minutes ago.
 
     Raises:
         NotAuthorizedException: the sign-in is too old. The application answers with the redirect.
     """
     context = get_context(request)
-    now_s = context.site.now_s()
-    session = context.site.accounts.find_session(request.cookies.get(SESSION, ""), now_s)
     # A guest of the demo has no password with which to sign in again.
-    if session is None or (now_s - session.began_s > FRESH_S and not is_guest(context)):
+    if not (is_fresh(context, within_s) or is_guest(context)):
         raise NotAuthorizedException
 
 
@@ -184,11 +199,22 @@ def is_guest(context: RequestContext) -> bool:
 
 
 def start_session(
-    request: WebRequest, account: Account, back: str, confirmation: Message | None = None
+    request: WebRequest,
+    account: Account,
+    back: str,
+    confirmation: Message | None = None,
+    *,
+    is_verified: bool = False,
+    began_s: int | None = None,
 ) -> Redirect:
-    """Start a session and redirect to the requested page or the role's landing page."""
+    """Start a session and redirect to the requested page or the role's landing page.
+
+    Args:
+        is_verified: whether the user has shown a passkey or a second factor.
+        began_s: the time of the sign-in, if the session continues an earlier one.
+    """
     accounts, now_s = get_context(request).site.accounts, get_context(request).site.now_s()
-    token = accounts.begin_session(account, now_s)
+    token = accounts.begin_session(account, began_s or now_s, is_verified=is_verified)
     cookies = [make_cookie(request, SESSION, token, SIGNED_IN_S)]
     if not accounts.knows_browser(request.cookies.get(BROWSER, ""), account.name, now_s):
         browser_token = accounts.remember_browser(account, now_s)
@@ -201,6 +227,19 @@ def start_session(
 def end_session(request: WebRequest) -> Redirect:
     """Clear the session cookie and redirect to the home page."""
     return Redirect("/", cookies=[make_cookie(request, SESSION, "", 0)], status_code=303)
+
+
+def _continue_after_password(request: WebRequest, account: Account, back: str) -> Redirect:
+    """Start a session, or first ask for the second factor."""
+    site = get_context(request).site
+    if not site.accounts.needs_second_step(account):
+        return start_session(request, account, back)
+    token = site.accounts.begin_second_step(account, site.now_s())
+    return Redirect(
+        f"{SECOND_STEP}?{urlencode({'back': back})}" if back else SECOND_STEP,
+        cookies=[make_cookie(request, SESSION, token, SECOND_STEP_S)],
+        status_code=303,
+    )
 
 
 def _is_shared_demo(context: RequestContext) -> bool:

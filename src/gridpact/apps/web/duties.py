@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Sequence
 from contextlib import ExitStack, asynccontextmanager
 from dataclasses import replace
-from functools import cache
+from functools import lru_cache
 
 from litestar import Litestar
 from litestar.concurrency import sync_to_thread
@@ -17,6 +17,7 @@ from gridpact.community.actions.office_key import unseal_duty_key
 from gridpact.community.agents import office_agents
 from gridpact.node.duty_key import has_duties
 from gridpact.node.replica.settings import NODE
+from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.duty import Assignment
 from gridpact.operations.planner import Roster
 from gridpact.operations.service import NodeService
@@ -50,11 +51,13 @@ def add_duties(site: Site) -> Site:
 def build_roster(community: Community) -> Roster:
     """Return the members' agents, which start as soon as the server has the office's key."""
 
-    @cache
-    def open_agents() -> Roster:
-        return office_agents(community.source.folder, community.jobs.require_key())
+    # A recovery replaces the key while the server runs.
+    @lru_cache(maxsize=1)
+    def open_agents(key: SigningKey) -> Roster:
+        return office_agents(community.source.folder, key)
 
     def list_assignments(view: LedgerView) -> Sequence[Assignment]:
-        return open_agents()(view) if community.jobs.can_write else ()
+        jobs = community.jobs
+        return open_agents(jobs.require_key())(view) if jobs.can_write else ()
 
     return list_assignments

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.cash_audit import READABLE
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.membership.applications import is_accepting
 from gridpact.core.text.translation import Message
@@ -26,6 +27,7 @@ _SUPPLY = Link("/me/contracts", Message("Contracts", context="navigation"), "exc
 _MARKET = Link("/", Message("Market", context="navigation"), "exchange")
 _COMMUNITY = Link("/", Message("Community", context="navigation"), "sun")
 _NETWORK = Link("/network", Message("Network", context="navigation"), "network")
+_RECORDS = _NETWORK._replace(label=Message("Records", context="navigation"))
 _AUDIT = Link("/record", Message("Audit", context="navigation"), "shield")
 _HISTORY = Link("/record/history", Message("History", context="navigation"), "clock")
 _JOIN = Link("/apply", Message("Become a member", context="navigation"), "plus")
@@ -53,15 +55,20 @@ def list_links(context: RequestContext) -> list[Link]:
     folder = context.folder
     home, has_office = _MARKET if folder.has_market else _COMMUNITY, folder.community is not None
     supply = [_SUPPLY] if folder.has_contracts else []
+    network = _NETWORK if folder.has_validators else _RECORDS
     if context.role is Role.MEMBER:
         return [_ENERGY, *(supply or [home]), _INVOICES if has_office else _BILLS, _ACCOUNT]
     if context.role is Role.OPERATOR and has_office:
         contracts = [link._replace(path="/office/contracts") for link in supply]
-        return [*_OFFICE[:2], *contracts, *_OFFICE[2:], home, _NETWORK, _HISTORY, _SETTINGS]
+        return [*_OFFICE[:2], *contracts, *_OFFICE[2:], home, network, _HISTORY, _SETTINGS]
+    if context.role is Role.CASH_AUDITOR:
+        return [*(link for link in _OFFICE if link.path in READABLE), home, network, _HISTORY]
     if context.role is not None:
-        return [home, _NETWORK, _AUDIT, _HISTORY] if has_office else [home, _NETWORK, _AUDIT]
+        # Without validators, the page of the records is also that of the audit.
+        audit = [_AUDIT] if folder.has_validators else []
+        return [home, network, *audit, *([_HISTORY] if has_office else [])]
     is_open = has_office and is_accepting(folder.path)
-    return [home, _NETWORK, _JOIN] if is_open else [home, _NETWORK]
+    return [home, network, _JOIN] if is_open else [home, network]
 
 
 def find_current(links: list[Link], path: str) -> str:
@@ -72,4 +79,6 @@ def find_current(links: list[Link], path: str) -> str:
     """
     path = next((to for at, to in _SECTION_OF.items() if f"{path}/".startswith(f"{at}/")), path)
     sections = (link.path for link in links if f"{path}/".startswith(f"{link.path}/"))
-    return max(sections, key=len, default="/" if path == "/" else "")
+    # Users without a link to the audit reach it from the page of the network or the records.
+    fallback = _NETWORK.path if f"{path}/".startswith(f"{_AUDIT.path}/") else ""
+    return max(sections, key=len, default="/" if path == "/" else fallback)

@@ -80,17 +80,8 @@ def _send_links(context: RequestContext, address: str, name: str) -> None:
     for account in site.accounts.list_all():
         recipient = _find_recipient(snapshot, account)
         if recipient and name in {account.name.casefold(), address_of(recipient).casefold()}:
-            token = site.accounts.begin_reset(account, site.now_s())
             subject = context.translator.gettext("{community}: new password", community=site.name)
-            text = context.translator.gettext(
-                "Hello {name},\n\nopen this link within an hour to choose a new password for the "
-                "sign-in name {account}:\n\n{link}\n\nIf you did not ask for it, ignore this "
-                "message. Your password stays as it is.\n\n{community}\n",
-                name=recipient.name,
-                account=account.name,
-                link=f"{address}/invitation/{token}",
-                community=site.name,
-            )
+            text = _compose_text(context, account, recipient, address)
             now, password = (
                 datetime.fromtimestamp(site.now_s(), UTC),
                 context.community.mail_password,
@@ -101,8 +92,31 @@ def _send_links(context: RequestContext, address: str, name: str) -> None:
                 _log.error("cannot send a password reset", reason=str(error))
 
 
+def _compose_text(context: RequestContext, account: Account, recipient: Party, address: str) -> str:
+    site = context.site
+    if not site.accounts.can_reset(account):
+        return context.translator.gettext(
+            "Hello {name},\n\nthe sign-in name {account} needs a second factor and has none yet, "
+            "so its password cannot be reset by e-mail. Ask somebody in the office for a new "
+            "invitation.\n\n{community}\n",
+            name=recipient.name,
+            account=account.name,
+            community=site.name,
+        )
+    return context.translator.gettext(
+        "Hello {name},\n\nopen this link within an hour to choose a new password for the "
+        "sign-in name {account}:\n\n{link}\n\nIf you did not ask for it, ignore this "
+        "message. Your password stays as it is.\n\n{community}\n",
+        name=recipient.name,
+        account=account.name,
+        link=f"{address}/invitation/{site.accounts.begin_reset(account, site.now_s())}",
+        community=site.name,
+    )
+
+
 def _find_recipient(snapshot: Snapshot, account: Account) -> Party | None:
     """Return the holder of an account if they have an e-mail address."""
+    # Any office user can edit the member table, so it never decides where a colleague's link goes.
     party = Party(id="", name=account.name, email=account.name)
     if account.role is Role.MEMBER:
         # The member table has the current address; the sign-in name may be a former one.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
@@ -13,7 +13,8 @@ from litestar.exceptions import (
     PermissionDeniedException,
 )
 
-from gridpact.apps.web.accounts import Account, Role
+from gridpact.apps.web.accounts import Account, Role, Session
+from gridpact.apps.web.cash_audit import READABLE
 from gridpact.apps.web.words import LANGUAGES, Words, language_for
 from gridpact.community.views.finances import Finances, read_finances
 
@@ -41,22 +42,24 @@ class RequestContext:
     """Context of one request."""
 
     site: Site
-    account: Account | None
-    """The current user's account; None if not signed in."""
     words: Words
     path: str
     address: str
     """Base URL of the server, for links that are shared."""
+    session: Session | None = None
+    """The current user's session; None if not signed in."""
+    role: Role | None = None
+    """The role in which the user acts on this page; None for a visitor."""
 
     @property
-    def role(self) -> Role | None:
-        """The current user's role; None for a visitor."""
-        return None if self.account is None else self.account.role
+    def account(self) -> Account | None:
+        """The current user's account; None if not signed in."""
+        return None if self.session is None else self.session.account
 
     @property
     def member(self) -> str:
-        """The current user's member id; empty if the user is not a member."""
-        return "" if self.account is None else self.account.member
+        """The current user's member id; empty unless the user acts as a member."""
+        return self.account.member if self.account and self.role is Role.MEMBER else ""
 
     @property
     def translator(self) -> Translator:
@@ -98,32 +101,73 @@ def get_context(connection: ASGIConnection[Any, Any, Any, Any]) -> RequestContex
     if context is None:
         site: Site = connection.app.state.site
         token = connection.cookies.get(SESSION, "")
-        account = site.accounts.session(token, site.now_s()) if token else None
+        session = site.accounts.find_session(token, site.now_s()) if token else None
+        roles = _list_open_roles(site, session)
+        # A page that is open to both roles of a user stays in the one that was used last.
+        role = roles[-1 if token in site.household_sessions else 0] if roles else None
         language = connection.cookies.get(LANGUAGE, "")
         if language not in LANGUAGES:
             language = language_for(connection.headers.get("accept-language", ""), site.language)
         words = Words(language, site.country, site.currency)
         address = connection.app.state.address or str(connection.base_url).rstrip("/")
-        context = RequestContext(site, account, words, connection.url.path, address)
+        context = RequestContext(site, words, connection.url.path, address, session, role)
         connection.scope["state"]["context"] = context
     return context
 
 
-def only(*roles: Role) -> Callable[[Any, BaseRouteHandler], None]:
-    """Return a guard that admits only users with one of these roles.
+def _list_roles(account: Account) -> list[Role]:
+    """Return an account's roles, the member's last."""
+    is_both = account.member and account.role is not Role.MEMBER
+    return [account.role, Role.MEMBER] if is_both else [account.role]
 
-    The guard raises NotAuthorizedException if the user is not signed in, and
-    PermissionDeniedException for any other role.
+
+def _list_open_roles(site: Site, session: Session | None) -> list[Role]:
+    """Return the roles of a session, without one for which a second factor is still missing."""
+    if session is None:
+        return []
+    roles = _list_roles(session.account)
+    is_open = session.is_verified or not site.accounts.is_second_factor_required(session.account)
+    return roles if is_open else roles[1:]
+
+
+def only(*roles: Role) -> Callable[[Any, BaseRouteHandler], None]:
+    """Return a guard that admits only users with one of these roles, and lets them act in it.
+
+    A cash auditor counts as the office on the routes that `cash_audit` lists.
+
+    The guard raises NotAuthorizedException if the user is not signed in or still has to show a
+    second factor, and PermissionDeniedException for any other role.
     """
 
     def guard(connection: ASGIConnection[Any, Any, Any, Any], _: BaseRouteHandler) -> None:
-        role = get_context(connection).role
-        if role is None:
+        context, scope, admitted = get_context(connection), connection.scope, set(roles)
+        if context.account is None:
             raise NotAuthorizedException
-        if role not in roles:
+        is_readable = scope.get("method") == "GET" and scope["path_template"] in READABLE
+        if is_readable and Role.OPERATOR in admitted:
+            admitted.add(Role.CASH_AUDITOR)
+        own = _list_roles(context.account)
+        if admitted.isdisjoint(own):
             raise PermissionDeniedException
+        usable = [
+            role for role in _list_open_roles(context.site, context.session) if role in admitted
+        ]
+        if not usable:
+            raise NotAuthorizedException
+        if len(own) > 1 and admitted != set(Role):
+            scope["state"]["context"] = replace(context, role=usable[0])
+            # A page that reloads itself in another tab is not the one that the user works in.
+            if len(usable) == 1 and "x-refresh" not in connection.headers:
+                sessions, token = context.site.household_sessions, connection.cookies[SESSION]
+                (sessions.add if usable[0] is Role.MEMBER else sessions.discard)(token)
 
     return guard
+
+
+def signed_in(connection: ASGIConnection[Any, Any, Any, Any], _: BaseRouteHandler) -> None:
+    """Admit any signed-in user, also one whose role is closed until a second factor is set up."""
+    if get_context(connection).account is None:
+        raise NotAuthorizedException
 
 
 def get_finances(request: WebRequest) -> Finances:

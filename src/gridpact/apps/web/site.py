@@ -60,6 +60,12 @@ class Site:
     reset_limiter: RateLimiter = field(default_factory=RateLimiter)
     """Rate limit for password resets, separate so that they do not use up sign-in attempts."""
     application_limiter: RateLimiter = field(default_factory=RateLimiter)
+    code_limiter: RateLimiter = field(default_factory=RateLimiter)
+    """Rate limit for codes, separate so that a flood of invented names cannot evict its counts."""
+    household_sessions: set[str] = field(default_factory=set)
+    """Sessions of office users and auditors who last used their pages as a member."""
+    recovery_codes: dict[str, str] = field(default_factory=dict)
+    """New recovery codes by session, until the user has written them down."""
     challenges: Challenges = field(default_factory=Challenges)
     toasts: ToastStore = field(default_factory=ToastStore)
     setup: SetupProgress = field(default_factory=SetupProgress)

@@ -12,7 +12,6 @@ from dataclasses import dataclass, field
 from secrets import token_urlsafe
 from typing import TYPE_CHECKING
 
-from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.actions.execution import Request
 
@@ -46,7 +45,7 @@ def name_author(context: RequestContext) -> str:
     account = context.account
     if account is None:
         return ""
-    return account.member if account.role is Role.MEMBER else account.name
+    return context.member or account.name
 
 
 def take_request(context: RequestContext, url: str, form: Form) -> Request | None:

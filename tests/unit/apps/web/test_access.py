@@ -45,7 +45,9 @@ ACCOUNTS = {
     "owner": (Role.MEMBER, "m1"),
     "neighbour": (Role.MEMBER, "m2"),
     "auditor": (Role.AUDITOR, ""),
+    "cash-auditor": (Role.CASH_AUDITOR, ""),
     "office": (Role.OPERATOR, ""),
+    "treasurer": (Role.OPERATOR, "m1"),
 }
 GROUPS = {
     "everyone": ("visitor", "token", "link", *ACCOUNTS),
@@ -89,6 +91,9 @@ def read_table(kind):
         if line and not line.startswith("#"):
             methods, pattern, kinds, *names = line.split()
             users = [user for name in names for user in GROUPS.get(name, [name])]
+            # The treasurer is the owner and the office with one login.
+            if {"owner", "office"} & set(users) and "treasurer" not in users:
+                users.append("treasurer")
             if kind in kinds.replace("S", "SC"):
                 table |= {Route(method, pattern): users for method in methods.split(",")}
     if kind == "C":
@@ -387,6 +392,25 @@ def check_denied_requests(server):
     assert server.read_files() == before
 
 
+def check_cash_audit(server):
+    """Read the books, which changes no file and offers nothing that the role cannot use."""
+    before, offered = server.read_files(), set()
+    for route, users in server.table.items():
+        if route.method == "GET" and "cash-auditor" in users and "neighbour" not in users:
+            path, query, _ = server.get_example(route)
+            response = server.send("cash-auditor", "GET", path, params=query)
+            if "html" in response.headers.get("content-type", ""):
+                page = html.fromstring(response.text)
+                links = page.xpath("//a/@href[not(contains(.,':'))]")
+                offered |= {("GET", urljoin(path, link)) for link in links}
+                offered |= {(form.method, urljoin(path, form.action)) for form in page.forms}
+                assert not page.xpath("//*[@form] | //main//button[not(ancestor::form or @type)]")
+    routes = {server.find_route(method, urlsplit(url).path) for method, url in offered}
+    assert [route for route in routes if "cash-auditor" not in server.table[route]] == []
+    assert Route("GET", "/office/payments/entries") in routes
+    assert server.read_files() == before
+
+
 def check_permitted_requests(server):
     """Send each route an empty request as each of its users, and then malformed ones."""
     rng = Random(0)
@@ -450,6 +474,8 @@ def test_denied_requests_change_nothing_and_permitted_ones_cause_no_server_error
 ):
     with serve(kind, request, tmp_path, is_thorough=True) as server:
         check_denied_requests(server)
+        if kind in "STC":
+            check_cash_audit(server)
         check_permitted_requests(server)
 
 

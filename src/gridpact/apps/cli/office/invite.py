@@ -18,9 +18,10 @@ def invite(
         ),
     ],
     role: Annotated[
-        Literal["member", "office", "auditor"],
+        Literal["member", "office", "auditor", "cash-auditor"],
         typer.Option(
-            help="Access to grant. An auditor need not be a member. "
+            help="Access to grant. An auditor checks the ledger and sees no names; a cash auditor "
+            "reads the books. Neither need be a member. "
             "In a validator's folder, office votes on proposals."
         ),
     ] = "member",
@@ -30,16 +31,21 @@ def invite(
 ) -> None:
     """Print an invitation link with which a person sets a password for the web app.
 
-    The link works once and expires after two weeks. Use it also to reset a forgotten password.
+    The link works once and expires after two weeks. Use it also after a forgotten password or a
+    lost phone: it removes the person's passkeys and second factor.
 
     Example: `gridpact community invite sonnfeld anna@example.org --role auditor`
     """
     import time
+    from datetime import datetime
 
     from gridpact.apps.web.accounts import FILE, Accounts, Role
     from gridpact.apps.web.addresses import is_local
     from gridpact.apps.web.invitations import invite as invite_person
+    from gridpact.apps.web.roles import describe_invitation
     from gridpact.apps.web.validator_invitations import invite as invite_party
+    from gridpact.community.actions.access_log import log_access_change
+    from gridpact.community.actions.execution import Request, get_system_user
     from gridpact.community.office import SETTINGS, command_line
     from gridpact.community.views.members import read_people
     from gridpact.core.errors import InputError, Problem
@@ -52,12 +58,21 @@ def invite(
         require_joined(folder)
         text = f"has no {SETTINGS}; create a community with `{command_line('init', folder)}`"
         raise InputError([Problem(str(folder), text)])
+    if beside_validator and role == "cash-auditor":
+        text = "a validator's folder has no books; invite a cash auditor in the office's folder"
+        raise InputError([Problem("--role", text)])
     with closing(Accounts(folder / FILE)) as accounts:
         rights, now_s = Role.OPERATOR if role == "office" else Role(role), int(time.time())
         if beside_validator:
             invitee, path = invite_party(accounts, folder, name, rights, now_s)
-        else:
+        elif rights is Role.MEMBER:
             invitee, path = invite_person(accounts, read_people(folder), name, rights, now_s)
+        else:
+            request, now = Request("command", get_system_user()), datetime.now().astimezone()
+            with log_access_change(
+                folder, request, now, describe_invitation(accounts, name, rights)
+            ):
+                invitee, path = invite_person(accounts, [], name, rights, now_s)
     typer.echo(f"{invitee} can set a password with this link, once and within two weeks:")
     if is_local(url):
         typer.echo(

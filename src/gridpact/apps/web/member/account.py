@@ -29,6 +29,7 @@ from gridpact.apps.web.passkeys.store import list_passkeys
 from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
+from gridpact.apps.web.second_factor.store import has_authenticator
 from gridpact.community.office import LEDGER
 from gridpact.community.views.documents import format_address
 from gridpact.community.views.member_export import export_member
@@ -82,7 +83,11 @@ async def change_password(request: WebRequest) -> Response[Any]:
     site.password_limiter.succeed(*attempt)
     await run(HASHING, site.accounts.change_password, account, new)
     confirmation = Message("Your password is changed. You are signed out everywhere else.")
-    return start_session(request, account, PATH, confirmation)
+    # The new session proves no more than the one that it replaces.
+    _, began_s, is_verified = context.session or (account, None, False)
+    return start_session(
+        request, account, PATH, confirmation, is_verified=is_verified, began_s=began_s
+    )
 
 
 @post(f"{PATH}/sign-out", guards=SIGNED_IN, sync_to_thread=True)
@@ -149,5 +154,6 @@ def _render_account(request: WebRequest, form: Form) -> Response[str]:
         contact=contact,
         token_created=created_s and datetime.fromtimestamp(created_s, context.now.tzinfo).date(),
         passkey_count=len(list_passkeys(context.site.accounts.file, account.id)),
+        has_authenticator=has_authenticator(context.site.accounts, account),
         min_length=PASSWORD_LETTERS,
     )

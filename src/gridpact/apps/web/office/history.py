@@ -22,9 +22,9 @@ _CHANNELS = {
 
 @get(f"{PATH}/history", guards=[only(*AUDITORS)], sync_to_thread=True)
 def show_history(request: WebRequest) -> Response[str]:
-    """List who changed what. Auditors see members only by their ids on the ledger."""
+    """List who changed what. Only the ledger's auditors see members by their ids alone."""
     context = get_context(request)
-    snapshot, is_office = context.community.read(), context.role is Role.OPERATOR
+    snapshot, is_office = context.community.read(), context.role is not Role.AUDITOR
     names = {person.id: person.member.name for person in snapshot.members if is_office}
 
     def describe(row: LoggedRequest) -> str:

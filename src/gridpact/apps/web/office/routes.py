@@ -14,6 +14,7 @@ from litestar.types import ControllerRouterHandler
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.errors import explain_rejection
 from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.office import logins
 from gridpact.apps.web.office.billing import routes as billing
 from gridpact.apps.web.office.contracts import routes as contracts
 from gridpact.apps.web.office.history import show_history
@@ -24,6 +25,7 @@ from gridpact.apps.web.office.payments import routes as payments
 from gridpact.apps.web.office.progress import show_job
 from gridpact.apps.web.office.readings import routes as readings
 from gridpact.apps.web.office.reports import routes as reports
+from gridpact.apps.web.office.settings import recovery
 from gridpact.apps.web.office.settings import routes as settings
 from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.request_context import only
@@ -50,7 +52,7 @@ def build_office_parts(folder: MarketFolder, board: TaskBoard) -> list[Part]:
 def _build_router(handlers: tuple[ControllerRouterHandler, ...], *, is_demo: bool) -> Router:
     return Router(
         "/office",
-        route_handlers=[show_overview, show_job, *handlers],
+        route_handlers=[show_overview, show_job, *logins.HANDLERS, *recovery.HANDLERS, *handlers],
         guards=[*_GUARDS, _limit_guest_uploads] if is_demo else _GUARDS,
         # InputError is listed explicitly to override the application's handler for it.
         exception_handlers={GridpactError: explain_rejection, InputError: explain_rejection},

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import webauthn
-from litestar import post
+from litestar import Response, post
 from litestar.exceptions import PermissionDeniedException
 from litestar.params import FromQuery, JSONBody
 from litestar.response import Redirect
@@ -18,8 +18,14 @@ from webauthn.helpers.structs import (
     UserVerificationRequirement,
 )
 
-from gridpact.apps.web.accounts import Account, Role
-from gridpact.apps.web.auth import is_guest, require_account, start_session
+from gridpact.apps.web.accounts import Account
+from gridpact.apps.web.auth import (
+    SECOND_FACTOR,
+    is_guest,
+    require_account,
+    require_fresh_sign_in,
+    start_session,
+)
 from gridpact.apps.web.passkeys.store import (
     Passkey,
     find_passkey,
@@ -28,12 +34,14 @@ from gridpact.apps.web.passkeys.store import (
     save_passkey,
 )
 from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import WebRequest, get_context, only
+from gridpact.apps.web.request_context import SESSION, WebRequest, get_context, signed_in
+from gridpact.apps.web.second_factor.pages import ENROLMENT_S, HANDLERS, reject_removal
+from gridpact.apps.web.second_factor.store import has_authenticator
 from gridpact.apps.web.site import Part
 from gridpact.core.text.translation import Message
 
 ACCOUNT = "/account"
-GUARDS = [only(*Role)]
+GUARDS = [signed_in]
 ANYBODY = 0
 """Account id for challenges of users who are not signed in yet."""
 _PASSKEY_CRITERIA = AuthenticatorSelectionCriteria(
@@ -79,15 +87,20 @@ async def add_passkey(request: WebRequest, data: JSONBody[dict[str, Any]]) -> Re
         registration.credential_public_key,
         registration.sign_count,
     )
-    save_passkey(get_context(request).site.accounts.file, passkey)
-    return Redirect(ACCOUNT, status_code=303)
+    accounts = get_context(request).site.accounts
+    save_passkey(accounts.file, passkey)
+    accounts.verify_session(request.cookies[SESSION])
+    return Redirect(SECOND_FACTOR, status_code=303)
 
 
-@post(f"{ACCOUNT}/passkey/remove", guards=GUARDS)
-async def remove_all(request: WebRequest) -> Redirect:
+@post(f"{ACCOUNT}/passkey/remove", guards=GUARDS, sync_to_thread=True)
+def remove_all(request: WebRequest) -> Response[Any]:
     """Delete all passkeys of the current user."""
-    remove_passkeys(get_context(request).site.accounts.file, _current_account(request).id)
-    return redirect(request, ACCOUNT, Message("Your passkeys are removed."))
+    accounts, account = get_context(request).site.accounts, _current_account(request)
+    if accounts.is_second_factor_required(account) and not has_authenticator(accounts, account):
+        return reject_removal(request)
+    remove_passkeys(accounts.file, account.id)
+    return redirect(request, SECOND_FACTOR, Message("Your passkeys are removed."))
 
 
 @post("/sign-in/passkey/options", status_code=200)
@@ -127,13 +140,15 @@ async def sign_in_with_passkey(
     account = next(
         candidate for candidate in accounts.list_all() if candidate.id == passkey.account
     )
-    return start_session(request, account, back)
+    return start_session(request, account, back, is_verified=True)
 
 
 def _current_account(request: WebRequest) -> Account:
     """Return the account whose passkeys the user may change, which excludes guests."""
     if is_guest(get_context(request)):
         raise PermissionDeniedException
+    # Otherwise a stolen session could add a passkey, and sign in with it.
+    require_fresh_sign_in(request, ENROLMENT_S)
     return require_account(request)
 
 
@@ -158,6 +173,7 @@ def _origin(request: WebRequest) -> str:
 
 PASSKEYS = Part(
     [
+        *HANDLERS,
         new_passkey_options,
         add_passkey,
         remove_all,

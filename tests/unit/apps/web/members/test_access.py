@@ -65,7 +65,7 @@ def test_staff_are_invited_and_removed(office):
     office.post(f"/office/members/access/{anna.id}/remove", data={"name": "somebody else"})
     assert accounts.list_all() == before
     session = accounts.begin_session(anna, 0)
-    submit(office, office.get("/office/members/access"), "Remove access")
+    submit(office, office.get(f"/office/members/access/{anna.id}"), "Remove access")
     assert (accounts.session(session, 0), accounts.find_invited(token, 0)) == (None, None)
     assert (
         accounts.find_invited(read_token(submit(office, page, "Invite", {"name": "eva"})), 0).role

@@ -1,19 +1,23 @@
-"""Pages that invite members, office users and auditors, and remove their accounts."""
+"""Invitation links, shown on a page or sent by e-mail, and the routes that invite one member."""
 
 from __future__ import annotations
 
+from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
-from litestar import Response, get, post
+from litestar import Response, post
 from litestar.params import FromPath
 
 from gridpact.apps.web.accounts import INVITED_S, Role
 from gridpact.apps.web.addresses import is_local
-from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.invitations import invite
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.roles import describe_invitation
+from gridpact.apps.web.submissions import name_author
+from gridpact.community.actions.access_log import log_access_change
+from gridpact.community.actions.execution import Request
 from gridpact.community.invoicing import Party
 from gridpact.community.mail_server import address_of, send_text
 from gridpact.core.errors import InputError, Problem
@@ -35,83 +39,26 @@ def can_mail(context: RequestContext, party: Party | None = None) -> bool:
     return has_server and has_address and not is_local(context.address)
 
 
+def log_change(context: RequestContext, summary: Message) -> AbstractContextManager[None]:
+    """Return a block whose change appears in the history under the current user's name."""
+    request = Request("web", name_author(context))
+    return log_access_change(context.folder.path, request, context.now, summary)
+
+
 @post("/members/{member_id:str}/invitation", sync_to_thread=True)
 def invite_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
     """Create a member's invitation link and show it once."""
     _, person = find_member(request, member_id)
     back, party = f"{PATH}/{person.id}", person.member.party
     letter = f"{back}/letter" if can_mail(get_context(request), party) else ""
-    return _show_link(request, party.name, person.id, Role.MEMBER, back, letter)
+    return show_link(request, party.name, person.id, Role.MEMBER, back, letter)
 
 
 @post("/members/{member_id:str}/letter", sync_to_thread=True)
 def mail_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
     """Send a member an invitation link by e-mail."""
     _, person = find_member(request, member_id)
-    return _mail_link(request, person.member.party, person.id, Role.MEMBER, f"{PATH}/{person.id}")
-
-
-@get("/members/access", sync_to_thread=True)
-def show_access(request: WebRequest) -> Response[Any]:
-    """List the accounts of the office and of auditors."""
-    return _render_access(request, Form({"role": Role.OPERATOR}))
-
-
-@post("/members/access", sync_to_thread=True)
-def invite_staff(request: WebRequest) -> Response[Any]:
-    """Invite an office user or an auditor, or let one choose a new password."""
-    return _invite_staff(request, get_form(request))
-
-
-@post("/auditors", sync_to_thread=True)
-def invite_auditor(request: WebRequest) -> Response[Any]:
-    """Invite an auditor, at the address of earlier releases."""
-    return _invite_staff(request, Form(get_form(request).values | {"role": Role.AUDITOR}))
-
-
-def _invite_staff(request: WebRequest, form: Form) -> Response[Any]:
-    name = form.read_text("name", required=True)
-    role = form.read_choice("role", (Role.OPERATOR, Role.AUDITOR))
-    if form.is_valid:
-        try:
-            if form.read_flag("by_mail"):
-                party = Party(id="", name=name, email=name)
-                return _mail_link(request, party, name, Role(role), ACCESS)
-            return _show_link(request, name, name, Role(role), ACCESS)
-        except InputError as error:
-            form.add_problems(error, {"NAME": "name"})
-    return _render_access(request, form)
-
-
-@post("/members/access/{account_id:int}/remove", sync_to_thread=True)
-def remove_account(request: WebRequest, account_id: FromPath[int]) -> Response[Any]:
-    """Delete an account and end its sessions."""
-    context = get_context(request)
-    accounts = context.site.accounts
-    account = next((item for item in accounts.list_all() if item.id == account_id), None)
-    # SQLite reuses ids, so a page that was left open could name another person's account.
-    if account is None or account.name != get_form(request).values.get("name"):
-        return redirect(request, ACCESS, Message("This account no longer exists."))
-    if account == context.account:
-        text = Message("You cannot remove your own account. Ask another office user to do it.")
-        raise InputError([Problem("", text)])
-    accounts.remove(account)
-    back = f"{PATH}/{account.member}" if account.member else ACCESS
-    return redirect(request, back, Message("{name} can no longer sign in.", name=account.name))
-
-
-def _render_access(request: WebRequest, form: Form) -> Response[str]:
-    context = get_context(request)
-    accounts = context.site.accounts
-    return render(
-        request,
-        "office/members/access.html",
-        status=200 if form.is_valid else 422,
-        form=form,
-        accounts=[account for account in accounts.list_all() if account.role is not Role.MEMBER],
-        activated=accounts.list_activated(),
-        can_mail=can_mail(context),
-    )
+    return mail_link(request, person.member.party, person.id, Role.MEMBER, f"{PATH}/{person.id}")
 
 
 def _create_link(context: RequestContext, name: str, role: Role) -> tuple[str, str]:
@@ -119,13 +66,16 @@ def _create_link(context: RequestContext, name: str, role: Role) -> tuple[str, s
     site, members = context.site, context.community.read().members
     # A member is named by id here, which another member's number or name could equal.
     people = [person for person in members if person.id == name]
-    sign_in_name, path = invite(site.accounts, people, name, role, site.now_s())
+    summary = None if role is Role.MEMBER else describe_invitation(site.accounts, name, role)
+    with log_change(context, summary) if summary else nullcontext():
+        sign_in_name, path = invite(site.accounts, people, name, role, site.now_s())
     return sign_in_name, f"{context.address}{path}"
 
 
-def _show_link(
+def show_link(
     request: WebRequest, title: str, name: str, role: Role, back: str, letter: str = ""
 ) -> Response[str]:
+    """Invite a person, and show the link once."""
     context = get_context(request)
     sign_in_name, link = _create_link(context, name, role)
     return render(
@@ -141,9 +91,8 @@ def _show_link(
     )
 
 
-def _mail_link(
-    request: WebRequest, party: Party, name: str, role: Role, back: str
-) -> Response[Any]:
+def mail_link(request: WebRequest, party: Party, name: str, role: Role, back: str) -> Response[Any]:
+    """Invite a person, and send the link by e-mail."""
     context = get_context(request)
     if not can_mail(context, party):
         text = Message("This needs a valid e-mail address, and a mail server in the settings.")
@@ -170,4 +119,4 @@ def _mail_link(
     )
 
 
-HANDLERS = [invite_member, mail_member, show_access, invite_staff, invite_auditor, remove_account]
+HANDLERS = [invite_member, mail_member]

@@ -8,7 +8,7 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.auth import HASHING
+from gridpact.apps.web.auth import HASHING, describe_wait
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.rate_limit import RateLimitError
@@ -41,12 +41,7 @@ async def unlock_server(request: WebRequest) -> Response[Any]:
         site.password_limiter.begin(_ATTEMPTS, "", site.now_s())
         await get_running_loop().run_in_executor(HASHING, _unlock, context.community, passphrase)
     except RateLimitError as error:
-        message = Message(
-            "Too many attempts. Try again in {count} minute.",
-            "Too many attempts. Try again in {count} minutes.",
-            count=-(-error.wait_s // 60),
-        )
-        form.reject("passphrase", message)
+        form.reject("passphrase", describe_wait(error))
     except InputError:
         form.reject("passphrase", Message("This passphrase does not open the office's key."))
     else:

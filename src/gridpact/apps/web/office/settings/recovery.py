@@ -1,0 +1,105 @@
+"""The page on which the recovery code replaces a lost passphrase, and with it the office's key."""
+
+from __future__ import annotations
+
+from asyncio import get_running_loop
+from typing import Any
+
+from litestar import Response, get, post
+from litestar.concurrency import sync_to_thread
+
+from gridpact.apps.web.accounts import PASSWORD_LETTERS, PASSWORD_LETTERS_MAX
+from gridpact.apps.web.auth import HASHING, PASSWORD_RULE, describe_wait
+from gridpact.apps.web.errors import list_problems
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.members.access import log_change
+from gridpact.apps.web.rate_limit import RateLimitError
+from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.request_context import SESSION, RequestContext, WebRequest, get_context
+from gridpact.community.actions.office_key import RECOVERY, recovered, replace_key
+from gridpact.community.folder_lock import lock_folder
+from gridpact.community.office import KEY
+from gridpact.core.errors import GridpactError, InputError
+from gridpact.core.text.translation import Message
+from gridpact.node.signer.keyfile import SigningKey, unlock
+
+PATH = "/unlock/recover"
+_ATTEMPT = "recovery code", ""
+
+
+@get(PATH, sync_to_thread=True)
+def show_recovery(request: WebRequest) -> Response[Any]:
+    """Ask for the recovery code and a new passphrase, or show the new code."""
+    return _render(request, Form())
+
+
+@post(PATH)
+async def recover_key(request: WebRequest) -> Response[Any]:
+    """Replace key, passphrase and recovery code, and go on serving with the new key."""
+    context, form = get_context(request), get_form(request)
+    code, passphrase = form.read_text("code", required=True), form.values.get("passphrase", "")
+    if not PASSWORD_LETTERS <= len(passphrase) <= PASSWORD_LETTERS_MAX:
+        form.reject("passphrase", PASSWORD_RULE)
+    elif passphrase != form.values.get("passphrase_again"):
+        form.reject("passphrase_again", Message("The two entries differ. Enter both again."))
+    if form.is_valid and (old := await _open_key(context, form, code)):
+        try:
+            new_code = await sync_to_thread(_replace_key, context, old, passphrase.encode())
+        except GridpactError as error:
+            form.problems += list_problems(error)
+        else:
+            # The code stays in memory, so that a lost response does not lose it.
+            context.site.recovery_codes[request.cookies[SESSION]] = new_code
+            return redirect(request, f"/office{PATH}")
+    return await sync_to_thread(_render, request, form)
+
+
+@post(f"{PATH}/done", sync_to_thread=True)
+def forget_code(request: WebRequest) -> Response[Any]:
+    """Remove the new code from the server's memory."""
+    get_context(request).site.recovery_codes.pop(request.cookies[SESSION], "")
+    return redirect(request, "/office")
+
+
+async def _open_key(context: RequestContext, form: Form, code: str) -> SigningKey | None:
+    """Return the key that a recovery code opens, or record the reason in the form."""
+    site, folder = context.site, context.folder.path
+    try:
+        site.code_limiter.begin(*_ATTEMPT, site.now_s())
+        key = await get_running_loop().run_in_executor(HASHING, recovered, folder, code)
+    except RateLimitError as error:
+        form.reject("code", describe_wait(error))
+    except InputError:
+        text = Message("This code does not open the office's key. Only the latest code works.")
+        form.reject("code", text)
+    else:
+        site.code_limiter.succeed(*_ATTEMPT)
+        return key
+    return None
+
+
+def _replace_key(context: RequestContext, old: SigningKey, passphrase: bytes) -> str:
+    """Replace the key and return its recovery code."""
+    community, folder = context.community, context.folder.path
+    summary = Message("The office's key and passphrase were replaced with the recovery code.")
+    # The server's own lock needs the key, and refuses to finish an interrupted replacement.
+    with lock_folder(folder), log_change(context, summary):
+        code = replace_key(community.source.open_office(), old, passphrase)
+        community.jobs.unlock(unlock(folder / KEY, passphrase))
+    return code
+
+
+def _render(request: WebRequest, form: Form) -> Response[str]:
+    context = get_context(request)
+    return render(
+        request,
+        "office/settings/recovery.html",
+        status=200 if form.is_valid else 422,
+        form=form,
+        new_code=context.site.recovery_codes.get(request.cookies[SESSION], ""),
+        has_code=(context.folder.path / RECOVERY).is_file(),
+        min_length=PASSWORD_LETTERS,
+    )
+
+
+HANDLERS = [show_recovery, recover_key, forget_code]
