@@ -46,6 +46,7 @@ _SECTION_OF = {
     "/market/trades": "/",
     "/me/offers/new": _SUPPLY.path,
     "/me/sales": _SUPPLY.path,
+    "/me/statements": _INVOICES.path,
 }
 """Pages whose address lies outside their section."""
 
