@@ -10,6 +10,7 @@ from litestar import MediaType, Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from stdnum import iban
+from stdnum.ch import esr
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.checker import checker_page
@@ -25,6 +26,7 @@ from gridpact.community.views.documents import (
     accepts_qr_bills,
     draw_payment_code,
     format_address,
+    is_qr_iban,
     issued_documents,
     make_qr_bill,
     name_kind,
@@ -198,5 +200,7 @@ def _describe_transfer(snapshot: Snapshot, row: InvoiceRow) -> Transfer | None:
         bill = replace(bill, payee=payee, qr_iban=qr_iban, cents=cents)
         account, reference, picture = bill.account, bill.reference, bill.draw_code()
         name = ", ".join(format_address(payee))
+        if is_qr_iban(account):
+            reference = esr.format(reference)
     code = f"data:image/svg+xml;base64,{b64encode(picture.encode()).decode()}" if picture else ""
     return Transfer(name, iban.format(account), reference, code)

@@ -33,6 +33,8 @@ class PaymentState(NamedTuple):
     """Amount that the member has to transfer, because no direct debit will collect it."""
     is_debited: bool = False
     """Whether a direct debit collects the open amount, so that the member has nothing to do."""
+    lacks_iban: bool = False
+    """Whether a payout waits for the member's bank account."""
 
 
 def describe_payment(snapshot: Snapshot, member: str, document: Document) -> PaymentState:
@@ -51,7 +53,8 @@ def describe_payment(snapshot: Snapshot, member: str, document: Document) -> Pay
     details = [detail for state in states for detail in state.details]
     transfer_cents = sum(state.transfer_cents for state in states)
     is_debited = all(state.is_debited for state in states)
-    return PaymentState(label, tone, details, transfer_cents, is_debited)
+    lacks_iban = any(state.lacks_iban for state in states)
+    return PaymentState(label, tone, details, transfer_cents, is_debited, lacks_iban)
 
 
 def sum_payments(snapshot: Snapshot, document: Document) -> int:
@@ -129,19 +132,18 @@ def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due)
         return _describe_transfer(due, amount, is_late=is_late)
     # Payouts go to the current account, which may differ from the one on the document.
     iban = (due.item.member if person.is_forgotten else person.member.party).iban
-    tone = "wait"
     if due.sent is not None:
         detail = Message("You get {amount} on {day}", amount=amount, day=due.sent)
     elif snapshot.booked_until is not None and not iban:
         detail = Message("You get {amount}, but the office lacks your IBAN", amount=amount)
-        tone = "bad"
+        return PaymentState(_PAYOUT, "bad", [detail], lacks_iban=True)
     elif document.kind == "invoice":
         detail = Message("You get {amount} back", amount=amount)
     elif is_late:
         detail = Message("You get {amount}, overdue since {day}", amount=amount, day=due.item.due)
     else:
         detail = Message("You get {amount} by {day}", amount=amount, day=due.item.due)
-    return PaymentState(_PAYOUT, tone, [detail])
+    return PaymentState(_PAYOUT, "wait", [detail])
 
 
 def _describe_debit(due: Due, amount: Money, payments: list[tuple[date, int]]) -> PaymentState:

@@ -19,6 +19,7 @@ from gridpact.community.views.books.member_statements import (
 )
 from gridpact.community.views.books.pdf import Letter, write_pdf
 from gridpact.community.views.books.tables import Cell, Table, format_cell
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -98,7 +99,7 @@ def _fold(table: Table, translator: Translator) -> StatementTable:
                 else:
                     texts.append(text)
         amount = numbers.pop(labels.AMOUNT, None) or numbers.popitem()[1]
-        others = [f"{translator.render(heading)} {text}" for heading, text in numbers.items()]
+        others = [NO_BREAK.join((translator.render(name), text)) for name, text in numbers.items()]
         # The last text column describes the row; those before it have its date and number.
         return StatementRow(texts.pop(), [*texts, *others], amount, is_total)
 
