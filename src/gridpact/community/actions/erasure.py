@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.database.connection import compact_database, write_database
 from gridpact.community.database.manual_rows import delete_manual_rows
 from gridpact.community.database.members import erase_member
+from gridpact.community.database.meter_names import save_meter_names
 from gridpact.community.database.migration import erase_archived_member
 from gridpact.community.database.requests import erase_findings
 from gridpact.community.database.supplier_prices import SupplierPrices, save_supplier_prices
@@ -86,6 +87,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
         erase_archived_member(office.folder, person.id)
         erase_member(db, person.id)
         delete_manual_rows(db, person.id)
+        save_meter_names(db, person.id, {})
         save_supplier_prices(db, person.id, SupplierPrices())
     compact_database(office.folder)
     documents = list_own_documents(office, person.id)

@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 
 from gridpact.community.database.manual_rows import read_manual_rows
+from gridpact.community.database.meter_names import read_meter_names
 from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.eda.events import read_events
 from gridpact.community.member_types import Person
@@ -60,6 +61,8 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         records["manual_rows"] = rows
     if prices := read_supplier_prices(office.folder).get(person.id):
         records["supplier_prices"] = prices._asdict()
+    if names := read_meter_names(office.folder).get(person.id):
+        records["meter_names"] = names
     if events := read_events(office.folder, person.id):
         records["eda_messages"] = events
     records |= get_mode(office).export_records(person)

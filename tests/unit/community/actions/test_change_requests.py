@@ -7,7 +7,7 @@ from datetime import UTC, date, datetime, timedelta
 from shutil import copytree
 
 import pytest
-from tests.support import contract_market, sepa_office
+from tests.support import contract_market, sepa_office, trading_invoices
 from tests.support.community_folder import KEY, join, set_email, unlock
 from tests.support.sepa_office import ADA_IBAN, NEW_IBAN, Run
 
@@ -238,3 +238,12 @@ def test_export_and_erasure_reach_requests_and_choices(office):
     data = (office.folder / SELF_SERVICE_FILE).read_bytes().decode("latin-1")
     assert [text for text in (NEW_IBAN, "Typo", "invoices_by_email") if text in data] == []
     assert len(list_own_requests(office.folder, "m1")) == 1
+
+
+def test_approval_in_a_market_keeps_the_plant_and_writes_nothing_to_the_ledger(tmp_path):
+    office = Office.open(trading_invoices.start(tmp_path))
+    today = trading_invoices.JANUARY
+    action = ApproveChange(run(office, RequestChange("m2", "address", ADDRESS), today=today))
+    update = action.plan(office, today).preview.edit.update
+    assert (update.tasks, update.instructions) == ([], [])
+    assert run(office, action, today=today).member.party.street == "Neuweg 7"

@@ -105,7 +105,10 @@ def _send(
 def _describe_changes(request: ChangeRequest, member: Member) -> Iterator[Message]:
     old, new = (_describe_values(values, member) for values in (request.old, request.new))
     for label, value in new.items():
-        yield Message("{field}: {new} (before: {old})", field=label, new=value, old=old[label])
+        if value == old[label]:
+            yield join_messages(": ", label, value)
+        else:
+            yield Message("{field}: {new} (before: {old})", field=label, new=value, old=old[label])
 
 
 def _describe_values(values: Fields, member: Member) -> dict[Message, Message | str]:

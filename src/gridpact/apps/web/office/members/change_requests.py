@@ -109,7 +109,6 @@ def _render_review(request: WebRequest, number: int, form: Form) -> Response[str
         kind=KIND_LABELS[change.kind],
         person=person,
         rows=_list_rows(change.old, present, new),
-        was_changed=present != change.old,
         plan=plan,
         stops=stops,
         reason_length_max=REASON_LENGTH_MAX,
