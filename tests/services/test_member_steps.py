@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -9,7 +10,7 @@ from datetime import datetime, time
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Browser, Page
+from playwright.sync_api import Browser, Page, expect
 from tests.support.served_site import serving
 from tests.support.tutorials import follow, runner, steps
 
@@ -18,7 +19,7 @@ from gridpact.community.office import KEY, Office
 from gridpact.community.periods.issue_log import read_bills
 from gridpact.lab.demo_village.founding import found_village
 from gridpact.lab.demo_village.village import TRADING_DAY, ZONE
-from gridpact.node.signer.keyfile import unlock
+from gridpact.node.signer.keyfile import PASSPHRASE, unlock
 
 PAGE = "tutorials/first-steps-for-members.md"
 
@@ -46,17 +47,24 @@ def perform_steps(phone: Page, actions: Iterable[tuple[str, str, str]], code: st
             phone.get_by_label(label).fill(code or text)
         else:
             button = phone.get_by_role("button", name=label, exact=True)
-            button.or_(phone.get_by_role("link", name=label)).first.click()
+            link, summary = phone.get_by_role("link", name=label), phone.locator("summary")
+            button.or_(link).or_(summary.filter(has_text=label)).first.click()
 
 
 def test_a_member_sees_its_energy_and_checks_its_invoice(sonnfeld: Path, phone: Page) -> None:
-    code = read_bills(Office.open(sonnfeld), "2024-06")[0].documents[0].check_code
+    invoice = read_bills(Office.open(sonnfeld), "2024-06")[0].documents[0]
     invited = runner(sonnfeld.parent)("gridpact community invite sonnfeld Ada")
-    site = open_site(sonnfeld)
+    site = open_site(sonnfeld, unlock(sonnfeld / KEY, os.environ[PASSPHRASE].encode()))
+    phone.context.grant_permissions(["clipboard-read", "clipboard-write"])
     with serving(site) as served:
         phone.goto(served.address + re.findall(r"/invitation/\S+", invited)[0])
         perform_steps(phone, steps(PAGE, "See your energy"))
-        perform_steps(phone, steps(PAGE, "Check your invoice"), code)
+        perform_steps(phone, steps(PAGE, "Pay your invoice"))
+        expect(phone.get_by_label("Copy reference")).to_have_text("Copied")
+        assert phone.evaluate("navigator.clipboard.readText()") == invoice.reference
+        perform_steps(phone, steps(PAGE, "Get your statements"))
+        perform_steps(phone, steps(PAGE, "Change your details"))
+        perform_steps(phone, steps(PAGE, "Check your invoice"), invoice.check_code)
     site.accounts.close()
 
 

@@ -3,15 +3,29 @@
 from __future__ import annotations
 
 import shutil
-from datetime import date
+from datetime import UTC, date, datetime
 
 import pytest
-from tests.support.community_folder import ADA, BEN, KEY, SUN, day_file, new_office, take, unlock
+from tests.support.community_folder import (
+    ADA,
+    BEN,
+    KEY,
+    SUN,
+    TABLE,
+    day_file,
+    join,
+    new_office,
+    take,
+    unlock,
+)
 from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
+from gridpact.community.actions.erasure import EraseMember
+from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.actions.meter_names import NameMeters
+from gridpact.community.actions.types import Session
 from gridpact.community.database.meter_names import read_meter_names
 from gridpact.community.office import Office
 from gridpact.core.errors import InputError
@@ -70,3 +84,16 @@ def test_a_member_names_only_its_own_meters(own):
     with pytest.raises(InputError) as error:
         NameMeters("m1", {SUN.lower(): "Roof"}).plan(Office.open(own), date(2026, 12, 3))
     assert [problem.where for problem in error.value.problems] == [SUN.lower()]
+
+
+def test_names_are_exported_and_erased_with_their_member(tmp_path):
+    office, now = new_office(tmp_path), datetime(2026, 12, 3, tzinfo=UTC)
+    join(office, f"{TABLE}Ben Kern;{BEN};Verbrauch;01.01.2099\n")
+    with browse(office.folder, "m3") as client:
+        client.post("/me/meters", data={SECOND: "Sauna"})
+        assert client.get("/me/export").json()["meter_names"] == {BEN.lower(): "Sauna"}
+    session = Session(
+        Office.open(office.folder), now.date(), now, lambda: unlock(office.folder / KEY)
+    )
+    perform(EraseMember("m3"), session, Request("web", "office"))
+    assert b"Sauna" not in (office.folder / "office.sqlite").read_bytes()
