@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import date, datetime, time, timedelta
+from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
@@ -135,29 +136,31 @@ class ContinueRun(Action[Run, Report]):
 
 
 @dataclass(frozen=True)
-class FetchBankFile(DirectAction[bytes]):
-    """Return a SEPA file, and note in a period's run that the office has it."""
+class FetchBankFile(DirectAction[Path]):
+    """Find the SEPA file with a batch, and note in a period's run that the office has it."""
 
     period: str
-    file: str
+    batch: str
     name = "fetch-file"
     needs_key = False
     title = Message("Downloading a SEPA file")
 
-    def apply(self, session: Session, preview: None) -> Outcome[bytes]:
-        """Read the file, unless it was withdrawn."""
-        folder = session.office.folder
-        path = folder / FOLDER / self.file
-        if (
-            self.file not in {item.file for item in batches_of(session.office)}
-            or not path.is_file()
-        ):
+    def apply(self, session: Session, preview: None) -> Outcome[Path]:
+        """Return the file's path, unless it was withdrawn."""
+        folder, path = session.office.folder, find_bank_file(session.office, self.batch)
+        if path is None:
             text = Message("This file was withdrawn, or is missing. Look under Payments.")
             raise build_stop("file_unknown", [Problem("", text)])
-        content, run = path.read_bytes(), read_runs(folder).get(self.period)
-        if run and self.file not in run.downloaded:
-            save_run(folder, replace(run, downloaded=(*run.downloaded, self.file)))
-        return Outcome(content, Message("{file} was downloaded.", file=self.file))
+        run = read_runs(folder).get(self.period)
+        if run and path.name not in run.downloaded:
+            save_run(folder, replace(run, downloaded=(*run.downloaded, path.name)))
+        return Outcome(path, Message("{file} was downloaded.", file=path.name))
+
+
+def find_bank_file(office: Office, batch: str) -> Path | None:
+    """Return the file that has a batch. A batch has its id before it is written, and keeps it."""
+    paths = (office.folder / FOLDER / item.file for item in batches_of(office) if item.id == batch)
+    return next(filter(Path.is_file, paths), None)
 
 
 def may_close_automatically(

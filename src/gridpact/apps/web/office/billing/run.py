@@ -9,7 +9,7 @@ from litestar.concurrency import sync_to_thread
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.actions import perform, start
+from gridpact.apps.web.actions import identify_request, open_session, start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.forms import Form, get_form
@@ -20,12 +20,15 @@ from gridpact.apps.web.office.payments.statements import book_or_preview
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.backups.schedule import read_schedule
+from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.monthly_run.approval import (
     ApproveRun,
     ContinueRun,
     FetchBankFile,
+    find_bank_file,
 )
 from gridpact.community.actions.monthly_run.steps import Report, read_step_findings
+from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.findings import Level
 from gridpact.community.views.monthly_run import (
     BANK_CODES,
@@ -71,10 +74,18 @@ def continue_run(request: WebRequest, name: FromPath[str]) -> Redirect:
 
 @post("/closing/{name:str}/run/download", sync_to_thread=True)
 def fetch_file(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
-    """Send a SEPA file, and note that the office has it."""
+    """Send a SEPA file, after creating it if the page has only previewed it."""
     _check_path(request, name)
-    file = get_form(request).values.get("file", "")
-    return download(perform(request, FetchBankFile(name, file)).result, file, "application/xml")
+    values = get_form(request).values
+    batch, seen = values.get("batch", ""), values.get("preview", "")
+    # The form's own id is not logged, because a repeated form must get the file again.
+    author = identify_request(request).author
+    with get_context(request).community.jobs.open_locked() as office:
+        session = open_session(request, office)
+        if seen and find_bank_file(office, batch) is None:
+            perform(CreateBankFiles(), session, Request("web", author), seen)
+        path = perform(FetchBankFile(name, batch), session, Request("web", author)).result
+        return download(path.read_bytes(), path.name, "application/xml")
 
 
 @post("/closing/{name:str}/run/statement", request_max_body_size=REQUEST_BYTES_MAX)

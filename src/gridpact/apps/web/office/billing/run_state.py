@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.apps.web.office.billing.mail import Delivery, describe_delivery
 from gridpact.apps.web.office.billing.periods import Period
 from gridpact.apps.web.office.payments.files import BankFile, list_files
-from gridpact.community.actions.backups.schedule import Failure, read_failure, read_last_backup
+from gridpact.community.actions.backups.schedule import read_failure, read_last_backup
 from gridpact.community.actions.monthly_run.approval import ApproveRun, Proposal
 from gridpact.community.actions.monthly_run.steps import read_step_findings
 from gridpact.community.actions.types import Plan, compute_digest
@@ -46,7 +46,7 @@ class Steps(NamedTuple):
     unpaid: list[Due]
     """The amounts that members still have to pay for the period."""
     is_backed_up: bool
-    backup_failure: Failure | None
+    has_backup_failed: bool
 
 
 def read_version(folder: MarketFolder, snapshot: Snapshot) -> object:
@@ -117,7 +117,7 @@ def describe_steps(
         ],
         unpaid=[due for due in snapshot.dues if due.cents > 0 and due.item.reference in references],
         is_backed_up=run is not None and (run.is_backed_up or _has_backup(snapshot, run.approved)),
-        backup_failure=read_failure(office.folder),
+        has_backup_failed=read_failure(office.folder) is not None,
     )
 
 
