@@ -1,19 +1,35 @@
 """A chart with two axes that fits any width.
 
 Horizontal positions are percentages and vertical ones are pixels, so the chart stretches while its
-text keeps its size.
+text keeps its size. `labels.py` keeps the texts apart.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Literal, NamedTuple
 
-Anchor = Literal["start", "middle", "end"]
+from gridpact.apps.web.charts.labels import (
+    GUTTER_PX,
+    MARGIN_PX,
+    WIDE_GUTTER_PX,
+    Anchor,
+    Board,
+    Box,
+    Placement,
+    estimate_width,
+    measure_text,
+)
+
 Point = tuple[float, float]
+_PILL_MOVES = ((0, 0), (0, 42), (0, -16), (0, 58), (0, -32))
+"""Above the point or below it, and then further away."""
+_CAPTION_MOVES = ((0, 0), (0, 14), (0, -14))
+_VALUE_MOVES = ((0, 0), (4, 0), (-4, 0), (0, -5))
+"""A value stays at its bar, or it would seem to belong to the next one."""
 
 
 class Mark(NamedTuple):
@@ -22,6 +38,19 @@ class Mark(NamedTuple):
     kind: Literal["bar", "path", "guide", "point", "label", "pill"]
     attributes: dict[str, object]
     text: str = ""
+    box: Box | None = None
+    """The area of a label or a pill."""
+
+
+class Layout(NamedTuple):
+    """The texts of a chart with their places."""
+
+    classes: str
+    """Classes that make room for long values on the left, and for labels above the chart."""
+    y_ticks: list[tuple[float, str]]
+    x_ticks: list[tuple[float, str, Anchor, str]]
+    """The position, text, anchor and classes of each label."""
+    labels: list[tuple[Mark, Placement]]
 
 
 def choose_ticks(low: float, high: float, intervals: int = 4) -> list[Decimal]:
@@ -103,11 +132,13 @@ class Plot:
 
     def add_pill(self, point: Point, text: str) -> None:
         """Add a dark label above a point."""
-        x, y, width = self.scale_x(point[0]), self.scale_y(point[1]), 7 * len(text) + 14
+        x, y = self.scale_x(point[0]), self.scale_y(point[1])
+        width = round(estimate_width(text, is_bold=True)) + 12
         # The label moves inwards as the point nears an edge, so that it stays inside the chart.
-        shift = 0.5 if 25 <= x <= 75 else x / 100
-        place = {"x": f"{x}%", "y": y - 32, "left": -round(width * shift), "width": width}
-        self.marks.append(Mark("pill", place, text))
+        left = -round(width * (0.5 if 40 <= x <= 60 else x / 100))
+        place = {"x": f"{x}%", "y": y - 32, "left": left, "width": width}
+        box = Box(x, left, left + width, y - 32, y - 10)
+        self.marks.append(Mark("pill", place, text, box))
 
     def add_label(
         self,
@@ -119,5 +150,39 @@ class Plot:
     ) -> None:
         """Add text near a point; `offset` moves it right and down, in pixels."""
         x, y = self.scale_x(point[0]), self.scale_y(point[1]) + offset[1]
-        place = {"x": f"{x}%", "dx": offset[0], "y": y, "text-anchor": anchor}
-        self.marks.append(Mark("label", {"class": style, **place}, text))
+        place = {"x": f"{x}%", "dx": offset[0], "y": y, "anchor": anchor}
+        is_bold = any(name == "tag" or name.startswith("on-") for name in style.split())
+        box = measure_text(x, y, text, anchor, is_bold=is_bold).shift(offset[0], 0)
+        self.marks.append(Mark("label", {"class": style, **place}, text, box))
+
+    def lay_out(self, format_number: Callable[[Decimal], str]) -> Layout:
+        """Place all texts: first the axes' labels, then captions, pills and the values of bars."""
+        y_ticks = [
+            (self.scale_y(tick), format_number(abs(tick) if self.is_mirrored else tick))
+            for tick in self.y_ticks
+        ]
+        fixed = [measure_text(0, y + 4, text, "end").shift(-7, 0) for y, text in y_ticks]
+        is_wide = min(box.left for box in fixed) < -GUTTER_PX - MARGIN_PX / 2
+        gutter_px = WIDE_GUTTER_PX if is_wide else GUTTER_PX
+        board = Board(gutter_px, self.height + 22, fixed)
+        ticks: list[tuple[float, str, Anchor]] = [
+            (x := self.scale_x(value), text, "end" if x > 99 else "middle")
+            for value, text in self.x_ticks
+        ]
+        boxes = [measure_text(x, self.height + 18, text, anchor) for x, text, anchor in ticks]
+        x_ticks = [(*tick, off) for tick, off in zip(ticks, board.place_ticks(boxes), strict=True)]
+        labels = [
+            (mark, board.place(mark.box, moves))
+            for moves in (_CAPTION_MOVES, _PILL_MOVES, _VALUE_MOVES)
+            for mark in self.marks
+            if mark.box and _get_moves(mark) is moves
+        ]
+        unit = Box(0, -gutter_px, estimate_width(self.unit) - gutter_px, -44, -12)
+        classes = {"wide": is_wide, "raised": board.touches(unit)}
+        return Layout(" ".join(filter(classes.get, classes)), y_ticks, x_ticks, labels)
+
+
+def _get_moves(mark: Mark) -> Sequence[tuple[int, int]]:
+    if mark.kind == "pill":
+        return _PILL_MOVES
+    return _VALUE_MOVES if mark.attributes["anchor"] == "middle" else _CAPTION_MOVES

@@ -6,7 +6,8 @@ from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime, time
 from itertools import groupby
 
-from gridpact.apps.web.charts.plot import Anchor, Plot, Point, choose_ticks
+from gridpact.apps.web.charts.labels import Anchor
+from gridpact.apps.web.charts.plot import Plot, Point, choose_ticks
 from gridpact.apps.web.data.forecast import ForecastHour
 from gridpact.apps.web.market.day import MarketDay
 from gridpact.apps.web.market.grid import compute_power_w

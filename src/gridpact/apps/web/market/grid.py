@@ -20,8 +20,8 @@ from gridpact.core.units import SECONDS_PER_HOUR, W_PER_MW
 from gridpact.energy.grid import GridModel, lagging_q_var, load_at_buses
 from gridpact.operations.carbon import POWER_FACTOR_PERMILLE
 
-FRAMES = {"wide": 814 + 492j, "upright": 356 + 560j}
-"""Sizes of the map on large screens and on phones."""
+FRAMES = {"wide": 814 + 492j, "upright": 310 + 560j}
+"""Sizes of the map on large screens and on phones, where 320 px must leave its text 11 px."""
 ELSEWHERE_MAX = 0.2
 """Largest share of the power that may belong to no street for cable flows to be shown."""
 
