@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import date, datetime
 from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 from typing import IO, Any
@@ -13,14 +12,17 @@ from litestar import Response, get, post
 from litestar.response import Redirect, Stream
 
 from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.network.records import get_audit_time, list_check_codes, render_records
 from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
+from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.office import LEDGER
-from gridpact.community.views.snapshot import Snapshot
 from gridpact.node.storage.backup import copy_ledger
 from gridpact.node.storage.store import DATABASE, GENESIS
 
 PATH = "/record"
+DETAILS = f"{PATH}/details"
+"""The technical page, also for a community on one computer."""
 AUDITORS = (Role.AUDITOR, Role.OPERATOR)
 WAIT_S = 1.0
 """Seconds to wait for an audit before showing its progress."""
@@ -31,9 +33,21 @@ _GUARDS = [only(*AUDITORS)]
 @get(PATH, guards=_GUARDS, sync_to_thread=True)
 def show_audit(request: WebRequest) -> Response[Any]:
     """Show the check codes, and the progress or the result of the last audit."""
+    return _render_audit(request)
+
+
+@get(DETAILS, guards=_GUARDS, sync_to_thread=True)
+def show_audit_details(request: WebRequest) -> Response[Any]:
+    """Show the last audit with its blocks and hashes."""
+    return _render_audit(request)
+
+
+def _render_audit(request: WebRequest) -> Response[Any]:
     context = get_context(request)
     folder = context.folder
     folder.audits.wait(WAIT_S)
+    if not folder.has_validators and context.path != DETAILS:
+        return render_records(request, is_auditor=True)
     with folder.read_ledger() as view:
         height, last_hash = view.store.tip() or (0, b"")
         base = view.store.base()
@@ -46,7 +60,7 @@ def show_audit(request: WebRequest) -> Response[Any]:
         base=base,
         is_running=is_running,
         audited_at=get_audit_time(context),
-        codes=None if folder.community is None else _list_check_codes(folder.community.read()),
+        codes=None if folder.community is None else list_check_codes(folder.community.read()),
     )
     if is_running:
         response.headers["refresh"] = "2"
@@ -58,7 +72,7 @@ async def start_audit(request: WebRequest) -> Redirect:
     """Start an audit of the ledger."""
     context = get_context(request)
     context.folder.audits.start(context.site.now_s)
-    return redirect(request, PATH)
+    return redirect(request, DETAILS if get_form(request).read_flag("details") else PATH)
 
 
 @get(f"{PATH}/ledger.zip", guards=_GUARDS, sync_to_thread=True)
@@ -73,25 +87,6 @@ def download_ledger(request: WebRequest) -> Stream:
                 archive.write(copy / name, f"{LEDGER}/{name}")
     headers = {"content-disposition": 'attachment; filename="ledger.zip"'}
     return Stream(_read_chunks(file), media_type="application/zip", headers=headers)
-
-
-def get_audit_time(context: RequestContext) -> datetime | None:
-    """Return when the last audit ended, by the wall clock; None if there was none."""
-    last = context.folder.audits.last
-    return None if last is None else datetime.fromtimestamp(last.ended_s, context.now.tzinfo)
-
-
-def _list_check_codes(snapshot: Snapshot) -> list[tuple[date, date, str]]:
-    """Return the first day, last day and check code of each issued period, the latest first."""
-    # The invoices' own dates are used, because the configured periods may have changed.
-    codes = {
-        (document.first_day, document.last_day, document.check_code)
-        for bills in snapshot.plans.values()
-        for bill in bills
-        for document in bill.documents
-        if document.check_code
-    }
-    return sorted(codes, reverse=True)
 
 
 def _read_chunks(file: IO[bytes]) -> Iterator[bytes]:

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from litestar import Response, get
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.network import audit, lookup, proposals
+from gridpact.apps.web.network import audit, lookup, proposals, records
 from gridpact.apps.web.network.contents import list_blocks, summarize_block
 from gridpact.apps.web.network.validators import read_validators
 from gridpact.apps.web.rendering import render
@@ -21,14 +21,15 @@ from gridpact.node.duty_key import has_duties
 from gridpact.node.rpc.messages import PeerStatus
 from gridpact.operations.erasures import list_outstanding, read_requests
 from gridpact.operations.governance import list_market_runners
-from gridpact.operations.overdue import report_overdue_work
 from gridpact.operations.view import StoreView
 
+DETAILS = "/network/details"
+"""The technical page, also for a community on one computer."""
 LATEST_BLOCKS = 8
 LATEST_ERASURES = 3
 
 
-@get("/network")
+@get(["/network", DETAILS])
 async def show_network(request: WebRequest) -> Response[Any]:
     """Show the validators, the latest blocks, the last audit and overdue work."""
     node = get_context(request).folder.node
@@ -39,6 +40,10 @@ async def show_network(request: WebRequest) -> Response[Any]:
 def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[Any]:
     context = get_context(request)
     folder, zone = context.folder, context.now.tzinfo
+    is_auditor = context.role in audit.AUDITORS
+    if not folder.has_validators and context.path != DETAILS:
+        is_stopped = has_duties(folder.path) and not (peers and peers.is_well)
+        return records.render_records(request, is_auditor=is_auditor, is_stopped=is_stopped)
     with folder.read_ledger() as view:
         height, validators = view.store.height(), read_validators(view, peers)
         blocks = list_blocks(view.store, height, LATEST_BLOCKS, zone)
@@ -47,11 +52,7 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         summaries, voter = summarize_proposals(view), proposals.find_voter(request, view)
         runners = list_market_runners(view)
         joining, erasures = get_seats(view.genesis, view).joining, _list_erasures(view, zone)
-    is_auditor, is_replicated = context.role in audit.AUDITORS, ENGINES[validators.engine].network
-    overdue = None
-    if is_auditor and has_duties(folder.path):  # The details can name members and files.
-        items = report_overdue_work(folder.path)
-        overdue = [(item, datetime.fromtimestamp(item.since_s, zone)) for item in items]
+    is_replicated = ENGINES[validators.engine].network
     return render(
         request,
         "network/index.html",
@@ -63,8 +64,8 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         is_replicated=is_replicated,
         needs_node=is_replicated or has_duties(folder.path),
         is_auditor=is_auditor,
-        audited_at=audit.get_audit_time(context),
-        overdue=overdue,
+        audited_at=records.get_audit_time(context),
+        overdue=records.list_overdue_work(context) if is_auditor else None,
         proposals=summaries,
         voter=voter,
         joining=joining,
@@ -110,6 +111,7 @@ NETWORK = Part(
         proposals.propose,
         proposals.vote,
         audit.show_audit,
+        audit.show_audit_details,
         audit.start_audit,
         audit.download_ledger,
     ]

@@ -10,7 +10,7 @@ from gridpact.core.text.translation import Message
 
 _AUDIT_FAILED = Task(
     Message("The last audit failed"),
-    Message("The ledger differs from its replay. Do not issue invoices until you know why."),
+    Message("The records differ from their recalculation. Issue no invoices until you know why."),
     Message("Show details"),
     "/record",
     "alert",

@@ -27,12 +27,25 @@ def auditor(visitor, site):
 
 
 def test_the_codes_are_those_on_documents(auditor, folder):
-    page = words_of(auditor.get("/record"))
+    page = words_of(auditor.get("/record/details"))
     assert "The ledger has 4 blocks." in page
     (code,) = re.findall(r"November 2026 ([0-9a-f ]{39})", page)
     assert auditor.get("/network/search", params={"q": code}).url.path == "/network/blocks/2"
     report = audit_ledger(folder / "ledger", expected_root=code.replace(" ", ""))
     assert (report.ok, report.expected_height) == (True, 2)
+
+
+def test_one_computer_has_records_without_technical_words(auditor):
+    verified = ended(auditor, auditor.post("/record/replay"))
+    for page in map(words_of, (verified, auditor.get("/network"))):
+        assert "Readings up to 1 December 2026 Invoices up to 30 November 2026" in page
+        assert re.search("Passed.*November 2026 [0-9a-f ]{39}", page)
+        assert not re.search("(?i)validator|quorum|block|ledger", page)
+    auditor.cookies.clear()
+    page = words_of(auditor.get("/network"))
+    assert "Passed" in page
+    assert "November 2026" not in page
+    assert not re.search("(?i)validator|quorum|block|ledger", page + words_of(auditor.get("/")))
 
 
 def test_the_codes_stay_when_periods_change(auditor, folder):
@@ -47,9 +60,9 @@ def test_the_codes_stay_when_periods_change(auditor, folder):
 
 
 def test_the_result_of_an_audit_is_shown_and_survives_a_restart(auditor, site, folder):
-    page = ended(auditor, auditor.post("/record/replay"))
+    page = ended(auditor, auditor.post("/record/replay", data={"details": "1"}))
     assert "checked 4 blocks with 103 transactions" in page.text
-    assert "Last audit Passed" in words_of(auditor.get("/network"))
+    assert "Last audit Passed" in words_of(auditor.get("/network/details"))
     last = AuditRunner(folder).last
     assert last is not None
     assert last.record in page.text
@@ -68,8 +81,9 @@ def test_a_changed_ledger_fails_the_audit(tmp_path):
     assert audits.last.ended_s == 5
     assert "transaction" in audits.last.violations[0]
     with clicking(office.folder) as client:
-        assert "Last audit Failed" in words_of(client.get("/network"))
-        page = words_of(client.get("/record"))
+        assert "Last audit Failed" in words_of(client.get("/network/details"))
+        assert 'role="alert"' in client.get("/network").text
+        page = words_of(client.get("/record/details"))
     assert audits.last.violations[0] in page
     assert "Debits equal credits" not in page
 
@@ -77,9 +91,9 @@ def test_a_changed_ledger_fails_the_audit(tmp_path):
 def test_the_page_says_which_blocks_cannot_be_replayed(tmp_path):
     office = new_office(tmp_path)
     with clicking(office.folder) as client:
-        assert "A replay starts after" not in client.get("/record").text
+        assert "A replay starts after" not in client.get("/record/details").text
         forget(office, "Sun GmbH", unlock(office.folder / KEY))
-        page = words_of(ended(client, client.post("/record/replay")))
+        page = words_of(ended(client, client.post("/record/replay", data={"details": "1"})))
     (blocks,) = re.findall("checked ([0-9]+) blocks", page)
     assert f"A replay starts after block {blocks}. Personal data were erased" in page
     assert f"It replayed only the blocks after {blocks}." in page

@@ -39,9 +39,9 @@ def test_a_lost_quorum_is_shown_even_if_the_node_reports_no_problem(visitor, mon
     render = routes._render_network
     monkeypatch.setattr(routes, "_render_network", lambda request, _: render(request, peers))
     monkeypatch.setattr(routes, "read_validators", lambda *_: validators)
-    page = words_of(visitor.get("/network"))
+    page = words_of(visitor.get("/network/details"))
     assert "Ledger Waiting" in page
     assert "2 of 3 Too few for a quorum" in page
     assert "v2 Unreachable 33%" in page
     validators = replace(validators, members=validators.members[:2])
-    assert "Ledger Running" in words_of(visitor.get("/network"))
+    assert "Ledger Running" in words_of(visitor.get("/network/details"))

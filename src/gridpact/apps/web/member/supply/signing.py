@@ -62,7 +62,7 @@ def find_obstacle(context: RequestContext, reader: ContractReader) -> Message | 
     if not reader.person.sealed_key:
         return _OWN_KEY
     if not may_sign_for(reader.office, reader.person):
-        return Message("Your key is not on the ledger yet. Please tell the organiser.")
+        return Message("Your key is not recorded yet. Please tell the organiser.")
     return None if context.community.jobs.can_write else _LOCKED
 
 

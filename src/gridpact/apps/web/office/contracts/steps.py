@@ -157,7 +157,7 @@ def _record(request: WebRequest, form: Form, step: _Step) -> Response[Any] | Non
     except InputError as error:
         form.add_problems(error, {name: name for name in form.values})
         return None
-    text = Message("The step is recorded on the ledger.")
+    text = Message("The step is recorded.")
     if unreached:
         names = ", ".join(person.member.name for person in unreached)
         text = Message("The step is recorded. No e-mail reached {names}; tell them.", names=names)

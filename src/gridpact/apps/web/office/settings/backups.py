@@ -153,8 +153,8 @@ async def run_schedule(app: Litestar) -> AsyncIterator[None]:
 def _confirm(blocks: int) -> JobResult:
     return JobResult(
         Message(
-            "The backup is intact. Its ledger of {count} block was replayed.",
-            "The backup is intact. Its ledger of {count} blocks was replayed.",
+            "The backup is intact. Its {count} recorded change was verified.",
+            "The backup is intact. Its {count} recorded changes were verified.",
             count=blocks,
         )
     )
