@@ -11,6 +11,7 @@ from litestar.response import Redirect
 
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.market.band import describe_band
+from gridpact.apps.web.market.community import read_cards, save_consent
 from gridpact.apps.web.market.page import compose_page
 from gridpact.apps.web.market.reader import MarketReader
 from gridpact.apps.web.rendering import render
@@ -20,14 +21,19 @@ from gridpact.apps.web.site import Part
 
 @get("/", sync_to_thread=True)
 def show_market(request: WebRequest, block: FromQuery[int] = 0) -> Response[Any]:
-    """Show the market now, or its last day."""
+    """Show the market now or its last day, and the community's own cards."""
     if block:
         return Redirect(f"/network/blocks/{block}", status_code=301)
     reader: MarketReader = request.app.state.market_reader
     context = get_context(request)
-    state = reader.read(context.now)
+    folder, state = context.folder, reader.read(context.now)
     page, band = compose_page(state, context), describe_band(state, context)
-    return render(request, "market/index.html", state=state, page=page, band=band)
+    # The page's own refresh replaces only the market, and the demo's guests come to see that.
+    is_wanted = "x-refresh" not in request.headers and (context.account or not folder.is_demo)
+    community = read_cards(context) if folder.community is not None and is_wanted else None
+    return render(
+        request, "market/index.html", state=state, page=page, band=band, community=community
+    )
 
 
 @get("/market/trades", sync_to_thread=True)
@@ -45,4 +51,5 @@ def list_trades(request: WebRequest, slot: FromQuery[int] = 0) -> Response[Any]:
 
 def build_market_parts(folder: MarketFolder) -> list[Part]:
     """Return the routes of the market page, which share one reader."""
-    return [Part([show_market, list_trades], state={"market_reader": MarketReader(folder)})]
+    pages = Part([show_market, list_trades], state={"market_reader": MarketReader(folder)})
+    return [pages] if folder.community is None else [pages, Part([save_consent])]

@@ -129,6 +129,7 @@ def test_a_real_community_shows_no_home_order_or_trade(village, tmp_path):
         paths = "/", "/market/trades", f"/market/trades?slot={CLEARED_S}"
         pages = " ".join(visitor.get(path).text for path in paths)
         state = reader.MarketReader(site.folder).read(site.folder.read_time(0))
+    pages = re.sub('(?s)id="contact".*?</section>', "", pages)  # The office is in one of the homes.
     assert not [home.address for home in list_households() if home.address in pages]
     assert not re.search(r"\bm\d+\b", re.sub(' d="[^"]*"', "", pages))
     assert re.search("Lindenweg, takes", pages)
@@ -141,7 +142,7 @@ def test_a_real_community_shows_no_home_order_or_trade(village, tmp_path):
 def test_a_market_with_readings_from_files_shows_contracts_and_hides_those_of_few(tmp_path):
     folder = small.found(tmp_path).folder
     with visit(open_site(folder)) as visitor:
-        assert "No public figures yet" in read_text(visitor)
+        assert "at least five members" in read_text(visitor)
     small.run("community", "advance", folder, "2026-11-01T12:10")
     with visit(open_site(folder)) as visitor:
         text = read_text(visitor)

@@ -1,0 +1,182 @@
+"""The prices and fees that apply to one member today, with the changes that are announced."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import date, timedelta
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.membership.contract_parties import list_contracts
+from gridpact.community.membership.terms import split_by_price
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.settings import get_status_on
+from gridpact.community.tariffs.fees import charge_fees
+from gridpact.community.tariffs.prices import get_fee_micro, get_price
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import LAST_DATE
+
+if TYPE_CHECKING:
+    from gridpact.community.invoicing.types import Vat
+    from gridpact.community.member_types import Holding, Person
+    from gridpact.community.tariffs.time_of_day import TimePrice
+    from gridpact.community.views.snapshot import Snapshot
+
+_PAY, _GET = Message("You pay for shared energy"), Message("You get for shared energy")
+
+
+class Item(NamedTuple):
+    """Something that has a price."""
+
+    label: Message | str
+    per: str = "kwh"
+    """`kwh`, `member-month`, `meter-month` or `once`."""
+    detail: str = ""
+    """The metering point, if the member has several; or the contract."""
+    hours: TimePrice | None = None
+
+
+class Price(NamedTuple):
+    """A price without VAT, in millionths of the currency."""
+
+    net_micro: int
+    vat: Vat | None
+    """None if the tax profile has no rate."""
+
+
+class PriceLine(NamedTuple):
+    """An item's prices by their first day, which is today or later; None ends the item."""
+
+    item: Item
+    steps: list[tuple[date, Price | None]]
+
+
+_Key = tuple[object, ...]
+_Entry = tuple[_Key, Item, Price]
+
+
+def list_member_prices(snapshot: Snapshot, person: Person, today: date) -> list[PriceLine]:
+    """Return a member's prices and fees. They are empty if it no longer takes part."""
+    prices = _MemberPrices(snapshot, person)
+    days = sorted({today, *(day for day in prices.list_changes() if today < day < LAST_DATE)})
+    lines: dict[_Key, PriceLine] = {}
+    for day in days:
+        entries = {key: (item, price) for key, item, price in prices.list_entries(day)}
+        for key, (item, _) in entries.items():
+            lines.setdefault(key, PriceLine(item, []))
+        for key, line in lines.items():
+            price = entries[key][1] if key in entries else None
+            if not line.steps or line.steps[-1][1] != price:
+                line.steps.append((day, price))
+    one_off = [
+        PriceLine(Item(fee.text, "once"), [(fee.day, prices.sell(fee.price_micro, fee.day))])
+        for fee in charge_fees(person.member, snapshot.office.settings.fees, [date.max], ())
+        if fee.one_off_fee and fee.price_micro and fee.day >= today
+    ]
+    return [*sorted(lines.values(), key=lambda line: line.item.per != "kwh"), *one_off]
+
+
+class _MemberPrices:
+    def __init__(self, snapshot: Snapshot, person: Person) -> None:
+        self._people, self._person, self._member = snapshot.people, person, person.member
+        self._settings, self._mode = snapshot.office.settings, get_mode(snapshot.office)
+        self._contracts = [
+            contract
+            for contract in list_contracts(snapshot.office)
+            if contract.accepted and person.id in (contract.seller, contract.buyer)
+        ]
+
+    def list_changes(self) -> Iterator[date]:
+        """Yield the days on which any price may change."""
+        settings, common = self._settings, self._settings.prices
+        timed = settings.time_of_day.values()
+        for dated in (
+            *(common.shared, common.delivered, common.retail, common.feed_in),
+            *(common.fee_per_month, settings.vat, *settings.tariffs.values()),
+            *(fee.amount for fee in settings.fees.values()),
+            *(steps for price in timed for steps in (price.shared, price.delivered)),
+            *(status.rates for status in settings.general_profile.vat.values()),
+        ):
+            yield from dated if isinstance(dated, dict) else ()
+        ends = [settings.sharing_until, *(price.last_day for price in timed)]
+        for holding in self._member.holdings:
+            yield holding.first_day
+            ends.append(holding.last_day)
+        for contract in self._contracts:
+            yield date.fromisoformat(contract.first_day)
+            yield from (date.fromisoformat(item.first_day) for item in contract.price_changes)
+            ends.append(date.fromisoformat(contract.last_day))
+        yield from (day + timedelta(days=1) for day in ends if day and day < LAST_DATE)
+
+    def list_entries(self, day: date) -> Iterator[_Entry]:
+        """Yield a day's prices, each with a key that is the same on other days."""
+        holdings = [own for own in self._member.holdings if own.first_day <= day <= own.last_day]
+        if not holdings:
+            return
+        if self._mode.issuer == "seller":
+            yield from self._list_contract_prices(day)
+        elif self._settings.has_own_prices(day):
+            yield from self._list_shared_prices(holdings, day)
+        else:
+            yield from self._list_market_limits(holdings, day)
+        if micro := get_fee_micro(self._settings.prices.fee_per_month, day):
+            yield ("fee",), Item(self._mode.fee_label, "member-month"), self.sell(micro, day)
+        for key, fee in self._settings.fees.items():
+            micro = get_fee_micro(fee.amount, day)
+            if micro and fee.per in {"member-month", "meter-month"}:
+                yield ("fee", key), Item(fee.text, fee.per), self.sell(micro, day)
+
+    def sell(self, net_micro: int, day: date) -> Price:
+        """Return a price at which the community sells to the member."""
+        return self._tax(net_micro, get_status_on(self._settings.vat, day), self._member.vat, day)
+
+    def _buy(self, net_micro: int, day: date) -> Price:
+        return self._tax(net_micro, self._member.vat, get_status_on(self._settings.vat, day), day)
+
+    def _tax(self, net_micro: int, seller: str, buyer: str, day: date) -> Price:
+        try:
+            return Price(net_micro, self._settings.tax.get_vat(seller, buyer, day, "en"))
+        except InputError:
+            return Price(net_micro, None)
+
+    def _list_shared_prices(self, holdings: list[Holding], day: date) -> Iterator[_Entry]:
+        settings = self._settings
+        for side, label, tax in (("takes", _PAY, self.sell), ("gives", _GET, self._buy)):
+            name = "shared" if side == "takes" else "delivered"
+            # Points are named if any has had a price of its own, so that a line keeps its key.
+            points = [own for own in self._member.holdings if getattr(own, side)]
+            are_named = len({own.point for own in points}) > 1 and any(
+                own.tariff or own.price_micro_per_kwh is not None for own in points
+            )
+            for holding in (own for own in holdings if own in points):
+                point = holding.point if are_named else ""
+                spans = split_by_price(holding, settings)
+                own = next((p for at, p in spans if at.first_day <= day <= at.last_day), None)
+                price = get_price(getattr(settings.prices, name), day) if own is None else own
+                yield (side, point), Item(label, detail=point), tax(price, day)
+                # A price of its own applies at every hour.
+                for key, timed in settings.time_of_day.items() if own is None else ():
+                    if min(timed.shared) <= day <= timed.last_day:
+                        price = get_price(getattr(timed, name), day)
+                        yield (side, point, key), Item(label, "kwh", point, timed), tax(price, day)
+
+    def _list_market_limits(self, holdings: list[Holding], day: date) -> Iterator[_Entry]:
+        limits = self._settings.prices.get_comparison(day)
+        if any(own.takes for own in holdings):
+            label = Message("Highest market price, with the network fee")
+            yield ("highest",), Item(label), self.sell(limits.retail, day)
+        if any(own.gives for own in holdings):
+            label = Message("Lowest market price for your feed-in")
+            yield ("lowest",), Item(label), self._buy(limits.feed_in, day)
+
+    def _list_contract_prices(self, day: date) -> Iterator[_Entry]:
+        for contract in self._contracts:
+            if contract.supplies_on(day.isoformat()):
+                seller, buyer = (self._people[m].member for m in (contract.seller, contract.buyer))
+                label = (
+                    Message("You buy from {name}", name=seller.name)
+                    if contract.buyer == self._person.id
+                    else Message("You sell to {name}", name=buyer.name)
+                )
+                price = self._tax(contract.get_price(day.isoformat()), seller.vat, buyer.vat, day)
+                yield (contract.id,), Item(label, detail=contract.id), price
