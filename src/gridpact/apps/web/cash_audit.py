@@ -18,7 +18,6 @@ READABLE = frozenset(
         "/office/closing",
         "/office/closing/{name}",
         "/office/closing/{name}/documents.zip",
-        "/office/corrections",
         "/office/payments",
         "/office/payments/entries",
         "/office/payments/entries/{label}",
@@ -27,6 +26,8 @@ READABLE = frozenset(
         "/office/payments/items/{reference}",
         "/office/payments/reminders/letters/{number}",
         "/office/reports",
+        "/office/reports/accountant/{program}",
+        "/office/reports/accountant/{program}/file",
         "/office/reports/accounts",
         "/office/reports/invoices",
         "/office/reports/sales",
@@ -46,7 +47,7 @@ _LINK = re.compile(r"(<a\b[^>]*>)(.*?)</a>", re.DOTALL)
 
 
 def remove_closed_controls(page: str, request: WebRequest) -> str:
-    """Remove the forms and buttons that a cash auditor cannot use, and turn such links into text.
+    """Remove the controls that a cash auditor cannot use, and turn other closed links into text.
 
     This works on the finished page, so that no template has to know about the role.
     """
@@ -69,11 +70,18 @@ def remove_closed_controls(page: str, request: WebRequest) -> str:
         if is_open(link[1], "href"):
             return link[0]
         style = _read_attribute(link[1], "class")
-        return "" if "btn" in style.split() else f'<span class="{style}">{link[2]}</span>'
+        # A link that stands alone is a command such as "Cancel", unless it is a name or a number.
+        before, after = link.string[link.start() - 1], link.string[link.end()]
+        is_command = before in ">\n" and after in "<\n" and not _has_data(style, link[2])
+        return "" if is_command or "btn" in style else f'<span class="{style}">{link[2]}</span>'
 
     page = _FORM.sub(lambda form: form[0] if is_open(form[1], "action") else "", page)
     page = _NAVIGATION.sub(lambda navigation: _LINK.sub(drop_link, navigation[0]), page)
     return _LINK.sub(disarm_link, page)
+
+
+def _has_data(style: str, content: str) -> bool:
+    return "name" in style.split() or bool(re.search(r"\d", re.sub("<[^>]*>", "", content)))
 
 
 def _read_attribute(tag: str, name: str) -> str:
