@@ -9,6 +9,7 @@ from litestar.datastructures import Cookie
 from litestar.response import Redirect
 
 from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.cash_audit import remove_closed_controls
 from gridpact.apps.web.navigation import find_current, list_links
 from gridpact.apps.web.request_context import SUBMISSION, TOAST, WebRequest, get_context
 from gridpact.apps.web.submissions import add_request_ids
@@ -47,6 +48,8 @@ def render(
         toast=None if is_refresh else context.site.toasts.pop(request.cookies.get(TOAST, "")),
         **values,
     )
+    if context.role is Role.CASH_AUDITOR:
+        text = remove_closed_controls(text, request)
     text = add_request_ids(text, context.path) if context.account else text
     return Response(text, media_type=MediaType.HTML, status_code=status)
 
