@@ -2,6 +2,7 @@
 
 import base64
 import ssl
+from collections.abc import Callable
 from socketserver import StreamRequestHandler, ThreadingTCPServer
 
 USER, PASSWORD = "kasse", "geheim"
@@ -22,6 +23,12 @@ class MailServer(ThreadingTCPServer):
         """Whether it takes messages for other servers."""
         self.answers_left = 1000
         """To messages; after them it takes one and hangs up, once."""
+        self.connections = 0
+        self.interfere: Callable[[str, int], str | None] = lambda *_: None
+        """Gets a command (`.` ends a text) and the number of messages taken in this connection.
+
+        It returns a reply that refuses the command, an empty one to hang up, or None.
+        """
 
     def handle_error(self, request: object, client_address: object) -> None:
         """A client that hangs up is the test's business."""
@@ -37,11 +44,24 @@ class Session(StreamRequestHandler):
         super().finish()
         self.request.close()
 
+    def refuse(self, command: str) -> bool:
+        reply = self.server.interfere(command, self.count)
+        if reply:
+            self.say(reply)
+        if reply == "" or (reply or "").startswith("421"):
+            raise ConnectionAbortedError
+        return reply is not None
+
     def handle(self) -> None:
+        self.server.connections += 1
+        self.count = 0
+        self.refuse("CONNECT")
         self.say("220 here")
         greeted = False
         while line := self.rfile.readline().decode().strip():
             word = line.split()[0].upper()
+            if self.refuse(line):
+                continue
             if word in {"AUTH", "MAIL", "RCPT", "DATA"} and not greeted:
                 self.say("503 Error: send HELO first")
             elif word == "EHLO":
@@ -77,6 +97,9 @@ class Session(StreamRequestHandler):
                 data = b""
                 while (row := self.rfile.readline()) != b".\r\n":
                     data += row
+                if self.refuse("."):
+                    continue
+                self.count += 1
                 self.server.taken.append(data)
                 self.server.answers_left -= 1
                 if self.server.answers_left == -1:

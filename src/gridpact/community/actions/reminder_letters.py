@@ -19,6 +19,7 @@ from gridpact.community.office import Office
 from gridpact.community.payments.balances import booked_until
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.periods.mail import list_paper_members
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
 from gridpact.community.views.books.pdf import write_pdf
@@ -65,12 +66,14 @@ def send_reminders(
         reminders = [item for item in reminders if item.member not in payers]
     overdue = list_overdue(office, records, today)
     open_cents = {row.number: row.open_cents for row, reason in overdue if not reason}
+    on_paper = list_paper_members(office)
     pending = [
         reminder
         for reminder in reminders
         if reminder.mail == "unsent"
         and today < reminder.due
         and all(open_cents.get(item.number) == item.cents for item in reminder.items)
+        and reminder.member not in on_paper
         and address_of(records.parties[reminder.member])
     ]
     if pending:

@@ -20,6 +20,7 @@ from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.mail_server import Mailer, MailFailure, address_of
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.preferences import read_all_preferences
 from gridpact.community.office import command_line
 from gridpact.community.periods.design import read_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills, require_issued
@@ -51,15 +52,22 @@ class Letter(NamedTuple):
 
     name: str
     address: str
-    """E-mail address; empty if the member table has no valid one."""
+    """E-mail address; empty if the member has no valid one, or has chosen paper."""
     documents: list[Document]
     unanswered: list[str]
     """Numbers of documents that were sent, but whose acceptance the mail server never confirmed."""
+    wants_paper: bool = False
 
     @property
     def numbers(self) -> str:
         """The document numbers, separated by commas."""
         return ", ".join(document.number for document in self.documents)
+
+
+def list_paper_members(office: Office) -> set[str]:
+    """Return the ids of the members who have chosen paper for invoices and reminders."""
+    choices = read_all_preferences(office.folder)
+    return {member for member, choice in choices.items() if not choice.invoices_by_email}
 
 
 def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list[Letter]:
@@ -97,9 +105,10 @@ def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list
     sent = records.keys() - set(again)
     cancelled = {document.cancels for document in documents} - records.keys() - {""}
     skipped, letters = sent | cancelled, []
+    on_paper = list_paper_members(office)
     for person in read_people(office.folder):
         party, own = person.member.party, by_member[person.id]
-        address = address_of(party)
+        address = "" if person.id in on_paper else address_of(party)
         pending = [
             document
             for document in own
@@ -113,7 +122,7 @@ def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list
             if document.number in sent and not records[document.number].accepted
         ]
         if not person.is_forgotten and (pending or unanswered):
-            letters.append(Letter(party.name, address, pending, unanswered))
+            letters.append(Letter(party.name, address, pending, unanswered, person.id in on_paper))
     return letters
 
 

@@ -19,7 +19,15 @@ from gridpact.community.periods.issue_log import (
     Numbering,
     issued_documents,
 )
-from gridpact.community.periods.mail import SENT, Letter, Sent, by_hand, compose_body, letters_of
+from gridpact.community.periods.mail import (
+    SENT,
+    Letter,
+    Sent,
+    by_hand,
+    compose_body,
+    letters_of,
+    list_paper_members,
+)
 from gridpact.community.periods.pdf_files import repair_bics
 
 __all__ = [
@@ -44,6 +52,7 @@ __all__ = [
     "is_qr_iban",
     "issued_documents",
     "letters_of",
+    "list_paper_members",
     "make_qr_bill",
     "name_kind",
     "name_set_off",

@@ -1,5 +1,6 @@
 """Overdue invoices are reminded once per level, and never while the money may be on its way."""
 
+import json
 from datetime import date, timedelta
 from email import message_from_bytes, policy
 from pathlib import Path
@@ -7,6 +8,8 @@ from pathlib import Path
 import pytest
 from tests.unit.community.books.conftest import MEMBERS, build
 from tests.unit.community.periods.test_mail import start  # noqa: F401 - a fixture
+
+from gridpact.community.membership.preferences import Preferences, save_preferences
 
 
 def remind(community, *options):
@@ -88,6 +91,19 @@ def test_each_reminder_is_mailed_at_most_once(community, server):
     (attachment,) = first.iter_attachments()
     letter = community.folder / "reminders/reminder-0001.pdf"
     assert attachment.get_content() == letter.read_bytes()
+
+
+def test_a_deferred_reminder_is_sent_later_and_one_for_paper_never(community, server):
+    save_preferences(community.folder, "m2", Preferences(invoices_by_email=False))
+    server.interfere = lambda line, _: "451 later" if line == "." else None
+    outcome = community.call("remind", "--send", "--json")
+    assert (outcome.code, [row["mail"] for row in json.loads(outcome.out)["mailed"]]) == (
+        1,
+        ["unsent"],
+    )
+    server.interfere = lambda *_: None
+    community.run("remind", "--send")
+    assert [b"ada@example.org" in data for data in server.taken] == [True]
 
 
 def test_an_outdated_reminder_is_not_mailed(community, server):

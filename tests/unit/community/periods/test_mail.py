@@ -29,6 +29,7 @@ from gridpact.community.database.invoices import ClosedBill, insert_bill
 from gridpact.community.invoicing import Party
 from gridpact.community.mail_server import address_of
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.preferences import Preferences, save_preferences
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.periods import mail as sending
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
@@ -175,6 +176,82 @@ def test_who_may_have_a_message_gets_no_second_one(issued: Office, start: Start)
     assert numbers(server) == ["2026-0003", "2026-0004", "2026-0005"]
     assert send(issued, "2026-0004") == {"Ben": ""}
     assert send(issued) == {}
+
+
+def refuse(command: str, reply: str, after: int = 0) -> Callable[[str, int], str | None]:
+    return lambda line, count: reply if command in line.upper() and count >= after else None
+
+
+@pytest.mark.parametrize(
+    ("command", "reply"),
+    [
+        ("MAIL", "421 too many messages"),
+        ("MAIL", "550 too many messages"),
+        ("RSET", ""),
+        ("RCPT", "452 too many recipients"),
+        ("RCPT", ""),
+        ("DATA", "421 come back"),
+        ("QUIT", ""),
+    ],
+)
+def test_a_limit_per_connection_costs_no_message(issued, start, command, reply):
+    server = start()
+    settle(issued, server)
+    server.interfere = refuse(command, reply, after=2)
+    assert list_statuses(issued) == {"Ada": "", "Ben": "", "Cem": ""}
+    assert numbers(server) == ["2026-0003", "2026-0004", "2026-0005"]
+    assert server.connections == (1 if command == "QUIT" else 2)
+
+
+@pytest.mark.parametrize(
+    ("command", "reply", "connections"),
+    [
+        ("CONNECT", "421 busy", 1),
+        ("AUTH", "454 temporary failure", 1),
+        ("MAIL FROM", "451 rate limit", 1),
+        ("RCPT", "450 greylisted", 1),
+        ("RCPT", "", 2),
+        ("DATA", "451 later", 1),
+        ("END", "451 later", 1),
+    ],
+)
+def test_a_temporary_error_keeps_the_messages_pending(issued, start, command, reply, connections):
+    server = start()
+    settle(issued, server, USER)
+    server.interfere = lambda line, _: refuse(command, reply)("END" if line == "." else line, 0)
+    letters = [letter for letter in letters_of(issued, PERIOD) if letter.address]
+    failures = [failure for _, failure in send_letters(issued, PERIOD, letters, PASSWORD, NOW)]
+    assert [failure.to_finding("A").code for failure in failures] == ["mail_deferred"] * 3
+    assert not any("password" in str(failure) for failure in failures)
+    assert server.connections == connections
+    server.interfere = lambda *_: None
+    assert send(issued, password=PASSWORD) == {"Ada": "", "Ben": "", "Cem": ""}
+    assert len(server.taken) == 3
+
+
+def test_one_greylisted_recipient_does_not_hold_up_the_others(issued, start):
+    server = start()
+    settle(issued, server)
+    server.interfere = refuse("BEN@", "450 greylisted")
+    assert list_statuses(issued) == {"Ada": "", "Ben": "deferred", "Cem": ""}
+
+
+def test_a_quota_defers_the_rest_and_a_failed_repetition_is_not_pending(issued, start):
+    server = start()
+    settle(issued, server)
+    server.interfere = lambda line, _: refuse("MAIL", "550 quota", 1)(line, len(server.taken))
+    assert list_statuses(issued) == {"Ada": "", "Ben": "deferred", "Cem": "deferred"}
+    server.interfere = refuse("DATA", "451 later")
+    assert list_statuses(issued, "2026-0003")["Ada"] == "deferred"
+    assert list(list_statuses(issued)) == ["Ben", "Cem"]
+
+
+def test_a_member_who_chose_paper_gets_no_e_mail(issued, start):
+    settle(issued, start())
+    save_preferences(issued.folder, "m4", Preferences(invoices_by_email=False))
+    assert list(send(issued)) == ["Ada", "Cem"]
+    printed = sending.by_hand(issued, letters_of(issued, PERIOD))
+    assert {item.name: item.wants_paper for item in printed} == {"Ben": True, "Sun": False}
 
 
 def test_a_wrong_password_and_a_server_that_is_away_are_named(issued: Office, start: Start) -> None:

@@ -84,11 +84,12 @@ def _print_letters(
 ) -> None:
     from gridpact.community.mail_server import address_of
     from gridpact.community.views.books.letters import name_reminder
+    from gridpact.community.views.documents import list_paper_members
     from gridpact.community.views.money import booked_until
     from gridpact.community.views.reminders import path_of
     from gridpact.core.text.translation import Translator
 
-    until = booked_until(office)
+    until, on_paper = booked_until(office), list_paper_members(office)
     typer.echo(f"The latest bank entry is from {until}." if until else "! No statement imported.")
     for reminder in letters:
         member = records.parties[reminder.member]
@@ -96,6 +97,7 @@ def _print_letters(
         numbers = ", ".join(item.number for item in reminder.items)
         file = "" if dry_run else f": {path_of(office, reminder)}"
         note = "" if address_of(member) else " (no e-mail address)"
+        note = " (chose paper)" if reminder.member in on_paper else note
         title = name_reminder(reminder.level)
         typer.echo(f"{title} for {member.name}{note}, {amount} for {numbers}{file}")
     if not letters:
