@@ -24,6 +24,7 @@ from gridpact.community.payments.statement_balances import (
     plan_records,
     store_records,
 )
+from gridpact.community.readings.import_log import hash_file, record_imported
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -91,6 +92,8 @@ class Draft:
     """The ids of the bank entries to which the command applies."""
     kept: tuple[str, ...]
     records: StatementRecords
+    digests: Sequence[str]
+    """The digests of the files, by which the inbox knows that they need no more attention."""
 
     @property
     def has_news(self) -> bool:
@@ -112,6 +115,7 @@ class Draft:
             books = Reconciliation(books.office, lost)
             books.match_waiting()
             books.commit(key)
+        record_imported(books.office.folder, self.digests)
         return self._report(books)
 
     def _report(self, books: Reconciliation) -> Report:
@@ -207,7 +211,8 @@ def draft_booking(
     free = [entry_id for entry_id in scope if entry_id not in uses]
     kept = reassignment.assign_references(books, meant, free, may_move=bool(files)) if meant else []
     books.match_waiting()
-    return Draft(books, today, statements, row_ids, scope, tuple(kept), records)
+    digests = [hash_file(path) for path in files]
+    return Draft(books, today, statements, row_ids, scope, tuple(kept), records, digests)
 
 
 def list_unmatched(office: Office) -> tuple[Question, ...]:

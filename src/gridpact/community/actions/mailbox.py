@@ -1,4 +1,4 @@
-"""The action that fetches grid operators' files from the community's mailbox."""
+"""The action that fetches meter files and bank statements from the community's mailbox."""
 
 from __future__ import annotations
 

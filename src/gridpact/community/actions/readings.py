@@ -29,6 +29,7 @@ from gridpact.community.findings import Level, list_findings
 from gridpact.community.readings.formats import forget_format
 from gridpact.community.readings.gaps import describe_waiting
 from gridpact.community.readings.inbox import MIN_AGE_S, reject_file
+from gridpact.community.views.checks import check_statements
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
 
@@ -110,7 +111,7 @@ class FillGaps(Action[GapFilling, None]):
 
 @dataclass(frozen=True)
 class ProcessInbox(DirectAction[InboxReport]):
-    """Import the inbox's files that need no decision, and hold the others."""
+    """Import the inbox's meter files and statements that need no decision, and hold the others."""
 
     now_s: float
     """The wall clock in Unix seconds, with which the files' times are compared."""
@@ -128,14 +129,23 @@ class ProcessInbox(DirectAction[InboxReport]):
         findings = [*remarks.values(), *report.warnings]
         summary = Message(
             "Inbox checked. Imported: {imported}. Waiting for you: {held}. Still arriving: {new}.",
-            imported=len(report.imported),
+            imported=len(report.imported) + len(report.booked),
             held=len(report.held),
             new=len(report.arriving),
         )
+        if report.booked:
+            booked = Message(
+                "{count} bank statement was booked.",
+                "{count} bank statements were booked.",
+                count=len(report.booked),
+            )
+            summary = join_messages(" ", summary, booked)
+            findings += check_statements(session.office)
         if answers:
             recorded = Message("EDA messages read: {number}.", number=answers)
             summary = join_messages(" ", summary, recorded)
-        return Outcome(report, summary, findings, is_idle=not (report.imported or answers))
+        is_idle = not (report.imported or report.booked or answers)
+        return Outcome(report, summary, findings, is_idle=is_idle)
 
 
 @dataclass(frozen=True)

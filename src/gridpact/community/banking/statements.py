@@ -72,6 +72,32 @@ def read_bank_file(path: Path) -> list[BankRow]:
     return list(rows.values())
 
 
+def list_parts(data: bytes) -> list[bytes]:
+    """Return the files of an archive that may be statements, or else the file itself.
+
+    Raises:
+        InputError: the archive is damaged or too large.
+    """
+    try:
+        if not _is_zip(data) or _is_workbook(data):
+            return [data]
+        return [
+            content
+            for name, content in _unpack(data, "")
+            if not (PurePosixPath(name).name.startswith(".") or content.startswith(_PDF))
+        ]
+    except _ZIP_ERRORS as error:
+        raise InputError([Problem("", str(error))]) from error
+
+
+def is_spreadsheet(data: bytes) -> bool:
+    """Tell whether a file is an XLSX or XLS workbook."""
+    try:
+        return data.startswith(_XLS) or _is_workbook(data)
+    except _ZIP_ERRORS:
+        return False
+
+
 def _read_path(path: Path, options: ReadOptions) -> list[Statement]:
     try:
         _check_size(path.stat().st_size, path.name)

@@ -60,6 +60,14 @@ def select_balances(db: Connection) -> list[Balances]:
     ]
 
 
+def select_sources(db: Connection) -> dict[int, Source]:
+    """Return the sources by the entry's id; entries of an earlier version have none."""
+    if not has_table(db, "entry_sources"):
+        return {}
+    rows = db.execute("SELECT entry_id, account, is_stated FROM entry_sources")
+    return {entry_id: Source(account, bool(is_stated)) for entry_id, account, is_stated in rows}
+
+
 def select_movements(db: Connection) -> dict[str | None, list[Movement]]:
     """Return the journal's change of the bank account for each entry, by account.
 

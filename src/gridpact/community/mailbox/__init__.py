@@ -1,1 +1,1 @@
-"""The mailbox from which grid operators' files are fetched into the inbox."""
+"""The mailbox from which meter files and bank statements are fetched into the inbox."""

@@ -60,8 +60,13 @@ def find_listed_sender(header: bytes, senders: Sequence[str]) -> str:
     if len(addresses) != 1 or not (addresses[0].isascii() and addresses[0].isprintable()):
         return ""
     address = addresses[0].lower()
-    names = {address, address[address.rindex("@") :]}
-    return address if any(sender.lower() in names for sender in senders) else ""
+    return address if is_listed(address, senders) else ""
+
+
+def is_listed(address: str, senders: Sequence[str]) -> bool:
+    """Tell whether a list of senders has an address, given in lower case, or its domain."""
+    names = {address, "@" + address.rpartition("@")[2]}
+    return any(sender.lower() in names for sender in senders)
 
 
 def read_sending_time(header: bytes, now: datetime) -> datetime:
@@ -75,7 +80,7 @@ def read_sending_time(header: bytes, now: datetime) -> datetime:
 
 
 def list_attachments(data: bytes) -> list[Attachment]:
-    """Return the files of an e-mail that may have readings, also those of a forwarded one.
+    """Return the files of an e-mail that may have data, also those of a forwarded one.
 
     Raises:
         UnreadableMailError: the e-mail is encrypted or damaged, or has too many parts.

@@ -12,11 +12,13 @@ import os
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from gridpact.community.banking.recognition import recognize_statement
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.mailbox.attachments import (
     Attachment,
     UnreadableMailError,
     find_listed_sender,
+    is_listed,
     list_attachments,
     read_sending_time,
 )
@@ -28,8 +30,9 @@ from gridpact.community.mailbox.state import (
     read_state,
     write_state,
 )
+from gridpact.community.mailbox.statements import record_sender
 from gridpact.community.readings.import_log import hash_file, read_imported
-from gridpact.community.readings.inbox import IMPORTED, INBOX, REJECTED
+from gridpact.community.readings.inbox import IMPORTED, INBOX, REJECTED, STATEMENTS
 from gridpact.community.readings.message_log import DIGEST_LENGTH, read_logged_files
 from gridpact.core.codec import sha256
 from gridpact.core.errors import StoreError
@@ -84,7 +87,7 @@ def fetch_mail(folder: Path, mailbox: Mailbox, password: str, now: datetime) -> 
 
 class _Fetch:
     def __init__(self, folder: Path, mailbox: Mailbox, now: datetime) -> None:
-        self._folder, self._senders, self._now = folder, mailbox.senders, now
+        self._folder, self._mailbox, self._now = folder, mailbox, now
         self.state, self.report = read_state(folder, mailbox), FetchReport()
         self._fingerprints = set(read_list(folder / FETCHED, str))
         self._logged_count = len(self._fingerprints)
@@ -115,7 +118,8 @@ class _Fetch:
         write_state(self._folder, self.state)
 
     def _read_message(self, remote: RemoteFolder, envelope: Envelope) -> None:
-        if not (sender := find_listed_sender(envelope.header, self._senders)):
+        listed = [*self._mailbox.senders, *self._mailbox.statement_senders]
+        if not (sender := find_listed_sender(envelope.header, listed)):
             self.report.unlisted += 1
             return
         sent = read_sending_time(envelope.header, self._now)
@@ -127,6 +131,12 @@ class _Fetch:
         except UnreadableMailError as error:
             self.state.skipped.append(SkippedMessage(envelope.uid, sender, sent, error.reason))
             return
+        statements = [item for item in attachments if recognize_statement(item.data)]
+        if not is_listed(sender, self._mailbox.senders):  # A bank may not deliver readings.
+            if attachments and not statements:
+                skipped = SkippedMessage(envelope.uid, sender, sent, "no_statement")
+                self.state.skipped.append(skipped)
+            attachments = statements
         # The inbox imports the oldest file first. The UID orders the messages of one second.
         modified_ns = int(sent.timestamp()) * 10**9 + envelope.uid % 10**6 * 1000
         for attachment in attachments:
@@ -134,6 +144,8 @@ class _Fetch:
             # The log keeps out files that were rejected or erased, unless they are sent anew.
             fingerprint = sha256(ascii((attachment.message_id, digest)).encode()).hex()[:32]
             if fingerprint not in self._fingerprints and digest not in self._imported:
+                if attachment in statements:
+                    record_sender(self._folder, digest, sender)
                 self._save(attachment, digest, modified_ns)
             self._fingerprints.add(fingerprint)
 
@@ -141,7 +153,7 @@ class _Fetch:
         inbox = self._folder / INBOX
         stem, dot, endings = attachment.name.partition(".")
         path, temporary = inbox / attachment.name, inbox / PARTIAL
-        is_reserved = attachment.name.lower() in {IMPORTED, REJECTED}
+        is_reserved = attachment.name.lower() in {IMPORTED, REJECTED, STATEMENTS}
         try:
             if is_reserved or (path.exists() and (path.is_dir() or hash_file(path) != digest)):
                 path = inbox / f"{stem}-{digest[:12]}{dot}{endings}"

@@ -28,7 +28,7 @@ FailureCode = Literal[
     "mailbox_no_password",
     "mailbox_folder_missing",
 ]
-SkipReason = Literal["too_large", "encrypted", "damaged"]
+SkipReason = Literal["too_large", "encrypted", "damaged", "no_statement"]
 
 
 class Failure(msgspec.Struct, frozen=True):
@@ -64,7 +64,10 @@ class MailboxState(msgspec.Struct):
 
 def read_state(folder: Path, mailbox: Mailbox) -> MailboxState:
     """Return the state of the mailbox that the settings name."""
-    source = sha256(msgspec.json.encode(mailbox)).hex()
+    values = msgspec.structs.asdict(mailbox)
+    if not mailbox.statement_senders:  # so that an upgrade keeps the position
+        del values["statement_senders"]
+    source = sha256(msgspec.json.encode(values)).hex()
     stored = (state for state in read_list(folder / STATE, MailboxState) if state.source == source)
     return next(stored, MailboxState(source))
 
@@ -130,6 +133,7 @@ def _describe_skipped(item: SkippedMessage) -> Message:
         ),
         "encrypted": Message("It is encrypted."),
         "damaged": Message("It is damaged or cut off."),
+        "no_statement": Message("None of its files was recognised as a bank statement."),
     }[item.reason]
     return join_messages(
         " ",

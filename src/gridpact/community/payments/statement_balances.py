@@ -2,24 +2,28 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.banking.continuity import Discrepancy, find_discrepancies
+from gridpact.community.banking.continuity import Discrepancy, Movement, find_discrepancies
 from gridpact.community.banking.readers.options import compact
+from gridpact.community.database.bank import State
 from gridpact.community.database.cache import cache_query
-from gridpact.community.database.connection import write_database
+from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.statements import (
     Source,
     save_statements,
     select_balances,
     select_movements,
+    select_sources,
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.banking.items import Balances, Statement
+    from gridpact.community.database.bank import Entry
     from gridpact.community.office import Office
 
 _read_balances, _read_movements = cache_query(select_balances), cache_query(select_movements)
@@ -74,10 +78,36 @@ def list_discrepancies(office: Office) -> list[Discrepancy]:
     """Return the gaps between statements and the books' differences from them, for all accounts."""
     if not (balances := _read_balances(office.folder)):
         return []
-    movements, own = _read_movements(office.folder), compact(office.settings.sender.iban)
-    movements[own] = sorted(
-        [*movements.get(None, ()), *movements.get(own, ())], key=lambda item: item.day
-    )
+    return _compare(office, balances, _read_movements(office.folder))
+
+
+def predict_discrepancies(
+    office: Office, entries: Iterable[Entry], records: StatementRecords
+) -> list[Discrepancy]:
+    """Return the result of `list_discrepancies` after an import, given all entries after it."""
+    with read_database(office.folder) as db:
+        sources = select_sources(db) | records.sources
+    movements: dict[str | None, list[Movement]] = defaultdict(list)
+    for entry in sorted(entries, key=lambda entry: (entry.row.day, entry.id)):
+        if entry.is_from_bank and entry.state not in {State.POSSIBLE_DUPLICATE, State.DUPLICATE}:
+            account, is_stated = sources.get(entry.id, (None, False))
+            movements[account].append(Movement(entry.row.day, entry.row.cents, is_stated))
+    return _compare(office, [*_read_balances(office.folder), *records.balances], movements)
+
+
+def continues_statements(office: Office, statements: Iterable[Statement]) -> bool:
+    """Tell whether statements open with a stored closing balance, or none is stored yet."""
+    closings = {item.closing_cents for item in _read_balances(office.folder)}
+    openings = {item.opening_cents for statement in statements for item in statement.balances}
+    return not closings or not closings.isdisjoint(openings)
+
+
+def _compare(
+    office: Office, balances: Sequence[Balances], movements: Mapping[str | None, list[Movement]]
+) -> list[Discrepancy]:
+    own = compact(office.settings.sender.iban)
+    merged = sorted([*movements.get(None, ()), *movements.get(own, ())], key=lambda item: item.day)
+    movements = {**movements, own: merged}
     return [
         discrepancy
         for account in sorted({item.account for item in balances})

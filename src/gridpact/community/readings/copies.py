@@ -17,7 +17,7 @@ from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.member_types import key_of
 from gridpact.community.readings.deliveries import ARCHIVE, CANCELLATIONS
 from gridpact.community.readings.import_log import hash_file
-from gridpact.community.readings.inbox import IMPORTED, INBOX, REJECTED
+from gridpact.community.readings.inbox import IMPORTED, INBOX, REJECTED, STATEMENTS
 from gridpact.community.readings.message_log import erase_logged_points
 from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, read_text, write_atomically
@@ -98,7 +98,9 @@ def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> No
 
 def _list_files(folder: Path) -> list[Path]:
     paths = (path for name in (INBOX, ARCHIVE) for path in (folder / name).rglob("*"))
-    return sorted(path for path in paths if path.is_file())
+    # Booked statements are bank records, which must be kept like the entries made from them.
+    kept = folder / INBOX / STATEMENTS
+    return sorted(path for path in paths if path.is_file() and path.parent != kept)
 
 
 def _is_archived(folder: Path, path: Path) -> bool:

@@ -1,4 +1,4 @@
-"""The digests of all imported meter files, by which the inbox recognises a repeated delivery."""
+"""The digests of imported meter files and statements, by which the inbox recognises a repeat."""
 
 from __future__ import annotations
 

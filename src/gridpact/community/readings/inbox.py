@@ -1,6 +1,6 @@
-"""The inbox: a watched folder whose meter files are imported unattended if nothing is unusual.
+"""The inbox: a watched folder whose ordinary meter files and bank statements are imported.
 
-A file goes through three steps: its readings are written to the ledger, its digest is added to the
+A file goes through three steps: its readings or bookings are written, its digest is added to the
 import log, and it is moved to the archive. Repeating a step changes nothing, and the file stays in
 the inbox until the last one, so the next pass completes an interrupted one.
 """
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 INBOX, HELD = "inbox", "inbox-held.json"
-IMPORTED, REJECTED = "imported", "rejected"
+IMPORTED, REJECTED, STATEMENTS = "imported", "rejected", "statements"
 """Folders in the inbox for the files that need no more attention."""
 DETAILS_SHOWN = 3
 MIN_AGE_S = 60
@@ -51,6 +51,19 @@ class Reason(StrEnum):
     CANCELLATION = "cancellation"
     FOREIGN = "foreign"
     EDA = "eda"
+    STATEMENT_SENDER = "statement_sender"
+    STATEMENT_UNLINKED = "statement_unlinked"
+    STATEMENT_GAP = "statement_gap"
+    STATEMENT_BALANCE = "statement_balance"
+    STATEMENT_ACCOUNT = "statement_account"
+    STATEMENT_LAYOUT = "statement_layout"
+    STATEMENT_QUESTION = "statement_question"
+    STATEMENT_RESTORE = "statement_restore"
+
+    @property
+    def is_statement(self) -> bool:
+        """Whether the file is a bank statement, and so has no readings."""
+        return self.startswith("statement_")
 
     def describe(self) -> Message:
         """Return the reason as a sentence."""
@@ -69,6 +82,27 @@ class Reason(StrEnum):
             Reason.CANCELLATION: Message("It cancels earlier readings."),
             Reason.FOREIGN: Message("It belongs to another energy community."),
             Reason.EDA: Message("It is an EDA message without readings, and was not used."),
+            Reason.STATEMENT_SENDER: Message(
+                "Its e-mail's sender is not listed for bank statements, and may be forged. "
+                "Compare it with the bank account before you book it."
+            ),
+            Reason.STATEMENT_UNLINKED: Message(
+                "It came by e-mail and does not begin with the balance of an earlier statement. "
+                "Compare it with the bank account before you book it."
+            ),
+            Reason.STATEMENT_GAP: Message(
+                "A statement between this one and those in the books is missing. Import that "
+                "one, and this one follows by itself."
+            ),
+            Reason.STATEMENT_BALANCE: Message("The books would differ from the bank's balance."),
+            Reason.STATEMENT_ACCOUNT: Message("It is a statement of another account."),
+            Reason.STATEMENT_LAYOUT: Message(
+                "It may be a bank statement, but its layout is unknown."
+            ),
+            Reason.STATEMENT_QUESTION: Message("It has an error, or leaves a question open."),
+            Reason.STATEMENT_RESTORE: Message(
+                "This folder is a backup whose restore has not been confirmed."
+            ),
         }[self]
 
 
@@ -163,6 +197,8 @@ def describe_held(folder: Path, files: Sequence[HeldFile]) -> Iterator[str]:
             yield f"    and {len(details) - DETAILS_SHOWN} more"
         if reason is Reason.UNREADABLE and not single:  # No option of `import` helps a message.
             remedy = "remove the cause and let the inbox try again"
+        elif reason.is_statement:
+            remedy = f"check it and run `{command_line('pay', folder, *paths)}`"
         else:
             remedy = f"run `{command_line('import', folder, *paths)}`"
         advice = f"{remedy}, or delete the {'wrong files' if paths[1:] else 'file'}"
@@ -176,6 +212,7 @@ def describe_held_days(folder: Path, period: DayRange) -> Iterator[Message]:
         held.name
         for held in list_held(folder)
         if held.reason not in {Reason.TEST, Reason.FOREIGN, Reason.EDA}
+        and not held.reason.is_statement
         and (held.days is None or (held.days[0] <= last_day and first_day <= held.days[1]))
     ]:
         yield Message(

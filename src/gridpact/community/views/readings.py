@@ -19,6 +19,7 @@ from gridpact.community.readings.gaps import (
 from gridpact.community.readings.import_log import hash_file
 from gridpact.community.readings.inbox import (
     INBOX,
+    HeldFile,
     describe_held,
     is_complete,
     list_held,
@@ -35,6 +36,7 @@ __all__ = [
     "INBOX",
     "Comparison",
     "DayTotals",
+    "HeldFile",
     "PointFinder",
     "awaits_files",
     "check_plants",

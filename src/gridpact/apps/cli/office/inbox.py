@@ -33,7 +33,7 @@ def inbox(
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """Import the files in the community's `inbox` folder that need no decision; hold the others.
+    """Import the meter files and bank statements in the `inbox` folder; hold the unusual ones.
 
     If the settings have a `mailbox`, its new attachments are fetched into the folder first.
     It never asks about a file and is silent if the inbox is empty, so cron can run it.
@@ -61,6 +61,12 @@ def inbox(
         days = counted(len(result.days), "day")
         progress = get_mode(office).imported_state
         typer.echo(f"{name}: {days} with new readings; {len(result.settled)} {progress}")
+    booked = [
+        {"name": name, "booked": len(result.changes), "unmatched": len(result.unmatched)}
+        for name, result in report.booked.items()
+    ]
+    for item in booked:
+        typer.echo("{name}: bank statement, {booked} booked, {unmatched} unmatched".format(**item))
     for name in report.repeated:
         typer.echo(f"{name} was imported before and changes nothing")
     for name in report.arriving:
@@ -77,6 +83,7 @@ def inbox(
             }
             for name, result in report.imported.items()
         ],
+        statements=booked,
         repeated=report.repeated,
         arriving=report.arriving,
         held=report.held,

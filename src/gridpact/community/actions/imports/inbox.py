@@ -11,6 +11,7 @@ from typing import NamedTuple
 from zipfile import is_zipfile
 
 from gridpact.community import clock
+from gridpact.community.actions.bookings import Report
 from gridpact.community.actions.imports import importer
 from gridpact.community.actions.imports.checks import check_import
 from gridpact.community.actions.imports.holds import (
@@ -21,8 +22,13 @@ from gridpact.community.actions.imports.holds import (
 )
 from gridpact.community.actions.imports.importer import Import
 from gridpact.community.actions.imports.repeats import find_needed
+from gridpact.community.actions.imports.statements import classify_file, examine_statement
+from gridpact.community.actions.payments import BookPayments
+from gridpact.community.actions.types import Session
+from gridpact.community.banking.recognition import Resemblance
 from gridpact.community.findings import Finding, Level
 from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.mailbox.statements import list_senders, record_sender
 from gridpact.community.office import Office
 from gridpact.community.readings.deliveries import (
     archive_cancellation,
@@ -36,6 +42,7 @@ from gridpact.community.readings.inbox import (
     IMPORTED,
     INBOX,
     MIN_AGE_S,
+    STATEMENTS,
     FileState,
     HeldFile,
     Reason,
@@ -75,6 +82,8 @@ class InboxReport(NamedTuple):
     """Names of files that may still be being written."""
     warnings: list[Finding]
     """Warnings about the imported files, which were no reason to hold them."""
+    booked: dict[str, Report]
+    """The bookings of bank statements by file name."""
 
 
 def process_inbox(
@@ -98,7 +107,7 @@ def process_inbox(
     make_folder(folder / INBOX)
     inbox_pass = _InboxPass(office, unlock, clock.today(office, now_s))
     report, held_before = inbox_pass.report, inbox_pass.held_before
-    messages = {}
+    messages, statements = {}, {}
     for path, state in scan_inbox(folder).items():
         if not is_complete(state, now_s, min_age_s):
             report.arriving.append(path.name)
@@ -106,9 +115,13 @@ def process_inbox(
             messages[path] = state
         elif is_eda_message(path):
             inbox_pass.hold_eda_message(path, state, (unused or {}).get(path.name))
+        elif resemblance := classify_file(office, path):
+            statements[path] = state, resemblance
         else:
             inbox_pass.import_table(path, state)
     inbox_pass.import_messages(messages)
+    session = Session(office, clock.today(office, now_s), clock.now(office, now_s), unlock)
+    inbox_pass.book_statements(statements, session)
     still_held = [*report.held, *(held for held in held_before if held.name in report.arriving)]
     if still_held != read_list(folder / HELD, HeldFile):
         write_list(folder / HELD, still_held)
@@ -126,7 +139,7 @@ class _InboxPass:
         self._held_by_name = {held.name: held for held in self.held_before}
         self._stored_count = len(self.held_before)
         self._parsed: dict[Path, list[LoadCurve]] = {}
-        self.report = InboxReport({}, [], [], [], [])
+        self.report = InboxReport({}, [], [], [], [], {})
 
     def hold_eda_message(self, path: Path, state: FileState, finding: Finding | None) -> None:
         """Hold an ebUtilities message that has no readings, and that was not used as an answer."""
@@ -184,6 +197,51 @@ class _InboxPass:
                 with store_errors(path):
                     path.unlink()  # Its import has copied it to the archive.
 
+    def book_statements(
+        self, files: Mapping[Path, tuple[FileState, Resemblance]], session: Session
+    ) -> None:
+        """Book or hold bank statements, each on its own."""
+        folder, report, holds = self._office.folder, self.report, {}
+        imported = read_imported(folder)
+        waiting = [path for path in files if self._register(path, files[path][0], imported)]
+        for path in waiting:
+            held, digest = self._held_by_name.get(path.name), self._digests[path]
+            # An earlier version held statements as meter files, and kept no record of senders.
+            was_misread = held and held.sha256 == digest and not held.reason.is_statement
+            has_mailbox = self._office.settings.mailbox.server
+            if was_misread and has_mailbox and not list_senders(folder, digest):
+                record_sender(folder, digest, "")
+        while waiting:  # A statement may close the gap before one that was tried earlier.
+            count = len(report.booked)
+            holds = {
+                path: hold
+                for path in waiting
+                if (hold := self._book(path, files[path][1], session))
+            }
+            waiting = list(holds) if len(report.booked) > count else []
+        for path, hold in holds.items():
+            self._conclude([path], hold)
+        for path in filter(self._is_done, files):
+            move_file(path, folder / INBOX / STATEMENTS)
+
+    def _book(self, path: Path, resemblance: Resemblance, session: Session) -> Hold | None:
+        plan = examine_statement(self._office, path, self._digests[path], resemblance, self._today)
+        if isinstance(plan, Hold):
+            return plan
+        if plan is None or read_file_state(path) != self._states[path]:
+            self._conclude([path], None)
+            return None
+        _ = session.key  # A wrong passphrase is no fault of the file.
+        try:
+            outcome = BookPayments([path]).apply(session, plan.preview)
+        except InputError as error:
+            return Hold(Reason.STATEMENT_QUESTION, str(error).splitlines())
+        if plan.preview.has_news:
+            self.report.booked[path.name] = outcome.result
+        else:
+            self.report.repeated.append(path.name)
+        return None
+
     def _release_needed(self, paths: Iterable[Path]) -> set[str]:
         """Let repeated messages count as new if they are needed; return the imported digests."""
         imported, repeated = read_imported(self._office.folder), {}
@@ -234,7 +292,8 @@ class _InboxPass:
 
     def _is_done(self, path: Path) -> bool:
         """Tell whether a file is imported, and its sender has not changed it meanwhile."""
-        is_imported = path.name in self.report.imported or path.name in self.report.repeated
+        report = self.report
+        is_imported = any(path.name in n for n in (report.imported, report.booked, report.repeated))
         return is_imported and read_file_state(path) == self._states[path]
 
     def _find_days(self, path: Path) -> tuple[date, date] | None:

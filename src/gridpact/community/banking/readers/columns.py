@@ -106,6 +106,12 @@ def find_layout(rows: list[Row], name: str, currency: str) -> Layout:
     return layout
 
 
+def find_header_roles(rows: list[Row]) -> tuple[int | None, set[str]]:
+    """Return the index of a table's header, and the roles that its column names have."""
+    index = _find_header(rows)
+    return index, set() if index is None else set(_roles_by_name(rows[index], ""))
+
+
 def split_unit(title: str) -> tuple[str, str]:
     """Split a column name into its normalized words and its currency.
 

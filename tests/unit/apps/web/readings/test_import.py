@@ -174,6 +174,25 @@ def test_a_held_file_is_confirmed_on_the_page_and_the_next_one_follows_unattende
     assert (consumption_wh(own, date(2026, 12, 3)), second.exists()) == (24_000, False)
 
 
+def test_a_held_statement_opens_in_the_preview_of_statements(own, office):
+    watcher = create_watcher(own)
+    (own / "inbox" / "bank.csv").write_text("Datum;Betrag\n02.12.2026;1,23\n02.12.2026;-4,56\n")
+    asyncio.run(watcher.poll(LATER_S))
+    assert "1 bank statement waits in the inbox" in list_titles(own, DAY)
+    preview = press(office, office.get(PATH), "Review")
+    assert preview.url.path.startswith("/office/payments/statements/")
+    press(office, preview, "Book the statement")
+    assert "bank.csv" not in office.get(PATH).text
+    asyncio.run(watcher.poll(LATER_S))
+    assert (own / "inbox" / "statements" / "bank.csv").exists()
+
+
+def test_a_statement_that_is_uploaded_as_readings_opens_as_a_statement(office, tmp_path):
+    path = tmp_path / "bank.csv"
+    path.write_text("Buchungstag;Betrag\n02.12.2026;1,23\n")
+    assert send_files(office, PATH, path).url.path.startswith("/office/payments/statements/")
+
+
 def test_a_held_file_can_be_rejected(own, office):
     watcher = create_watcher(own)
     (own / "inbox" / "<b>.csv").write_text("nonsense")

@@ -11,11 +11,12 @@ from litestar.params import FromPath
 from litestar.response import Redirect
 
 from gridpact.apps.web.actions import perform, start
+from gridpact.apps.web.office.payments.statements import STATEMENTS
 from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.readings import ForgetFormat, ProcessInbox, RejectInboxFile
-from gridpact.community.views.readings import INBOX, list_format_files, list_held
+from gridpact.community.views.readings import INBOX, HeldFile, list_format_files, list_held
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import load_profile
@@ -57,16 +58,16 @@ def check_inbox(request: WebRequest) -> Redirect:
 def preview_held_file(request: WebRequest, digest: FromPath[str]) -> Redirect:
     """Redirect to the preview of a held file."""
     community = get_context(request).community
-    folder = community.source.folder
-    key = community.uploads.copy(folder / INBOX / _find_held_name(folder, digest))
-    return redirect(request, f"{PATH}/{key}")
+    held = _find_held(community.source.folder, digest)
+    key = community.uploads.copy(community.source.folder / INBOX / held.name)
+    return redirect(request, f"{STATEMENTS if held.reason.is_statement else PATH}/{key}")
 
 
 @post("/inbox/{digest:str}/reject", sync_to_thread=True)
 def reject_held_file(request: WebRequest, digest: FromPath[str]) -> Redirect:
     """Move a held file out of the inbox."""
     community = get_context(request).community
-    name = _find_held_name(community.source.folder, digest)
+    name = _find_held(community.source.folder, digest).name
     perform(request, RejectInboxFile(name))
     return redirect(request, PATH, Message("{name} was moved to inbox/rejected.", name=name))
 
@@ -77,8 +78,8 @@ def forget_file_format(request: WebRequest, name: FromPath[str]) -> Redirect:
     return redirect(request, PATH, perform(request, ForgetFormat(name)).summary)
 
 
-def _find_held_name(folder: Path, digest: str) -> str:
+def _find_held(folder: Path, digest: str) -> HeldFile:
     for held in list_held(folder):
         if held.sha256 == digest:
-            return held.name
+            return held
     raise NotFoundException

@@ -88,7 +88,8 @@ def render_readings(request: WebRequest, form: Form) -> Response[str]:
         meters=meters,
         page=select_page(request, meters, lambda row: f"{row.meter.name} {row.meter.point}"),
         has_members=bool(snapshot.members),
-        held=list_held(office.folder),
+        # The page shows only the first files, and a delivery can have hundreds of messages.
+        held=sorted(list_held(office.folder), key=lambda file: not file.reason.is_statement),
         inbox=f"{office.folder.resolve().name}/{INBOX}",
         formats=list(list_formats(office.folder)),
         directions=DIRECTIONS,

@@ -29,7 +29,17 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     for detail in get_mode(office).describe_unbilled_energy(snapshot.members, office.open_days()):
         title = Message("Energy without a contract")
         tasks.append(Task(title, detail, Message("Check contracts"), "/office/contracts", "meter"))
-    if held := list_held(office.folder):
+    files = list_held(office.folder)
+    if held := [file for file in files if file.reason.is_statement]:
+        title = Message(
+            "{count} bank statement waits in the inbox",
+            "{count} bank statements wait in the inbox",
+            count=len(held),
+        )
+        tasks.append(
+            Task(title, held[0].reason.describe(), Message("Check files"), f"{PATH}#inbox", "bank")
+        )
+    if held := [file for file in files if not file.reason.is_statement]:
         title = Message(
             "{count} file waits in the inbox", "{count} files wait in the inbox", count=len(held)
         )

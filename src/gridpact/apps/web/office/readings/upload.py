@@ -20,6 +20,7 @@ from gridpact.apps.web.actions import (
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.forms import Form, build_form, get_form
+from gridpact.apps.web.office.payments.statements import STATEMENTS
 from gridpact.apps.web.office.readings.mapping import load_mappings
 from gridpact.apps.web.office.readings.options import CODE_FIELDS, list_options, read_settings
 from gridpact.apps.web.office.readings.overview import render_readings
@@ -29,6 +30,7 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.execution import apply_plan, require_seen
 from gridpact.community.actions.imports.importer import Import
+from gridpact.community.actions.imports.statements import Resemblance, classify_file
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.types import Plan, Progress
 from gridpact.community.views.readings import (
@@ -113,6 +115,10 @@ def preview_import(request: WebRequest, key: FromPath[str]) -> Response[str]:
     try:
         _, planned = upload.plan(snapshot.office)
     except InputError as error:
+        if all(
+            classify_file(snapshot.office, path) >= Resemblance.BANK_TABLE for path in upload.paths
+        ):
+            return redirect(request, f"{STATEMENTS}/{key}")
         answers = error.interpretations if isinstance(error, AmbiguousFormatError) else []
         return render(
             request,

@@ -1,4 +1,4 @@
-"""The tab for the mailbox from which readings are fetched."""
+"""The tab for the mailbox from which readings and bank statements are fetched."""
 
 from __future__ import annotations
 
@@ -44,6 +44,16 @@ FIELDS = (
             "forged, so use a mailbox that only the grid operator knows."
         ),
     ),
+    Field(
+        "mailbox.statement_senders",
+        Message("Senders of bank statements"),
+        Lines(),
+        Message(
+            "Their statements are booked without review. A forged one can mark invoices as paid "
+            "and release payouts. If you enter your bank under accepted senders instead, each "
+            "statement waits for you."
+        ),
+    ),
     Field("mailbox.user", Message("User name"), Text(), Message("Often the e-mail address.")),
     Field(
         "mailbox.folder",
@@ -53,11 +63,11 @@ FIELDS = (
     ),
 )
 GROUP = Group(
-    Message("Mailbox for readings"),
+    Message("Mailbox for readings and bank statements"),
     FIELDS,
     Message(
-        "The grid operator's attachments are fetched into the inbox every five minutes. The "
-        "e-mails stay in the mailbox."
+        "Attachments are fetched into the inbox every five minutes. The e-mails stay in the "
+        "mailbox."
     ),
 )
 _ID = Text(normalize=str.upper)
@@ -108,9 +118,12 @@ def save_mailbox(request: WebRequest) -> Response[Any]:
     settings, password = context.community.read().office.settings, form.values.get("password", "")
     form.read_text("password", max_length=1000)
     changes = read_changes((*FIELDS, *EDA.fields), form, settings, Timeline())
-    senders = changes.get(("mailbox", "senders"), settings.mailbox.senders)
-    if wrong := [sender for sender in senders if not re.match(SENDER_PATTERN, sender)]:
-        form.reject("senders", Message("{text} is not an e-mail address.", text=wrong[0]))
+    senders = []
+    for key in ("senders", "statement_senders"):
+        listed = changes.get(("mailbox", key), getattr(settings.mailbox, key))
+        if wrong := [sender for sender in listed if not re.match(SENDER_PATTERN, sender)]:
+            form.reject(key, Message("{text} is not an e-mail address.", text=wrong[0]))
+        senders += listed
     if form.values.get("server", "").strip():
         if not senders:
             form.reject("senders", Message("Enter at least one sender."))
