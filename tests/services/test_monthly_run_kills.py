@@ -46,7 +46,7 @@ KILLS = {
     "files-written": (RECORD, 3),
     "backed-up": (RECORD, 4),
 }
-"""The function before whose nth call the process dies: always after an effect, before its record."""
+"""The function before whose nth call the process dies, between an effect and its record."""
 
 
 def approve_and_die(folder, function, fatal_call):

@@ -230,8 +230,8 @@ def test_steps_that_cannot_be_done_are_shown_and_not_retried(own):
         page = press(office, office.get(RUN), APPROVE)
         states = read_states(page)
         assert [states[name] for name in ("send", "print", "backup")] == ["bad", "wait", "bad"]
-        assert "print" not in read_states(page := press(office, page, "Mark as delivered"))
-        assert page.url.path == RUN
+        page = press(office, page, "Mark as delivered")
+        assert (page.url.path, "print" in read_states(page)) == (RUN, False)
     assert read_runs(own)[JUNE].pending == ()
 
 
@@ -243,7 +243,8 @@ def test_a_resumed_run_issues_no_other_documents(own, server):
     poll(own, noon(JULY_3))
     assert (list_numbers(own), len(list_mails(server, TREASURER))) == ([], 1)
     with clicking(own, today=JULY_3) as office:
-        assert 'data-finding="approval_lapsed"' in (page := office.get(RUN)).text
+        page = office.get(RUN)
+        assert 'data-finding="approval_lapsed"' in page.text
         press(office, page, APPROVE)
     assert len(list_numbers(own)) == 4  # The producer gets an invoice for the fee.
 
