@@ -58,7 +58,7 @@ def list_links(context: RequestContext) -> list[Link]:
     supply = [_SUPPLY] if folder.has_contracts else []
     network = _NETWORK if folder.has_validators else _RECORDS
     if context.role is Role.MEMBER:
-        return [_ENERGY, *(supply or [home]), _INVOICES if has_office else _BILLS, _ACCOUNT]
+        return [_ENERGY, *supply, home, _INVOICES if has_office else _BILLS, _ACCOUNT]
     if context.role is Role.OPERATOR and has_office:
         contracts = [link._replace(path="/office/contracts") for link in supply]
         return [*_OFFICE[:2], *contracts, *_OFFICE[2:], home, network, _HISTORY, _SETTINGS]
