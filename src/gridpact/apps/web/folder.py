@@ -67,7 +67,7 @@ class MarketFolder:
         if self.node is None:
             return False
         with self.read_ledger() as view:
-            return ENGINES[find_engine(view.store)].network
+            return len(view.genesis.validators) > 1 or ENGINES[find_engine(view.store)].network
 
     @cached_property
     def mode(self) -> type[Mode]:
