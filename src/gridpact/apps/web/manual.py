@@ -38,6 +38,13 @@ def show_manual(request: WebRequest, name: FromPath[str]) -> Response[Any]:
     return render(request, "manual.html", title=title, body=body)
 
 
+def convert_markdown(text: str) -> tuple[str, Markup]:
+    """Return the title in a page's first line, and the rest as HTML."""
+    heading, _, text = text.partition("\n")
+    html = MarkdownIt("commonmark", {"html": False}).enable("table").render(text)
+    return heading.lstrip("# "), Markup(html)  # noqa: S704 - the parser escapes HTML
+
+
 @cache
 def _convert_page(source: str) -> tuple[str, Markup]:
     path = manual_pages()[source]
@@ -45,16 +52,14 @@ def _convert_page(source: str) -> tuple[str, Markup]:
         text = f"{path.read_text('utf-8')}\nRun `gridpact manual commands` for all commands."
     else:
         text = read_markdown(source, path, None)
-    heading, _, text = text.partition("\n")
-    html = MarkdownIt("commonmark", {"html": False}).enable("table").render(text)
+    title, html = convert_markdown(text)
 
     def unlink_missing(link: re.Match[str]) -> str:
         """Keep only the text of a link to a file of the repository that is not served."""
         target = urljoin(source, link[1])
         return link[0] if target.startswith("docs/") and target in manual_pages() else link[2]
 
-    html = _RELATIVE_LINK.sub(unlink_missing, html)
-    return heading.lstrip("# "), Markup(html)  # noqa: S704 - the parser escapes HTML
+    return title, Markup(_RELATIVE_LINK.sub(unlink_missing, html))  # noqa: S704 - only drops tags
 
 
 MANUAL = Part([show_manual])

@@ -10,6 +10,7 @@ from litestar.response import Redirect
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.cash_audit import remove_closed_controls
+from gridpact.apps.web.help.topics import find_help_path
 from gridpact.apps.web.navigation import find_current, list_links
 from gridpact.apps.web.request_context import SUBMISSION, TOAST, WebRequest, get_context
 from gridpact.apps.web.submissions import add_request_ids
@@ -43,6 +44,7 @@ def render(
         layout=f"layouts/{_LAYOUTS.get(context.role, 'office')}.html",
         links=links,
         current_section=find_current(links, context.path),
+        help_path=find_help_path(context),
         # After a rejected form, the page's own address may only accept POST.
         own_address=f"{context.path}?{query}".rstrip("?") if request.method == "GET" else "",
         toast=None if is_refresh else context.site.toasts.pop(request.cookies.get(TOAST, "")),

@@ -18,6 +18,7 @@ from gridpact.apps.web.data.jobs import Jobs
 from gridpact.apps.web.data.ledger import LedgerSource
 from gridpact.apps.web.demo.routes import build_demo_parts
 from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.help.pages import HELP
 from gridpact.apps.web.installation import INSTALLATION
 from gridpact.apps.web.legal import LEGAL
 from gridpact.apps.web.manual import MANUAL
@@ -102,6 +103,7 @@ def build_site(
             *build_demo_parts(folder),
             *([] if folder.community is None else [LAST_STEPS, SELF_SERVICE, LEGAL]),
             APPLYING,
+            HELP,
             INSTALLATION,
             MANUAL,
             SIGNING_IN,

@@ -151,6 +151,12 @@ class Translator(Formatter):
         """Translate a text at once. The arguments are those of `Message`."""
         return self.render(Message(text, plural, context=context, **parameters))
 
+    def apply_regional_terms(self, text: str) -> str:
+        """Adapt a translated text to the country. Never pass a text that users wrote."""
+        if (self.language, self.country) == ("de", "CH"):
+            return _SWISS_TERM.sub(lambda match: _SWISS_TERMS[match[0]], text)
+        return text
+
     def render(self, value: Parameter) -> str:
         """Translate a message, or format any other value that can be a parameter."""
         match value:
@@ -159,8 +165,7 @@ class Translator(Formatter):
             case Message():
                 texts = {name: self.render(item) for name, item in value.parameters.items()}
                 template = self._select_template(value)
-                if (self.language, self.country) == ("de", "CH"):
-                    template = _SWISS_TERM.sub(lambda match: _SWISS_TERMS[match[0]], template)
+                template = self.apply_regional_terms(template)
                 return template.format_map(texts)
             case Money():
                 return self.format_money(value.amount_nano, value.currency)
