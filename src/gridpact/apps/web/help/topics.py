@@ -59,6 +59,7 @@ TOPICS = {
     "installing": Topic(_EVERYONE, "how-to/community"),
 }
 """The topics in the order of the index, by the name in their address and of their files."""
+_AUDITORS_TOPIC = "year"
 _TOPIC_OF = {section: name for name, topic in TOPICS.items() for section in topic.sections}
 
 
@@ -69,15 +70,17 @@ def is_available(context: RequestContext, topic: Topic) -> bool:
 
 def list_topics(context: RequestContext) -> list[str]:
     """Return the names of the topics for the current user."""
-    audiences = {Audience.EVERYONE}
-    if context.account and context.account.member:
+    account, audiences = context.account, {Audience.EVERYONE}
+    if account and account.member:
         audiences.add(Audience.MEMBERS)
-    if context.account and context.account.role is not Role.MEMBER:
+    if account and account.role is Role.OPERATOR:
         audiences.add(Audience.OFFICE)
+    is_auditor = account is not None and account.role in {Role.AUDITOR, Role.CASH_AUDITOR}
     return [
         name
         for name, topic in TOPICS.items()
-        if topic.audience in audiences and is_available(context, topic)
+        if (topic.audience in audiences or (is_auditor and name == _AUDITORS_TOPIC))
+        and is_available(context, topic)
     ]
 
 
