@@ -72,16 +72,13 @@ def remove_closed_controls(page: str, request: WebRequest) -> str:
         style = _read_attribute(link[1], "class")
         # A link that stands alone is a command such as "Cancel", unless it is a name or a number.
         before, after = link.string[link.start() - 1], link.string[link.end()]
-        is_command = before in ">\n" and after in "<\n" and not _has_data(style, link[2])
+        is_data = "name" in style.split() or link[2][:1].isdigit()
+        is_command = before in ">\n" and after in "<\n" and not is_data
         return "" if is_command or "btn" in style else f'<span class="{style}">{link[2]}</span>'
 
     page = _FORM.sub(lambda form: form[0] if is_open(form[1], "action") else "", page)
     page = _NAVIGATION.sub(lambda navigation: _LINK.sub(drop_link, navigation[0]), page)
     return _LINK.sub(disarm_link, page)
-
-
-def _has_data(style: str, content: str) -> bool:
-    return "name" in style.split() or bool(re.search(r"\d", re.sub("<[^>]*>", "", content)))
 
 
 def _read_attribute(tag: str, name: str) -> str:
