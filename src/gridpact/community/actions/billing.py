@@ -215,6 +215,12 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, MailFailure | None]]
         )
         printed = (
             Message(
+                "print for {name}, who chose paper: {numbers}",
+                name=letter.name,
+                numbers=letter.numbers,
+            )
+            if letter.wants_paper
+            else Message(
                 "print for {name}, who has no valid e-mail address: {numbers}",
                 name=letter.name,
                 numbers=letter.numbers,

@@ -9,6 +9,7 @@ from gridpact.community.ledger_days import settled_day
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.run_log import Run, read_runs
+from gridpact.community.readings.inbox import list_held
 from gridpact.community.restore import MARK, is_restored
 from gridpact.community.views.periods import State, find_state, list_period_names
 from gridpact.core.text.translation import Message
@@ -33,7 +34,13 @@ __all__ = [
     "read_runs",
 ]
 
-BANK_CODES = ("statement_gap", "statement_needed", "restored", "change_request_pending")
+BANK_CODES = (
+    "statement_gap",
+    "statement_needed",
+    "statement_held",
+    "restored",
+    "change_request_pending",
+)
 """The findings that hold up the SEPA files, and that approving the documents does not confirm."""
 
 
@@ -86,6 +93,12 @@ def check_bank_records(office: Office, today: date) -> Iterator[Finding]:
             day=min(days),
         )
         yield Finding("statement_needed", Level.CONFIRM, text)
+    if any(held.reason.is_statement for held in list_held(office.folder)):
+        text = Message(
+            "A bank statement waits in the inbox, under Readings. Book or reject it first, so "
+            "that nobody who has paid is debited."
+        )
+        yield Finding("statement_held", Level.CONFIRM, text)
     if is_restored(office.folder):
         text = Message(
             "This folder was restored from a backup. Check that members do not have these "

@@ -39,8 +39,10 @@ from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.monthly_run import steps
 from gridpact.community.actions.monthly_run.approval import ApproveRun
+from gridpact.community.json_lists import write_list
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import batches_of
+from gridpact.community.readings.inbox import HELD, INBOX, HeldFile, Reason
 from gridpact.community.restore import confirm_restore
 from gridpact.community.views.monthly_run import read_runs
 from gridpact.core.errors import InputError
@@ -114,7 +116,9 @@ def test_one_page_leads_from_the_e_mail_to_the_payout_file(own, server):
         assert (list_numbers(own), list_invoiced_addresses(server)) == (NUMBERS, MEMBERS)
         assert read_states(done) == {
             **dict.fromkeys(("issue", "send", "backup"), "ok"),
-            "debits": "wait", "statement": "", "left-out": "",
+            "debits": "wait",
+            "statement": "",
+            "left-out": "",
         }
         assert "not downloaded" in words_of(office.get("/office"))
         assert press(office, done, "Download debit file").content.count(b"<InstdAmt") == 2
@@ -166,6 +170,15 @@ def test_debits_wait_for_last_months_statement_or_a_confirmation(own, server):
         assert (len(list_numbers(own)), list_amounts(own)) == (6, DEBITS)
         assert press(office, page, "Create SEPA files").url.path == NEXT_RUN
     assert list_amounts(own) == 2 * DEBITS
+
+
+def test_debits_wait_for_a_statement_that_the_inbox_holds(own):
+    (own / INBOX).mkdir()
+    path = statement(own / INBOX, ("Ada Moser", "0,96"))
+    write_list(own / HELD, [HeldFile(path.name, "", Reason.STATEMENT_RESTORE, [])])
+    outcome = do(own, ApproveRun(JUNE))
+    assert {"statement_held", "files_wait"} <= {finding.code for finding in outcome.findings}
+    assert (outcome.result.undone, list_amounts(own)) == (["files"], [])
 
 
 def test_a_period_without_findings_closes_by_itself(own, server):

@@ -116,7 +116,7 @@ def test_documents_go_by_mail_once_and_the_rest_on_paper(own, mail, office):
     assert "1 document is not sent yet" in words_of(office.get(PATH))
     page = office.get(NOVEMBER)
     assert "To send ada@example.org" in words_of(page)
-    assert "Without an e-mail address: Sun GmbH" in words_of(page)
+    assert "On paper: Sun GmbH" in words_of(page)
     assert "1 e-mail sent" in press(office, page, "Send e-mails").text
     assert "nothing to send" in press(office, page, "Send e-mails", request_id="new").text
     assert len(mail.taken) == 1

@@ -18,7 +18,15 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing import MarkDelivered, SendDocuments
 from gridpact.community.json_lists import read_list
 from gridpact.community.mail_server import address_of
-from gridpact.community.views.documents import DOCUMENTS, SENT, Letter, Sent, by_hand, letters_of
+from gridpact.community.views.documents import (
+    DOCUMENTS,
+    SENT,
+    Letter,
+    Sent,
+    by_hand,
+    letters_of,
+    list_paper_members,
+)
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -44,6 +52,7 @@ def describe_delivery(snapshot: Snapshot, period: Period) -> Delivery:
     office = snapshot.office
     letters, has_server = letters_of(office, period.name), bool(office.settings.mail.server)
     records = read_list(office.folder / DOCUMENTS / period.name / SENT, Sent)
+    on_paper = list_paper_members(office)
     return Delivery(
         has_server,
         [letter for letter in letters if has_server and letter.documents and letter.address],
@@ -54,7 +63,8 @@ def describe_delivery(snapshot: Snapshot, period: Period) -> Delivery:
         {
             document.number: address
             for bill in period.bills
-            if has_server and (address := address_of(snapshot.people[bill.member].member.party))
+            if has_server and bill.member not in on_paper
+            if (address := address_of(snapshot.people[bill.member].member.party))
             for document in bill.documents
         },
     )

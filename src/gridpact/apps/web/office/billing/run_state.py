@@ -13,6 +13,7 @@ from gridpact.community.actions.monthly_run.approval import ApproveRun, Proposal
 from gridpact.community.actions.monthly_run.steps import read_step_findings
 from gridpact.community.actions.types import Plan, compute_digest
 from gridpact.community.findings import Finding, Level
+from gridpact.community.views.change_requests import list_pending_requests
 from gridpact.community.views.checks import check_batches
 from gridpact.community.views.documents import read_design
 from gridpact.community.views.monthly_run import Run, check_bank_records, is_restored, read_runs
@@ -53,7 +54,8 @@ def read_version(folder: MarketFolder, snapshot: Snapshot) -> object:
     """Return a value that changes with everything but a market's trades that a proposal shows."""
     marks = snapshot.office_marks if folder.has_market else snapshot.marks
     path = snapshot.office.folder
-    return path, marks, read_design(path), list_held(path), is_restored(path)
+    requests = list_pending_requests(path)
+    return path, marks, read_design(path), list_held(path), is_restored(path), requests
 
 
 def load_proposal(

@@ -31,6 +31,7 @@ from gridpact.community.mail_server import address_of
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.checks import list_gap_payers
+from gridpact.community.views.documents import list_paper_members
 from gridpact.community.views.finances import Finances
 from gridpact.community.views.reminders import (
     DAYS,
@@ -175,6 +176,8 @@ def _render(request: WebRequest, form: Form) -> Response[str]:
         finances.reminders[::-1],
         lambda letter: (parties[letter.member].name, *(item.number for item in letter.items)),
     )
+    on_paper = list_paper_members(finances.office)
+    addresses = {key: "" if key in on_paper else address_of(item) for key, item in parties.items()}
     return render(
         request,
         "office/payments/reminders.html",
@@ -185,10 +188,10 @@ def _render(request: WebRequest, form: Form) -> Response[str]:
         skipped=[(row, reason, REASONS[reason]) for row, reason in plan.skipped],
         likely_payers=finances.likely_payers,
         unsent=unsent,
-        mailable=[r.id for r in unsent if r.mail == "unsent" and address_of(parties[r.member])],
+        mailable=[r.id for r in unsent if r.mail == "unsent" and addresses[r.member]],
         history=history,
         parties=parties,
         can_mail=_can_mail(get_context(request)),
-        address_of=address_of,
+        addresses=addresses,
         name_reminder=name_reminder,
     )
