@@ -15,8 +15,8 @@ from gridpact.apps.web.member.periods import Length, Period
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.meter_names import NAME_LENGTH_MAX, NameMeters
-from gridpact.community.views.energy.types import MeteredEnergy
-from gridpact.community.views.meters import list_meters
+from gridpact.community.views.energy.types import MeteredEnergy, Totals
+from gridpact.community.views.meters import Meter, list_meters
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -57,13 +57,7 @@ def _render_page(
     period = Period(length, day or (span[1] if span else context.today))
     totals = history.sum_member(person.id, period.first, period.last)
     by_meter = history.sum_meters(person.id, period.first, period.last)
-    if len(meters) == 1:  # It also has the energy that a market has settled without daily readings.
-        by_meter = {meters[0].id: MeteredEnergy(totals.import_wh, totals.export_wh)}
-    rows = [(meter, by_meter.get(meter.id, MeteredEnergy())) for meter in meters]
-    unassigned = MeteredEnergy(
-        max(0, totals.import_wh - sum(energy.import_wh for _, energy in rows)),
-        max(0, totals.export_wh - sum(energy.export_wh for _, energy in rows)),
-    )
+    rows, unassigned = _assign(meters, by_meter, totals)
     earlier, later = period.find_neighbours(span) if span else (None, None)
     return render(
         request,
@@ -78,3 +72,21 @@ def _render_page(
         form=rejected or Form({f"name-{meter.id}": meter.own_name for meter in meters}),
         name_length_max=NAME_LENGTH_MAX,
     )
+
+
+def _assign(
+    meters: list[Meter], by_meter: dict[str, MeteredEnergy], totals: Totals
+) -> tuple[list[tuple[Meter, MeteredEnergy]], MeteredEnergy]:
+    """Return each meter's energy, and the rest, which a market has settled only as a sum.
+
+    If only one meter measures a direction, that direction's rest is this meter's.
+    """
+    energies = {meter.id: list(by_meter.get(meter.id, MeteredEnergy())) for meter in meters}
+    rest = []
+    for direction, total_wh in enumerate((totals.import_wh, totals.export_wh)):
+        rest_wh = max(0, total_wh - sum(energy[direction] for energy in energies.values()))
+        measuring = [meter for meter in meters if (meter.takes, meter.gives)[direction]]
+        if len(measuring) == 1:
+            energies[measuring[0].id][direction] += rest_wh
+        rest.append(0 if len(measuring) == 1 else rest_wh)
+    return [(meter, MeteredEnergy(*energies[meter.id])) for meter in meters], MeteredEnergy(*rest)

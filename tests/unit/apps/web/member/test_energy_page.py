@@ -182,6 +182,17 @@ def test_a_day_has_a_bar_for_each_hour_when_clocks_change(day, hours):
     assert [text for _, text in plot.x_ticks] == ["00:00", "06:00", "12:00", "18:00", "24:00"]
 
 
+@pytest.mark.parametrize(
+    ("hour", "labels"), [(8, "00:00 Now 12:00 18:00 24:00"), (20, "00:00 06:00 12:00 Now")]
+)
+def test_now_replaces_the_times_that_it_would_cover(hour, labels):
+    now = datetime(2026, 6, 1, hour, tzinfo=VIENNA)
+    start_s = int(now.timestamp()) - 900
+    slots = [Slot(start_s, start_s + 900, 250, 0, 0, 0, 0, 0, 0, SlotQuality.MEASURED)]
+    plot = draw_day(Translator("en"), now.date(), slots, now)
+    assert [text for _, text in plot.x_ticks] == labels.split()
+
+
 def test_visitors_are_asked_to_sign_in(visitor):
     response = visitor.get("/me", follow_redirects=False)
     assert (response.status_code, response.headers["location"]) == (303, "/sign-in?back=/me")

@@ -120,7 +120,7 @@ def test_a_smaller_replacement_refunds_the_difference(office):
     with browse(office.folder) as client:
         text = words_of(client.get("/me"))
         assert "Partly checked" in client.get("/me/invoices/2026-0004").text
-    assert "November 2026 Invoice €24.00 Payout pending" in text
+    assert "November 2026 Invoice You get €4.80 back €24.00 Payout pending" in text
     assert "Cancellation" not in text
     prepare(office, datetime(2026, 12, 18, tzinfo=UTC))
     assert describe(office, 4).startswith("Payout pending: You get €4.80 on ")

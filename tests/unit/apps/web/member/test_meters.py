@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from datetime import UTC, date, datetime
 
@@ -28,6 +29,7 @@ from gridpact.community.actions.meter_names import NameMeters
 from gridpact.community.actions.types import Session
 from gridpact.community.database.meter_names import read_meter_names
 from gridpact.community.office import Office
+from gridpact.community.views.energy.service import History
 from gridpact.core.errors import InputError
 
 ROWS = (f"1;Ada Moser;{ADA};Verbrauch", f"1;Ada Moser;{BEN};Verbrauch", f"2;Sun;{SUN};Erzeugung")
@@ -65,6 +67,15 @@ def test_each_meter_has_its_own_energy(own, has_ended):
         assert SUN not in text
         assert "Used 12.0 kWh" in words_of(client.get("/me/meters?period=day&day=2026-11-29"))
         assert client.get("/me/meters?day=2026-10-01").status_code == 404
+
+
+def test_a_sum_without_daily_readings_goes_to_a_meter_only_if_no_other_fits(own, monkeypatch):
+    monkeypatch.setattr(History, "sum_meters", lambda *_: {})
+    with browse(own) as client:
+        text = words_of(client.get("/me/meters"))
+        assert re.search(r"Used 0.0 kWh Not assigned to a meter .* Used 72.0 kWh", text)
+        switch_member(client, "m2")
+        assert f"{SUN} Fed in 32.0 kWh Name" in words_of(client.get("/me/meters"))
 
 
 def test_a_member_names_only_its_own_meters(own):
