@@ -6,8 +6,12 @@ from unittest.mock import patch
 
 import pytest
 from lxml import html
+from tests.support import trading_invoices
+from tests.unit.apps.web.office_client import clicking
 
+from gridpact.apps.web.duties import build_roster
 from gridpact.apps.web.rate_limit import FREE
+from gridpact.community import agents
 from gridpact.community.actions import office_key
 from gridpact.community.office import KEY, Office
 from gridpact.core.errors import StoreError
@@ -47,3 +51,15 @@ def test_bad_input_changes_nothing_and_wrong_codes_are_delayed(browser, code):
     attempts = [(code, "short", "short"), (code, NEW, f"{NEW}!"), *[("wrong",)] * FREE, (code,)]
     assert {recover(browser, *attempt).status_code for attempt in attempts} == {422}
     assert (browser.folder / KEY).read_bytes() == before
+
+
+def test_the_offices_agents_go_on_with_the_new_key(tmp_path):
+    folder = trading_invoices.start(tmp_path)
+    code = office_key.new_code(folder / KEY, None)
+    with clicking(folder) as client:
+        roster = build_roster(client.app.state.site.folder.community)
+        assert roster(Office.open(folder).view)
+        client.post(PATH, data={"code": code, "passphrase": NEW, "passphrase_again": NEW})
+        with patch.object(agents, "open_author", wraps=agents.open_author) as open_author:
+            assert roster(Office.open(folder).view)
+    assert open_author.call_args.args[1].public == unlock(folder / KEY, NEW.encode()).public
