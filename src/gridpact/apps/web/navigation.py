@@ -43,6 +43,9 @@ _OFFICE = (
 _SECTION_OF = {
     "/office/corrections": "/office/closing",
     "/office/gains": "/office/reports",
+    "/office/launch/invitations": "/office/members",
+    "/office/launch/letters": "/office/members",
+    "/office/launch": _SETTINGS.path,
     "/market/trades": "/",
     "/me/offers/new": _SUPPLY.path,
     "/me/sales": _SUPPLY.path,
