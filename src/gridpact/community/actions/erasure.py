@@ -16,6 +16,7 @@ from gridpact.community.eda.events import erase_events
 from gridpact.community.findings import build_stop
 from gridpact.community.membership.applications import erase_applications
 from gridpact.community.membership.change_requests import erase_requests
+from gridpact.community.membership.circulars import erase_deliveries
 from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.predecessors import erase_from_predecessors
 from gridpact.community.membership.preferences import erase_preferences
@@ -24,6 +25,7 @@ from gridpact.community.periods.issue_log import list_own_documents
 from gridpact.community.readings.copies import erase_copies
 from gridpact.community.trading.connections import remove_bus
 from gridpact.community.views.erasure import list_obstacles
+from gridpact.community.views.period_totals import erase_period_totals
 from gridpact.core.errors import Problem
 from gridpact.ledger.rules.erasures import NameErasure, erasure_key
 from gridpact.ledger.rules.keys import closure_key
@@ -81,6 +83,8 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     erase_applications(office.folder, person)
     erase_requests(office.folder, person.id)
     erase_preferences(office.folder, person.id)
+    erase_period_totals(office.folder, person.id)
+    erase_deliveries(office.folder, person.id)
     erase_findings(office.folder)
     office.read()
     with write_database(office.folder) as db:

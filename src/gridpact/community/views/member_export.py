@@ -13,6 +13,7 @@ from gridpact.community.eda.events import read_events
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_approved
 from gridpact.community.membership.change_requests import list_own_requests
+from gridpact.community.membership.circulars import export_deliveries
 from gridpact.community.membership.predecessors import export_from_predecessors
 from gridpact.community.membership.preferences import read_all_preferences
 from gridpact.community.modes.lookup import get_mode
@@ -21,6 +22,7 @@ from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.periods.issue_log import (
     list_own_documents,
 )
+from gridpact.community.views.period_totals import list_own_totals
 from gridpact.ledger.rules.keys import metering_key
 from gridpact.node.privacy.export import export_participant
 
@@ -51,20 +53,22 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
             "fields": application.fields,
             "consent": application.consent,
         }
-    if requests := list_own_requests(office.folder, person.id):
-        records["change_requests"] = requests
-    if preferences := read_all_preferences(office.folder).get(person.id):
-        records["preferences"] = msgspec.structs.asdict(preferences)
-    if rows := [
-        row._asdict() for row in read_manual_rows(office.folder) if row.member == person.id
-    ]:
-        records["manual_rows"] = rows
-    if prices := read_supplier_prices(office.folder).get(person.id):
-        records["supplier_prices"] = prices._asdict()
-    if names := read_meter_names(office.folder).get(person.id):
-        records["meter_names"] = names
-    if events := read_events(office.folder, person.id):
-        records["eda_messages"] = events
+    folder = office.folder
+    preferences = read_all_preferences(folder).get(person.id)
+    prices = read_supplier_prices(folder).get(person.id)
+    optional = {
+        "change_requests": list_own_requests(folder, person.id),
+        "preferences": preferences and msgspec.structs.asdict(preferences),
+        "period_totals": list_own_totals(folder, person.id),
+        "circulars": export_deliveries(folder, person.id),
+        "manual_rows": [
+            row._asdict() for row in read_manual_rows(folder) if row.member == person.id
+        ],
+        "supplier_prices": prices and prices._asdict(),
+        "meter_names": read_meter_names(folder).get(person.id),
+        "eda_messages": read_events(folder, person.id),
+    }
+    records |= {key: value for key, value in optional.items() if value}
     records |= get_mode(office).export_records(person)
     if earlier := export_from_predecessors(office, person.id):
         records["earlier_ledgers"] = earlier
