@@ -2,6 +2,86 @@
 
 from __future__ import annotations
 
-from gridpact.apps.web.site import Part
+from typing import Any
 
-LEGAL = Part([])
+from litestar import Response, get
+
+from gridpact.apps.web.accounts import KNOWN_S, SIGNED_IN_S
+from gridpact.apps.web.address_test import answer_probe
+from gridpact.apps.web.auth import YEAR_S
+from gridpact.apps.web.data.device_store import KEPT_S
+from gridpact.apps.web.rendering import TOAST_S, render
+from gridpact.apps.web.request_context import (
+    BROWSER,
+    LANGUAGE,
+    SESSION,
+    TOAST,
+    WebRequest,
+    get_context,
+)
+from gridpact.apps.web.site import Part
+from gridpact.community.views.launch import read_legal_details
+from gridpact.core.text.translation import Message
+from gridpact.core.units import SECONDS_PER_DAY
+
+GDPR_COUNTRIES = (
+    "AT BE BG CY CZ DE DK EE ES FI FR GR HR HU IE IS IT LI LT LU LV MT NL NO PL PT RO SE SI SK"
+)
+"""The European Economic Area."""
+COOKIES = {
+    SESSION: (Message("keeps you signed in"), SIGNED_IN_S),
+    BROWSER: (
+        Message("marks a browser in which you have signed in, so that nobody can lock you out"),
+        KNOWN_S,
+    ),
+    LANGUAGE: (Message("remembers the language that you have chosen"), YEAR_S),
+    TOAST: (Message("carries a confirmation to the next page"), TOAST_S),
+}
+"""The purpose and the lifetime in seconds of each cookie that a community's site sets."""
+_AUTHORITIES = {
+    "AT": Message("You can complain to the Austrian Data Protection Authority (dsb.gv.at)."),
+    "DE": Message("You can complain to the data protection authority of your federal state."),
+    "CH": Message(
+        "You can turn to the Federal Data Protection and Information Commissioner (edoeb.admin.ch)."
+    ),
+}
+_ANY_AUTHORITY = Message("You can complain to the authority that supervises data protection.")
+
+
+@get("/legal", sync_to_thread=True)
+def show_legal_notice(request: WebRequest) -> Response[Any]:
+    """Say who runs the site."""
+    return _render(request, "legal/notice.html")
+
+
+@get("/privacy", sync_to_thread=True)
+def show_privacy_page(request: WebRequest) -> Response[Any]:
+    """Say which personal data the community keeps, who sees it, and for how long."""
+    country = get_context(request).community.read().office.settings.country
+    return _render(
+        request,
+        "legal/privacy.html",
+        has_gdpr=country in GDPR_COUNTRIES.split(),
+        authority=_AUTHORITIES.get(country, _ANY_AUTHORITY),
+        device_days=KEPT_S // SECONDS_PER_DAY,
+        cookies=[
+            (name, purpose, _describe_lifetime(lifetime_s))
+            for name, (purpose, lifetime_s) in COOKIES.items()
+        ],
+    )
+
+
+def _describe_lifetime(lifetime_s: int) -> Message:
+    if lifetime_s < SECONDS_PER_DAY:
+        return Message("{count} minute", "{count} minutes", count=lifetime_s // 60)
+    return Message("{count} day", "{count} days", count=lifetime_s // SECONDS_PER_DAY)
+
+
+def _render(request: WebRequest, template: str, **values: object) -> Response[Any]:
+    office = get_context(request).community.read().office
+    details = read_legal_details(office.folder).complete(office.settings)
+    return render(request, template, settings=office.settings, details=details, **values)
+
+
+LEGAL = Part([show_legal_notice, show_privacy_page, answer_probe])
+"""The routes that a public address adds."""

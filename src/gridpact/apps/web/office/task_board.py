@@ -11,6 +11,7 @@ from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.network import tasks as network
 from gridpact.apps.web.office.billing import tasks as billing
 from gridpact.apps.web.office.contracts import tasks as contracts
+from gridpact.apps.web.office.launch import tasks as launch
 from gridpact.apps.web.office.members import tasks as members
 from gridpact.apps.web.office.payments import tasks as payments
 from gridpact.apps.web.office.readings import tasks as readings
@@ -33,6 +34,7 @@ _QUICK_SOURCES: dict[str, _Source] = {
     "/office/members": members.list_tasks,
     "/office/payments": payments.list_tasks,
     "/office/settings": settings.list_tasks,
+    launch.PATH: launch.list_tasks,  # not in the navigation, so it adds to no count there
 }
 
 

@@ -9,11 +9,13 @@ from urllib.parse import urlencode
 
 from litestar import Response, get
 
+from gridpact.apps.web.office.launch.logins import list_logins
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.members.rows import MemberRow, list_rows
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.membership.applications import list_pending
+from gridpact.community.views.change_requests import list_pending_requests
 from gridpact.community.views.energy.types import add_totals
 from gridpact.core.text.translation import Message
 
@@ -46,11 +48,16 @@ def list_members(request: WebRequest) -> Response[Any]:
     start = pages.get(given.get("page", ""), 0)
     query = {"q": given.get("q", ""), "filter": chosen, "month": "" if month == default else month}
     page = start // PAGE_ROWS + 1
+    folder = context.folder.path
+    logins = {login.person.id: login for login in list_logins(context)}
+    # A community that works on one computer is not told in every row that nobody is invited.
+    has_logins = any(login.state != "uninvited" for login in logins.values())
     return render(
         request,
         "office/members/list.html",
         summary=_summarize(everyone),
         rows=rows[start : start + PAGE_ROWS],
+        logins=logins if has_logins else {},
         start=start,
         count=len(rows),
         total=add_totals(row.energy for row in rows),
@@ -62,7 +69,7 @@ def list_members(request: WebRequest) -> Response[Any]:
         current=_link(query),
         previous=_link(query, page=str(page - 1)) if page > 1 else "",
         following=_link(query, page=str(page + 1)) if page < len(pages) else "",
-        application_count=len(list_pending(context.folder.path)),
+        application_count=len(list_pending(folder)) + len(list_pending_requests(folder)),
     )
 
 

@@ -1,0 +1,55 @@
+"""The form for the legal notice and the privacy page."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+from litestar import Response, get, post
+
+from gridpact.apps.web.actions import perform
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.launch.tasks import PATH
+from gridpact.apps.web.office.settings.community_fields import ADDRESS
+from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.actions.launch import SaveLegalDetails
+from gridpact.community.views.launch import LegalDetails, read_legal_details
+from gridpact.core.errors import InputError
+
+LINE_MAX, TEXT_MAX = 300, 10_000
+
+
+@get("/launch/legal", sync_to_thread=True)
+def show_legal_form(request: WebRequest) -> Response[Any]:
+    """Show the stored details."""
+    details = read_legal_details(get_context(request).folder.path)
+    return _render(request, Form(msgspec.structs.asdict(details)))
+
+
+@post("/launch/legal", sync_to_thread=True)
+def save_legal_form(request: WebRequest) -> Response[Any]:
+    """Store the details, which are public at once."""
+    form = get_form(request)
+    lines = ("representatives", "register", "phone", "hosting")
+    texts = ("validators", "notice_text", "privacy_text")
+    details = LegalDetails(
+        email=ADDRESS.read(form, "email"),
+        **{name: form.read_text(name, max_length=LINE_MAX) for name in lines},
+        **{name: form.read_text(name, max_length=TEXT_MAX, multiline=True) for name in texts},
+    )
+    if form.is_valid:
+        try:
+            return redirect(request, PATH, perform(request, SaveLegalDetails(details)).summary)
+        except InputError as error:
+            form.add_problems(error)
+    return _render(request, form)
+
+
+def _render(request: WebRequest, form: Form) -> Response[Any]:
+    sender = get_context(request).community.read().office.settings.sender
+    status = 200 if form.is_valid else 422
+    return render(request, "office/launch/legal.html", status=status, form=form, sender=sender)
+
+
+HANDLERS = [show_legal_form, save_legal_form]
