@@ -34,7 +34,7 @@ _QUICK_SOURCES: dict[str, _Source] = {
     "/office/members": members.list_tasks,
     "/office/payments": payments.list_tasks,
     "/office/settings": settings.list_tasks,
-    launch.PATH: launch.list_tasks,  # not in the navigation, so it adds to no count there
+    launch.PATH: launch.list_tasks,
 }
 
 
@@ -73,6 +73,8 @@ class TaskBoard:
                 self._pending = self._worker.submit(self.list_tasks, wall_s)
             pending = self._pending
         try:
-            return {path: len(tasks) for path, tasks in pending.result(COUNT_WAIT_S).items()}
+            sections = pending.result(COUNT_WAIT_S)
         except (TimeoutError, GridpactError):  # The overview reports unreadable files.
             return {}
+        # Going live is a suggestion, which no badge urges.
+        return {path: len(tasks) for path, tasks in sections.items() if path != launch.PATH}

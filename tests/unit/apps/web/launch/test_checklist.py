@@ -18,6 +18,10 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.legal import COOKIES
 from gridpact.apps.web.sites import open_site
 from gridpact.community.actions.backups.schedule import Schedule, run_backup, save_schedule
+from gridpact.community.creation import create
+from gridpact.community.invoicing.tax_profile import load_shipped_profiles
+from gridpact.community.settings import example
+from gridpact.markets.sharing.rules import SharingKey
 
 LINK = 'href="/office/launch"'
 LEGAL = "/office/launch/legal"
@@ -74,11 +78,11 @@ def test_the_offices_texts_are_public_and_stay_text(office):
         ("CH", ("edoeb", "10 years"), ("GDPR", "mandate")),
     ],
 )
-def test_the_privacy_page_follows_the_country(own, office, country, present, absent):
-    change_settings(own, 'country = "AT"', f'country = "{country}"')
-    if country == "CH":
-        change_settings(own, 'country = "CH"', 'country = "CH"\ncurrency = "CHF"')
-    page = office.get("/privacy")
+def test_the_privacy_page_follows_the_country(tmp_path, country, present, absent):
+    settings = example("Sonnfeld", "Europe/Vienna", "de", load_shipped_profiles()[country])
+    create(tmp_path / "c", settings, SharingKey.DYNAMIC, None)
+    with clicking(tmp_path / "c") as office:
+        page = office.get("/privacy")
     assert [word for word in (*present, *absent) if word in words_of(page)] == list(present)
     assert not {"trading", "contracts", "validators"} & set(list_marks(page, "topic"))
 

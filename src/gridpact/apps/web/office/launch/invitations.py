@@ -6,7 +6,7 @@ A new link leaves earlier ones valid, so nothing that is already in the post is 
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import datetime, timedelta
+from datetime import datetime, time
 from functools import partial
 from typing import Any
 
@@ -46,14 +46,15 @@ class _Invitation:
     def __init__(self, context: RequestContext, login: Login, lifetime_s: int) -> None:
         person, office, now_s = login.person, context.community.read().office, context.site.now_s()
         self._accounts, self._login = context.site.accounts, login
+        # The letter names a day, so the link lasts until the end of it.
+        last_day = datetime.fromtimestamp(now_s + lifetime_s, context.now.tzinfo).date()
+        until_s = int(datetime.combine(last_day, time(23, 59, 59), context.now.tzinfo).timestamp())
         name, self._token = self._accounts.invite_member(
-            person.id, list_sign_in_names(person), now_s, lifetime_s, keep_earlier=True
+            person.id, list_sign_in_names(person), now_s, until_s - now_s, keep_earlier=True
         )
-        # The link ends during the following day, so the letter names the last whole one.
-        last_day = datetime.fromtimestamp(now_s + lifetime_s, context.now.tzinfo) - timedelta(1)
         url = f"{context.address}/invitation/{self._token}"
         self.letter: MemberLetter = compose_invitation(
-            office, person.member.party, name, url, last_day.date()
+            office, person.member.party, name, url, last_day
         )
 
     def withdraw(self) -> None:
