@@ -68,6 +68,7 @@ def test_a_mapped_file_is_billed_with_a_logo(folder: Path, november: Path, phone
         phone.get_by_role("button", name="Import readings").click()
         check_page(phone, "30 days are complete")
 
+        phone.get_by_role("button", name="Menu").click()
         phone.get_by_label("Main navigation").get_by_role("link", name="Billing").click()
         phone.get_by_role("link", name="Logo and texts").click()
         logo = {
@@ -83,6 +84,7 @@ def test_a_mapped_file_is_billed_with_a_logo(folder: Path, november: Path, phone
         check_page(phone, "Saved.")
         assert phone.get_by_label("Remove the logo").is_visible()
 
+        phone.get_by_role("button", name="Menu").click()
         phone.get_by_label("Main navigation").get_by_role("link", name="Billing").click()
         phone.get_by_role("link", name="Review and approve").click()
         check_page(phone, "Your approval starts these steps")
