@@ -64,7 +64,7 @@ class Place:
         """Reject a configuration that serves other machines without encryption.
 
         Raises:
-            InputError: passwords and bills would be sent in plain text, or an address is invalid.
+            InputError: passwords and bills would be sent in plain text, or the URL is invalid.
         """
         text = f"{self.url!r} is not a valid URL; give one such as https://energie.example.org"
         try:
@@ -80,8 +80,6 @@ class Place:
                 "and --key, or let a proxy encrypt and name its address with --url https://..."
             )
             raise InputError([Problem("--host", text)])
-        for proxy in self.proxies:
-            _check_proxy(proxy)
 
     def check_port(self) -> None:
         """Check that the port is available, before the server's address is shown to the user.
@@ -108,13 +106,13 @@ class Place:
 
 
 def _check_proxy(proxy: str) -> None:
-    """Reject a value that no connection's address can match, such as a host name."""
+    """Warn of a value that no connection's address can match, such as a host name."""
     try:
         if proxy != "*":
             ip_network(proxy)
-    except ValueError as error:
-        text = f"{proxy!r} is not an IP address or a network; give one such as 127.0.0.1"
-        raise InputError([Problem("--proxy", text)]) from error
+    except ValueError:
+        remedy = "give an IP address or a network, such as --proxy 127.0.0.1"
+        _log.warning("this --proxy matches no connection", proxy=proxy, remedy=remedy)
 
 
 def _encode_host(name: str) -> str:
@@ -151,6 +149,8 @@ def serve(site: Site, place: Place, lifetime_s: float | None = None) -> bool:
 
 def run_app(app: Callable[..., Any], place: Place, lifetime_s: float | None = None) -> bool:
     """Run an ASGI application, as `serve` does."""
+    for proxy in place.proxies:
+        _check_proxy(proxy)
     if urlsplit(place.address).scheme == "https" and not (place.certificate or place.proxies):
         _log.warning(
             "nobody can sign in at the public address, because no proxy is trusted",

@@ -28,11 +28,10 @@ from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 from gridpact.apps.web import address_test
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.server import Place
+from gridpact.apps.web.server import Place, run_app
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.apps.web.sites import open_site
-from gridpact.core.errors import InputError
 
 NAME = "energie.example.org"
 """A name that appears only in headers."""
@@ -224,7 +223,10 @@ def test_the_wizard_names_the_cause_too(tmp_path):
     assert (page.status_code, "--url" in page.text) == (403, True)
 
 
-def test_a_proxy_is_named_by_its_address():
-    Place(url=URL, proxies=("127.0.0.1", "::1", "10.0.0.0/8", "*")).check()
-    with pytest.raises(InputError, match="--proxy"):
-        Place(url=URL, proxies=("localhost",)).check()
+def test_a_proxy_that_is_no_address_is_reported_and_the_server_starts(monkeypatch):
+    monkeypatch.setattr("uvicorn.Server.run", lambda server: setattr(server, "started", True))
+    place = Place(url=URL, proxies=("127.0.0.1", "::1", "10.0.0.0/8", "*", "localhost"))
+    place.check()
+    with capture_logs() as logs:
+        run_app(pytest.fail, place)
+    assert [entry["proxy"] for entry in logs] == ["localhost"]
