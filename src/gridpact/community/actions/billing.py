@@ -20,7 +20,7 @@ from gridpact.community.actions.types import (
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.ledger_days import settled_day
-from gridpact.community.mail_server import MailFailure
+from gridpact.community.mail_server.failures import MailFailure
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, command_line
 from gridpact.community.payments.balances import dues, list_write_off_labels

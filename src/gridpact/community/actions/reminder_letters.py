@@ -14,7 +14,8 @@ from gridpact.community.database.reminders import (
     select_reminders,
     update_mail_state,
 )
-from gridpact.community.mail_server import Mailer, MailFailure, address_of
+from gridpact.community.mail_server import Mailer, address_of
+from gridpact.community.mail_server.failures import MailFailure
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import booked_until
 from gridpact.community.payments.holds import find_suggested_members

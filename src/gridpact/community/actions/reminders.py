@@ -18,7 +18,7 @@ from gridpact.community.actions.types import (
 )
 from gridpact.community.database.reminders import Reminder
 from gridpact.community.findings import Finding, Level
-from gridpact.community.mail_server import MailFailure
+from gridpact.community.mail_server.failures import MailFailure
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.invoice_list import list_invoices

@@ -31,8 +31,6 @@ from gridpact.community.settings import Mail
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator, join_messages
 
-__all__ = ["MailFailure", "Mailer", "address_of", "connect", "send_text"]
-
 ENCRYPTED_PORT = 465
 """The port of implicit TLS; all others use STARTTLS."""
 TIMEOUT_S = 60

@@ -18,7 +18,8 @@ from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.labels import format_title
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.mail_server import Mailer, MailFailure, address_of
+from gridpact.community.mail_server import Mailer, address_of
+from gridpact.community.mail_server.failures import MailFailure
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.preferences import read_all_preferences
 from gridpact.community.office import command_line

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from datetime import date, datetime
 
     from gridpact.community.actions.types import Plan
-    from gridpact.community.mail_server import MailFailure
+    from gridpact.community.mail_server.failures import MailFailure
     from gridpact.community.office import Office
     from gridpact.community.periods.run_log import Run
     from gridpact.community.views.snapshot import Snapshot
