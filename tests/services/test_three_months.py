@@ -69,7 +69,9 @@ class Community:
         set_table(self.folder, "mail", server=HOST, port=self.smtp_port, sender=f"office@{DOMAIN}")
         set_mailbox(self.folder, port=self.imap.port, user="readings")
         save_schedule(self.folder, Schedule(str(parent / "backups"), thin=False))
-        invited = call("community", "invite", self.folder, f"treasurer@{DOMAIN}", "--role", "office")
+        invited = call(
+            "community", "invite", self.folder, f"treasurer@{DOMAIN}", "--role", "office"
+        )
         self.invitation = self.address + re.search(r"/invitation/\S+", invited.out)[0]
         (parent / "lead").write_text("0")
         script = Path(__file__).with_name("shifted_server.py")
