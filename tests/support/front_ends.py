@@ -5,12 +5,18 @@ import re
 from contextlib import contextmanager
 from html import unescape
 
-from tests.support.trading_community import run
 from tests.support.web_forms import read_form
+from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, ended, send_files, words_of
 
 from gridpact import Community
 from gridpact.apps.web.accounts import Role
+
+SHOWN_AS_STEPS = {
+    "no_mail_address": 'data-step="print"',
+    "rehearsal": 'data-step="files" data-state=""',
+}
+"""The findings that the monthly run's page shows as a step of its list, with that step's markup."""
 
 
 class Program:
@@ -25,9 +31,9 @@ class Program:
         self.shown = set()
         """The codes of the findings that the user has seen, with the number of their step."""
 
-    def do(self, action, command=None, page=None):
+    def do(self, action, command=None, page=None, *, exit_code=0):
         """Carry out an action, given also as a command's words and as a function of `Pages`."""
-        codes = self.try_own_way(command, page)
+        codes = self.try_own_way(command, page, exit_code)
         channel = "python" if codes is None else self.channel
         if codes is None:
             receipt = self.community.apply(action, self.community.plan(action))
@@ -35,21 +41,22 @@ class Program:
         self.shown |= {(len(self.steps), code) for code in codes}
         self.steps.append((action, channel))
 
-    def try_own_way(self, _command, _page):
+    def try_own_way(self, _command, _page, _exit_code):
         return None
 
 
 class Commands(Program):
     channel = "command"
 
-    def try_own_way(self, command, _page):
+    def try_own_way(self, command, _page, exit_code):
         if command is None:
             return None
         name, *arguments = command
-        output = run("community", *name.split(), self.folder, *arguments)
+        done = call("community", *name.split(), self.folder, *arguments)
+        assert done.code == exit_code, done.out + done.err
         if "--json" not in arguments:
             return []
-        printed, _ = json.JSONDecoder().raw_decode(output[output.index("{\n") :])
+        printed, _ = json.JSONDecoder().raw_decode(done.out[done.out.index("{\n") :])
         return [finding["code"] for finding in printed.get("findings", ())]
 
 
@@ -60,7 +67,7 @@ class Pages(Program):
         super().__init__(folder)
         self.client, self._codes = client, []
 
-    def try_own_way(self, _command, page):
+    def try_own_way(self, _command, page, _exit_code):
         if page is None:
             return None
         self._codes = []
@@ -98,6 +105,7 @@ class Pages(Program):
         page = ended(self.client, response)
         assert page.is_success, words_of(page)
         self._codes += re.findall(r'data-finding="(\w+)"', page.text)
+        self._codes += [code for code, step in SHOWN_AS_STEPS.items() if step in page.text]
         return page
 
 

@@ -6,21 +6,22 @@ from dataclasses import replace
 from datetime import UTC, date, datetime
 from pathlib import Path
 from shutil import copytree
-from threading import Thread
 from unittest.mock import patch
 
 import pytest
-from tests.support import community_folder, seller_invoices, trading_invoices
+from tests.support import community_folder, front_end_steps, seller_invoices, trading_invoices
 from tests.support.accountant_books import REVERSE_CHARGE_KEYS, compare_with_books
 from tests.support.front_ends import open_front_end
-from tests.support.mail_server import PASSWORD, USER, MailServer
+from tests.support.mail_server import PASSWORD, USER
 from tests.support.mailbox_cases import MemoryFolder, build_mail, set_eda
+from tests.support.monthly_run import list_mails, serve_mail
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking
 
 import gridpact.apps
 from gridpact import Community
+from gridpact.apps.web.office.billing.run_watcher import RunWatcher
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
 from gridpact.community import clock
 from gridpact.community.actions import (
@@ -41,6 +42,7 @@ from gridpact.community.actions import (
     terms,
 )
 from gridpact.community.actions.account_tables import SaveAccountTable
+from gridpact.community.actions.backups.schedule import Schedule, save_schedule
 from gridpact.community.actions.bookings import book as book_statements
 from gridpact.community.actions.contracts import SignContractStep
 from gridpact.community.actions.eda import SendEdaRequest
@@ -505,7 +507,7 @@ def run_contracts(user):
     user.do(payments.MarkDirectInvoice(rosa.id, number, cents, is_paid=False), page=reopen)
 
 
-def read_state(folder):
+def read_state(folder, mail_server):
     office, people = Office.open(folder), read_people(folder)
     return {
         "documents": [replace(row.document, check_code="") for row in issued_documents(office)],
@@ -524,6 +526,11 @@ def read_state(folder):
         "design": read_design(folder),
         "account table": Community(folder).read_account_table("bmd"),
         "files": sorted(path.name for path in folder.glob("[dir]*/**/*.*")),
+        "mails": [
+            (mail["to"], mail["subject"].partition("MessageId=")[0])  # An EDA id is random.
+            for mail in list_mails(mail_server)
+        ],
+        **front_end_steps.read_step_records(folder),
     }
 
 
@@ -541,6 +548,17 @@ def is_offered(kind, channel):
     )
 
 
+def check_channels(user):
+    """Check that a user fell back on Python only for actions that its front end does not have."""
+    for action, used in user.steps:
+        assert used == user.channel or not is_offered(type(action), user.channel)
+
+
+def compare_results(results):
+    for name, expected in results[0].items():
+        assert [result[name] for result in results[1:]] == [expected] * 2, name
+
+
 def prepare_real_files(office, now):
     """Write SEPA files even for the trading community, whose stepped clock makes it a rehearsal."""
     with patch.object(Office, "is_rehearsal", new=False):
@@ -549,35 +567,52 @@ def prepare_real_files(office, now):
 
 @pytest.fixture
 def mail_server():
-    with MailServer() as server:
-        Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+    with serve_mail() as server:
         yield server
-        server.shutdown()
 
 
-@pytest.mark.parametrize("mode", ["sharing", "trading", "contracts"])
-def test_all_front_ends_give_equal_findings_and_records(mode, tmp_path, monkeypatch, mail_server):
+@pytest.fixture(scope="module", params=["sharing", "trading", "contracts"])
+def mode(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def built(mode, tmp_path_factory):
+    """A community with an unbilled November, a file of corrected readings, and a member table."""
     builders = {"sharing": build_sharing, "trading": build_trading, "contracts": build_contracts}
-    original, correction, text = builders[mode](tmp_path)
-    (table := tmp_path / "renamed.csv").write_text(text, encoding="utf-8")
+    return builders[mode](tmp_path_factory.mktemp(mode))
+
+
+@pytest.fixture
+def original(built, tmp_path, monkeypatch, mail_server):
+    """The folder that each front end copies, with a mail server and a clock that stands still."""
+    folder = copytree(built[0], tmp_path / "c")
     mail = {"server": "127.0.0.1", "port": mail_server.server_address[1], "sender": "a@example.org"}
     changes = {("mail", key): value for key, value in mail.items()}
-    (original / SETTINGS).write_text(
-        edit_settings(read_settings_text(original).text, changes), "utf-8"
-    )
-    set_eda(original, mail["port"], USER)
-    MemoryFolder(monkeypatch, build_mail(("broken.csv", b"no readings")))
-    monkeypatch.setenv(PASSWORD_VARIABLE, PASSWORD)
-    # The server would otherwise fetch the e-mail before the user does.
+    (folder / SETTINGS).write_text(edit_settings(read_settings_text(folder).text, changes), "utf-8")
+    # The server would otherwise fetch e-mail before the user does, and write to the treasurer.
     monkeypatch.setattr(InboxWatcher, "fetch_mail", lambda *_: None)
+    monkeypatch.setattr(RunWatcher, "poll", lambda *_: None)
     read_time = clock.now
     monkeypatch.setattr(clock, "now", lambda office, _=None: read_time(office, NOON_S))
-    monkeypatch.setattr("gridpact.community.actions.imports.inbox.is_complete", lambda *_: True)
     monkeypatch.setattr(payments, "prepare", prepare_real_files)
     # Typesetting takes most of the time, and all front ends share it.
     for module in ("periods.pdf_files", "actions.reminder_letters"):
         monkeypatch.setattr(f"gridpact.community.{module}.write_pdf", lambda *_, **__: b"%PDF")
+    return folder
+
+
+def test_all_front_ends_give_equal_findings_and_records(
+    mode, built, original, tmp_path, monkeypatch, mail_server
+):
+    _, correction, text = built
+    (table := tmp_path / "renamed.csv").write_text(text, encoding="utf-8")
+    set_eda(original, mail_server.server_address[1], USER)
+    MemoryFolder(monkeypatch, build_mail(("broken.csv", b"no readings")))
+    monkeypatch.setenv(PASSWORD_VARIABLE, PASSWORD)
+    monkeypatch.setattr("gridpact.community.actions.imports.inbox.is_complete", lambda *_: True)
     others = set().union(*(kinds for name, kinds in OF_ONE_MODE.items() if name != mode))
+    others |= front_end_steps.RUN_ACTIONS  # The next test requires exactly these.
     earlier, results = len(select_requests(original)), []
     for channel in ("python", "command", "web"):
         folder, mail_server.taken = copytree(original, tmp_path / channel / "c"), []
@@ -590,12 +625,14 @@ def test_all_front_ends_give_equal_findings_and_records(mode, tmp_path, monkeypa
             manage_readings(user, correction)
             {"trading": run_market, "contracts": run_contracts}.get(mode, id)(user)
             manage_members(user)
+            front_end_steps.save_choices(user, find_ada(folder))
+            front_end_steps.request_changes(user, find_ada(folder), mail_server)
+            front_end_steps.write_news(user)
+            front_end_steps.go_live(user)
             rows = select_requests(folder)[::-1][earlier:]  # An erasure removes their findings.
             erase_and_restore(user)
         assert {type(action) for action, _ in user.steps} == set(list_actions()) - others
-        # A user falls back on Python only for an action that its front end does not have.
-        for action, used in user.steps:
-            assert used == channel or not is_offered(type(action), channel)
+        check_channels(user)
         rows += select_requests(folder)[::-1][earlier + len(rows) :]
         expected = [(action.name, used, "done") for action, used in user.steps]
         assert [(row.action, row.channel, row.state) for row in rows] == expected
@@ -603,11 +640,34 @@ def test_all_front_ends_give_equal_findings_and_records(mode, tmp_path, monkeypa
         assert {"correction", "member_renamed"} <= {code for _, code in stored}
         assert stored <= user.shown  # The page after a step also shows the next one's findings.
         history = [(row.member, row.summary, list(row.findings)) for row in rows]
-        results.append(read_state(folder) | {"history": history, "mails": len(mail_server.taken)})
-    for name, expected in results[0].items():
-        assert [result[name] for result in results[1:]] == [expected] * 2, name
+        results.append(read_state(folder, mail_server) | {"history": history})
+    compare_results(results)
     # Every action has run, so a new kind of journal entry that the export lacks is found here.
     compare_with_books(folder, "ekr", 2026, REVERSE_CHARGE_KEYS)
+
+
+def test_all_front_ends_give_an_equal_monthly_run(original, tmp_path, mail_server):
+    community_folder.set_email(original, find_ada(original).id, "ada@example.com")
+    earlier, results = len(select_requests(original)), []
+    for channel in ("python", "command", "web"):
+        folder, mail_server.taken = copytree(original, tmp_path / channel / "c"), []
+        save_schedule(folder, Schedule(str(folder.with_name("backups"))))
+        with open_front_end(channel, folder) as user:
+            front_end_steps.run_month(user, PERIOD, mail_server)
+        kinds = {type(action) for action, _ in user.steps}
+        assert kinds - {payments.CreateBankFiles} == front_end_steps.RUN_ACTIONS
+        check_channels(user)
+        rows = select_requests(folder)[::-1][earlier:]
+        own = [row for row in rows if row.channel != "inbox"]  # The run's steps log the others.
+        expected = [(action.name, used, "done") for action, used in user.steps]
+        assert [(row.action, row.channel, row.state) for row in own] == expected
+        stored = {(step, finding.code) for step, row in enumerate(own) for finding in row.findings}
+        assert (0, "mail_deferred") in stored
+        assert stored <= user.shown
+        history = [(row.action, row.state, row.summary, list(row.findings)) for row in rows]
+        results.append(read_state(folder, mail_server) | {"history": history})
+    assert results[0]["mails"]
+    compare_results(results)
 
 
 def test_a_check_that_stops_an_action_has_its_code_in_every_front_end(tmp_path):
