@@ -69,7 +69,8 @@ def check_public_address(app: Litestar) -> Result:
     probes[token] = probe
     try:
         connection.connect()
-        until_s = ssl.cert_time_to_seconds(connection.sock.getpeercert()["notAfter"])
+        certificate = connection.sock.getpeercert() or {}
+        until_s = ssl.cert_time_to_seconds(str(certificate["notAfter"]))
         headers = {"Host": probe.host, "X-Forwarded-For": FORGED_CLIENT}
         connection.request("GET", f"{PATH}/{token}", headers=headers)
         with connection.getresponse() as response:

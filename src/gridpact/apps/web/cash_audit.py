@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import re
 from html import unescape
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote, urljoin, urlsplit
 
 from litestar.exceptions import HTTPException
 
 if TYPE_CHECKING:
-    from gridpact.apps.web.request_context import WebRequest
+    from litestar import Request
 
 READABLE = frozenset(
     {
@@ -46,7 +46,7 @@ _NAVIGATION = re.compile(r"<nav\b.*?</nav>", re.DOTALL)
 _LINK = re.compile(r"(<a\b[^>]*>)(.*?)</a>", re.DOTALL)
 
 
-def remove_closed_controls(page: str, request: WebRequest) -> str:
+def remove_closed_controls(page: str, request: Request[Any, Any, Any]) -> str:
     """Remove the controls that a cash auditor cannot use, and turn other closed links into text.
 
     This works on the finished page, so that no template has to know about the role.

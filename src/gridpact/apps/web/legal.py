@@ -77,7 +77,7 @@ def _describe_lifetime(lifetime_s: int) -> Message:
     return Message("{count} day", "{count} days", count=lifetime_s // SECONDS_PER_DAY)
 
 
-def _render(request: WebRequest, template: str, **values: object) -> Response[Any]:
+def _render(request: WebRequest, template: str, **values: Any) -> Response[Any]:
     office = get_context(request).community.read().office
     details = read_legal_details(office.folder).complete(office.settings)
     return render(request, template, settings=office.settings, details=details, **values)

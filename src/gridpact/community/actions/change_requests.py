@@ -20,7 +20,7 @@ from gridpact.community.actions.registration.request_reader import read_request
 from gridpact.community.actions.registration.request_review import check_request, fill_fields
 from gridpact.community.actions.registration.update import apply_update
 from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
-from gridpact.community.findings import Finding, Level, build_stop
+from gridpact.community.findings import Level, build_stop, list_findings
 from gridpact.community.member_types import Person
 from gridpact.community.membership.change_requests import (
     SENSITIVE_KINDS,
@@ -169,13 +169,10 @@ class ApproveChange(Action[Approval, Person]):
         apply_update(session.office, update, session.key)
         _decide(session, request, "approved")
         failed = Message("The member could not be told of the approval by e-mail.")
-        findings = [
-            Finding("approval_not_reported", Level.WARNING, join_messages(" ", failed, reason))
-            for reason in dict.fromkeys(
-                problem.message_source
-                for problem in report_approval(session, request, person.member)
-            )
-        ]
+        problems = report_approval(session, request, person.member)
+        reasons = list_findings("", Level.WARNING, (item.message_source for item in problems))
+        texts = dict.fromkeys(join_messages(" ", failed, reason.message) for reason in reasons)
+        findings = list_findings("approval_not_reported", Level.WARNING, texts)
         return Outcome(person, Message("The request was approved."), findings)
 
 

@@ -7,7 +7,8 @@ from collections.abc import Mapping, Sequence
 from datetime import date, datetime, time, timedelta
 from typing import NamedTuple
 
-from gridpact.apps.web.charts.plot import Anchor, Plot, choose_ticks
+from gridpact.apps.web.charts.labels import Anchor
+from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.member.periods import Period
 from gridpact.community.views.energy.types import (
     Slot,

@@ -98,7 +98,7 @@ def sum_by_meter(source: DaySource, members: Iterable[str]) -> dict[tuple[str, s
 
     Without daily readings, a market knows only a member's sum, so that member is left out.
     """
-    energies = {}
+    energies: dict[tuple[str, str], MeteredEnergy] = {}
     for member in members:
         if (readings := source.readings.get(member)) is None:
             continue
