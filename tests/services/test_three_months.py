@@ -8,7 +8,7 @@ import time
 from calendar import monthrange
 from collections import Counter
 from contextlib import ExitStack
-from datetime import date, datetime
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from email import message_from_bytes
 from email.policy import SMTP
@@ -20,7 +20,7 @@ from tests.support.daemons import DOMAIN, find_free_port, run_daemon, run_proxy,
 from tests.support.imap_server import HOST, PASSWORD, run_imap_server
 from tests.support.keyboard_user import list_barriers
 from tests.support.mailbox_cases import OPERATOR, build_mail, set_mailbox, set_table
-from tests.support.operator_messages import ZONE, write_clean_table
+from tests.support.operator_messages import ZONE, invent_day, mscons
 from tests.support.sepa_office import NEW_IBAN, configure
 from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
@@ -69,9 +69,8 @@ class Community:
         set_table(self.folder, "mail", server=HOST, port=self.smtp_port, sender=f"office@{DOMAIN}")
         set_mailbox(self.folder, port=self.imap.port, user="readings")
         save_schedule(self.folder, Schedule(str(parent / "backups"), thin=False))
-        invited = call(
-            "community", "invite", self.folder, f"treasurer@{DOMAIN}", "--role", "office"
-        )
+        name = f"treasurer@{DOMAIN}"
+        invited = call("community", "invite", self.folder, name, "--role", "office")
         self.invitation = self.address + re.search(r"/invitation/\S+", invited.out)[0]
         (parent / "lead").write_text("0")
         script = Path(__file__).with_name("shifted_server.py")
@@ -87,10 +86,13 @@ class Community:
 
     def send_readings(self, month):
         days = [date(YEAR, month, day + 1) for day in range(monthrange(YEAR, month)[1])]
-        table = write_clean_table(self.parent / f"{month}.csv", POINTS, days)
+        created, files = datetime(YEAR, month + 1, 2, tzinfo=UTC), []
+        for point, feeds_in in POINTS.items():
+            by_day = (invent_day(point, day, feeds_in=feeds_in) for day in days)
+            values = {start: wh for readings in by_day for start, wh in readings.items()}
+            files.append((f"{point}.edi", mscons(point, values, created, feeds_in=feeds_in)))
         with smtplib.SMTP(HOST, self.smtp_port, "netz.example") as server:
-            mail = build_mail((table.name, table.read_bytes()))
-            server.sendmail(OPERATOR, [f"readings@{DOMAIN}"], mail)
+            server.sendmail(OPERATOR, [f"readings@{DOMAIN}"], build_mail(*files, sent=created))
 
     def read_mails(self, user):
         with self.imap.sign_in(user) as client:
@@ -208,6 +210,8 @@ class User:
 def community(tmp_path_factory):
     with ExitStack() as stack, pytest.MonkeyPatch.context() as patch:
         patch.setenv("GRIDPACT_PASSPHRASE", "a passphrase of the office")
+        # Hourly values take a quarter of the time to send and to read.
+        patch.setattr("tests.support.operator_messages.STEP", timedelta(hours=1))
         yield Community(tmp_path_factory.mktemp("months"), stack)
 
 

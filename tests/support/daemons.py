@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
-from tests.support.imap_server import HOST
+from tests.support.imap_server import HOST, PUBLIC_HOST
 from tests.support.waiting import HANG_S
 
 DOMAIN = "sonnfeld.example"
@@ -54,7 +54,7 @@ def find_free_port():
 
 
 @contextmanager
-def run_daemon(command, port, **options):
+def run_daemon(command, port, host=HOST, **options):
     """Run a program from the moment at which it accepts connections."""
     process = subprocess.Popen(list(map(str, command)), **options)
     try:
@@ -62,7 +62,7 @@ def run_daemon(command, port, **options):
         while True:
             assert process.poll() is None, f"{command[0]} has ended."
             assert time.monotonic() < deadline_s, f"{command[0]} has not started."
-            with suppress(ConnectionRefusedError), socket.create_connection((HOST, port)):
+            with suppress(ConnectionRefusedError), socket.create_connection((host, port)):
                 break
             with suppress(subprocess.TimeoutExpired):
                 process.wait(0.05)
@@ -97,12 +97,12 @@ def run_smtp_server(imap_server, users):
 def run_proxy(folder, certificate, backend_port):
     """Run the Caddyfile of `deploy` with a test's certificate, and yield the public address."""
     program, port = _find_program("caddy", "caddy"), find_free_port()
-    address = f"https://{HOST}:{port}"
-    site = f"\n{address} {{\n\tbind {HOST}\n\ttls {certificate} {certificate}"
+    address = f"https://{PUBLIC_HOST}:{port}"
+    site = f"\n{address} {{\n\tbind {PUBLIC_HOST}\n\ttls {certificate} {certificate}"
     text = CADDYFILE.read_text("utf-8").replace("\nenergie.example.org {", site)
     assert site in text
     folder.mkdir()
     (folder / "Caddyfile").write_text(CADDY_OPTIONS + text.replace(":8420", f":{backend_port}"))
     environment = dict.fromkeys(("HOME", "XDG_DATA_HOME", "XDG_CONFIG_HOME"), str(folder))
-    with run_daemon([program, "run"], port, cwd=folder, env=environment):
+    with run_daemon([program, "run"], port, PUBLIC_HOST, cwd=folder, env=environment):
         yield address

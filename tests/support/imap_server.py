@@ -22,6 +22,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from tests.support.waiting import HANG_S
 
 HOST, PASSWORD = "127.0.0.1", 'nur-für-den-"Test"'
+PUBLIC_HOST = "127.0.0.2"
+"""A second name in the certificate: a loopback address that the product does not treat as local."""
 CONFIGURATION = """
 base_dir = {root}/run
 state_dir = {root}/state
@@ -135,7 +137,9 @@ def _make_certificate():
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "IMAP server of a test")])
     builder = x509.CertificateBuilder(name, name, key.public_key(), 1)
     builder = builder.not_valid_before(now - timedelta(1)).not_valid_after(now + timedelta(1))
-    address = x509.SubjectAlternativeName([x509.IPAddress(ip_address(HOST))])
+    address = x509.SubjectAlternativeName(
+        [x509.IPAddress(ip_address(host)) for host in (HOST, PUBLIC_HOST)]
+    )
     certificate = builder.add_extension(address, critical=False).sign(key, hashes.SHA256())
     pem = serialization.Encoding.PEM
     secret = key.private_bytes(pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
