@@ -47,6 +47,7 @@ _SECTION_OF = {
     "/office/launch/letters": "/office/members",
     "/office/launch": _SETTINGS.path,
     "/market/trades": "/",
+    "/me/details": _ACCOUNT.path,
     "/me/offers/new": _SUPPLY.path,
     "/me/sales": _SUPPLY.path,
     "/me/statements": _INVOICES.path,
