@@ -11,6 +11,7 @@ from pathlib import Path
 
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Locator, Page
+from tests.support.chart_labels import list_label_faults
 from tests.support.searches import IS_FULL
 
 TAB_STOPS_MAX = 150
@@ -56,6 +57,8 @@ class KeyboardUser:
         self._is_new_page = IS_FULL or not kinds <= _checked_kinds
         if self._is_new_page:
             assert list_barriers(self.page) == [], self.page.url
+            if self.page.locator(".plot").count():
+                assert list_label_faults(self.page) == [], self.page.url
             _checked_kinds.update(kinds)
         assert self.page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
