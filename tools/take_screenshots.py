@@ -26,10 +26,13 @@ def capture_pages(page: Page, address: str) -> None:
     page.request.post(f"{address}/demo/office")
     page.goto(f"{address}/office")
     # This button appears once the demo has entered its history.
-    while not page.get_by_role("link", name="Issue invoices").count():
+    while not page.get_by_role("link", name="Review and approve").count():
         page.wait_for_timeout(3000)
         page.goto(f"{address}/office")
     page.screenshot(path=PICTURES / "office.png")
+    page.get_by_role("link", name="Review and approve").first.click()
+    page.get_by_role("button", name="Approve and send").wait_for()
+    page.screenshot(path=PICTURES / "monthly-run.png")
 
     page.context.clear_cookies()
     page.goto(address)
@@ -72,7 +75,7 @@ def is_listening(port: int) -> bool:
 
 def main() -> None:
     """Write the pictures."""
-    chromium = shutil.which("chromium")
+    chromium = shutil.which("chromium") or shutil.which("chromium-headless-shell")
     if chromium is None:
         sys.exit("Screenshots need `chromium` on the PATH. On Debian: apt-get install chromium")
     with serve_demo() as address, sync_playwright() as driver:
