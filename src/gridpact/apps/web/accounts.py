@@ -1,7 +1,6 @@
 """Account store: `accounts.sqlite` with users, invitations and sessions.
 
-Only hashes of tokens are stored, so a copy of the file gives no access to a session. Passwords are
-hashed with argon2id.
+Only hashes of tokens are stored, so a copy of the file gives no access to a session.
 """
 
 from __future__ import annotations
@@ -10,13 +9,9 @@ import secrets
 import sqlite3
 from contextlib import contextmanager
 from enum import StrEnum
-from functools import cache
 from itertools import chain
 from threading import Lock
 from typing import TYPE_CHECKING, Any, NamedTuple
-
-from nacl.exceptions import InvalidkeyError
-from nacl.pwhash import argon2id
 
 from gridpact.apps.web.accounts_schema import SCHEMA
 from gridpact.core.codec import sha256
@@ -32,20 +27,12 @@ if TYPE_CHECKING:
 FILE = "accounts.sqlite"
 INVITED_S, SIGNED_IN_S, KNOWN_S = 14 * SECONDS_PER_DAY, 30 * SECONDS_PER_DAY, 365 * SECONDS_PER_DAY
 """Lifetimes of invitation, session and known-browser tokens, in seconds."""
-HOUSEHOLD_S = 100 * KNOWN_S
-"""Lifetime of a read-only token: 100 years, because an expiry would silently stop a device."""
-RESET_S = 3600
-"""Lifetime of a link that resets a password, in seconds."""
-SECOND_STEP_S = 600
-"""Time between a correct password and the second factor, in seconds."""
-PASSWORD_LETTERS, PASSWORD_LETTERS_MAX = 10, 200
-PASSWORD_BYTES_MAX = 4 * PASSWORD_LETTERS_MAX
-_SELECT = "SELECT id, name, role, member, password FROM accounts"
+SELECT_ACCOUNTS = "SELECT id, name, role, member, password FROM accounts"
 _INSERT = (
     "INSERT INTO accounts (name, role, member, password) VALUES (?, ?, ?, x'') "
     "ON CONFLICT (name) DO NOTHING"
 )
-_REVOKE_TOKEN = "DELETE FROM tokens WHERE account = ? AND use = 'household'"  # noqa: S105
+REVOKE_READ_TOKEN = "DELETE FROM tokens WHERE account = ? AND use = 'household'"  # noqa: S105
 
 
 class Role(StrEnum):
@@ -114,7 +101,9 @@ class Accounts:
 
     def list_all(self) -> list[Account]:
         """Return all accounts, sorted by name."""
-        return [_account_from_row(row) for row in self._all(f"{_SELECT} ORDER BY name", ())]
+        return [
+            account_from_row(row) for row in self.select(f"{SELECT_ACCOUNTS} ORDER BY name", ())
+        ]
 
     def list_states(self, now_s: int) -> list[AccountState]:
         """Return the state of each account, sorted by name."""
@@ -124,8 +113,8 @@ class Accounts:
             "(SELECT last_s FROM sign_ins WHERE account = id) FROM accounts ORDER BY name"
         )
         return [
-            AccountState(_account_from_row(row[:5]), bool(row[4]), *row[5:])
-            for row in self._all(query, (now_s,))
+            AccountState(account_from_row(row[:5]), bool(row[4]), *row[5:])
+            for row in self.select(query, (now_s,))
         ]
 
     def invite(
@@ -147,8 +136,8 @@ class Accounts:
         """
         with self._lock, self._db:
             self._db.execute(_INSERT, (name, role, member))
-            account = _account_from_row(
-                self._db.execute(f"{_SELECT} WHERE name = ?", (name,)).fetchone()
+            account = account_from_row(
+                self._db.execute(f"{SELECT_ACCOUNTS} WHERE name = ?", (name,)).fetchone()
             )
             if (account.role, account.member) != (role, member):
                 text = Message("{name} is already somebody else's sign-in name.", name=name)
@@ -157,7 +146,7 @@ class Accounts:
                 self._db.execute(
                     "DELETE FROM tokens WHERE account = ? AND use = 'invitation'", (account.id,)
                 )
-            return self._token(account.id, "invitation", now_s + lifetime_s)
+            return insert_token(self._db, account.id, "invitation", now_s + lifetime_s)
 
     def invite_member(
         self,
@@ -202,119 +191,10 @@ class Accounts:
         """
         with self._lock, self._db:
             self._db.execute(_INSERT, (name, role, member))
-        row = self._all(f"{_SELECT} WHERE name = ?", (name,))[0]
+        row = self.select(f"{SELECT_ACCOUNTS} WHERE name = ?", (name,))[0]
         if row[-1]:
             raise InputError([Problem(name, "has a password; sign in with it")])
-        return _account_from_row(row)
-
-    def begin_reset(self, account: Account, now_s: int) -> str:
-        """Return a short-lived token that works like an invitation.
-
-        Anyone may request one, so it leaves the password and all other tokens valid.
-        """
-        with self._lock, self._db:
-            return self._token(account.id, "reset", now_s + RESET_S)
-
-    def can_reset(self, account: Account) -> bool:
-        """Return whether a link that anybody can request may set the account's password.
-
-        If a required factor is still missing, the reader of the e-mail could add their own.
-        """
-        return not self.must_enrol(account)
-
-    def find_invited(self, token: str, now_s: int) -> Account | None:
-        """Return the account of a valid invitation or reset token, or None."""
-        if account := self._holder(token, "reset", now_s):
-            return account if self.can_reset(account) else None
-        return self._holder(token, "invitation", now_s)
-
-    def accept(self, token: str, password: str, now_s: int) -> Account | None:
-        """Set the invited user's password, and revoke the account's other credentials.
-
-        An invitation is the way back in after a lost phone, so it also removes the second factor.
-        A reset leaves the authenticator app, and passkeys if the account needs a second factor.
-
-        Raises:
-            InputError: the password is too short or too long.
-        """
-        check_password(password)
-        hashed = argon2id.str(password.encode())
-        account = self.find_invited(token, now_s)
-        if account is None:
-            return None
-        is_invitation = self._holder(token, "invitation", now_s) is not None
-        keeps_passkeys = not is_invitation and self.is_second_factor_required(account)
-        with self._lock, self._db:
-            # Of two simultaneous requests with one token, only the first finds it here.
-            if not self._db.execute("DELETE FROM tokens WHERE hash = ?", (_hash(token),)).rowcount:
-                return None
-            self._db.execute("UPDATE accounts SET password = ? WHERE id = ?", (hashed, account.id))
-            self._db.execute("DELETE FROM tokens WHERE account = ?", (account.id,))
-            if not keeps_passkeys:
-                self._db.execute("DELETE FROM passkeys WHERE account = ?", (account.id,))
-            if is_invitation:
-                self._db.execute("DELETE FROM authenticators WHERE account = ?", (account.id,))
-        return account
-
-    def change_password(self, account: Account, password: str) -> None:
-        """Replace a password, and revoke the sessions and links from before; passkeys stay.
-
-        Raises:
-            InputError: the password is too short or too long.
-        """
-        check_password(password)
-        hashed = argon2id.str(password.encode())
-        with self._lock, self._db:
-            self._db.execute("UPDATE accounts SET password = ? WHERE id = ?", (hashed, account.id))
-            self._db.execute(
-                "DELETE FROM tokens WHERE account = ? AND use != 'household'", (account.id,)
-            )
-
-    def has_password(self, account: Account) -> bool:
-        """Return whether an account has a password, which guests do not."""
-        return bool(self._all(f"{_SELECT} WHERE id = ? AND password != x''", (account.id,)))
-
-    def authenticate(self, name: str, password: str) -> Account | None:
-        """Return the account that matches the name and password, or None.
-
-        An unknown name takes just as long, so timing does not reveal who is a member.
-        """
-        rows = self._all(f"{_SELECT} WHERE name = ?", (name.strip(),))
-        hashed = rows[0][-1] if rows and rows[0][-1] else _dummy_password_hash()
-        try:
-            argon2id.verify(hashed, password.encode()[:PASSWORD_BYTES_MAX])
-        except InvalidkeyError:
-            return None
-        return _account_from_row(rows[0])
-
-    def is_second_factor_required(self, account: Account | None = None) -> bool:
-        """Return whether the office and auditors need a second factor, or else this account."""
-        if account is not None and account.role is Role.MEMBER:
-            return False
-        return bool(self._all("SELECT 1 FROM requirements WHERE name = 'second factor'", ()))
-
-    def has_second_factor(self, account: Account) -> bool:
-        """Return whether an account has a passkey or an authenticator app."""
-        return bool(self._all("SELECT 1 FROM factors WHERE account = ?", (account.id,)))
-
-    def must_enrol(self, account: Account) -> bool:
-        """Return whether an account lacks the second factor that its role requires."""
-        return self.is_second_factor_required(account) and not self.has_second_factor(account)
-
-    def needs_second_step(self, account: Account) -> bool:
-        """Return whether a password alone does not sign an account in."""
-        if self.is_second_factor_required(account):
-            return self.has_second_factor(account)
-        return bool(self._all("SELECT 1 FROM authenticators WHERE account = ?", (account.id,)))
-
-    def begin_second_step(self, account: Account, now_s: int) -> str:
-        """Return a token that proves the password, and opens nothing but the second step."""
-        with self._lock, self._db:
-            return self._token(account.id, "second step", now_s + SECOND_STEP_S)
-
-    def find_second_step(self, token: str, now_s: int) -> Account | None:
-        """Return the account whose second factor is awaited, or None."""
-        return self._holder(token, "second step", now_s)
+        return account_from_row(row)
 
     def begin_session(self, account: Account, now_s: int, *, is_verified: bool = False) -> str:
         """Return the token of a new session."""
@@ -325,7 +205,7 @@ class Accounts:
                 "ON CONFLICT (account) DO UPDATE SET last_s = max(last_s, excluded.last_s)",
                 (account.id, now_s),
             )
-            token = self._token(account.id, "session", now_s + SIGNED_IN_S)
+            token = insert_token(self._db, account.id, "session", now_s + SIGNED_IN_S)
         if is_verified:
             self.verify_session(token)
         return token
@@ -335,30 +215,30 @@ class Accounts:
         with self._lock, self._db:
             self._db.execute(
                 "INSERT OR IGNORE INTO verified_sessions SELECT hash FROM tokens WHERE hash = ?",
-                (_hash(token),),
+                (hash_token(token),),
             )
 
     def session(self, token: str, now_s: int) -> Account | None:
         """Return the account of a valid session token, or None."""
-        return self._holder(token, "session", now_s)
+        return self.find_holder(token, "session", now_s)
 
     def find_session(self, token: str, now_s: int) -> Session | None:
         """Return the session of a valid token, or None."""
-        rows = self._all(
+        rows = self.select(
             "SELECT id, name, role, member, password, until_s, hash IN verified_sessions "
             "FROM accounts JOIN tokens ON account = id "
             "WHERE hash = ? AND use = 'session' AND until_s >= ?",
-            (_hash(token), now_s),
+            (hash_token(token), now_s),
         )
         if not rows:
             return None
         until_s, is_verified = rows[0][5:]
-        return Session(_account_from_row(rows[0][:5]), until_s - SIGNED_IN_S, bool(is_verified))
+        return Session(account_from_row(rows[0][:5]), until_s - SIGNED_IN_S, bool(is_verified))
 
     def end_session(self, token: str) -> None:
         """Sign out."""
         with self._lock, self._db:
-            self._db.execute("DELETE FROM tokens WHERE hash = ?", (_hash(token),))
+            self._db.execute("DELETE FROM tokens WHERE hash = ?", (hash_token(token),))
 
     def end_sessions(self, account: Account) -> None:
         """Revoke all session and browser tokens of an account; an invitation stays valid."""
@@ -370,39 +250,16 @@ class Accounts:
     def remember_browser(self, account: Account, now_s: int) -> str:
         """Return a token that marks the browser as known for this account."""
         with self._lock, self._db:
-            return self._token(account.id, "browser", now_s + KNOWN_S)
+            return insert_token(self._db, account.id, "browser", now_s + KNOWN_S)
 
     def knows_browser(self, token: str, name: str, now_s: int) -> bool:
         """Return whether a browser token belongs to the account with this name."""
-        account = self._holder(token, "browser", now_s)
+        account = self.find_holder(token, "browser", now_s)
         return account is not None and account.name.casefold() == name.strip().casefold()
-
-    def create_token(self, account: Account, now_s: int) -> str:
-        """Return a new read-only token for home automation, in place of any earlier one.
-
-        Like all tokens, it ends when the password is reset or the account is removed.
-        """
-        with self._lock, self._db:
-            self._db.execute(_REVOKE_TOKEN, (account.id,))
-            return self._token(account.id, "household", now_s + HOUSEHOLD_S)
-
-    def read_token_created_s(self, account: Account) -> int | None:
-        """Return when the account's read-only token was created, or None if it has none."""
-        query = "SELECT until_s FROM tokens WHERE account = ? AND use = 'household'"
-        return next((until_s - HOUSEHOLD_S for (until_s,) in self._all(query, (account.id,))), None)
-
-    def revoke_token(self, account: Account) -> None:
-        """End the account's read-only token."""
-        with self._lock, self._db:
-            self._db.execute(_REVOKE_TOKEN, (account.id,))
-
-    def find_token_holder(self, token: str) -> Account | None:
-        """Return the account of a valid read-only token, or None."""
-        return self._holder(token, "household", 0)
 
     def list_activated(self) -> set[int]:
         """Return the ids of the accounts whose invitation has been accepted."""
-        return {row[0] for row in self._all("SELECT id FROM accounts WHERE password != x''", ())}
+        return {row[0] for row in self.select("SELECT id FROM accounts WHERE password != x''", ())}
 
     def change_access(self, account: Account, role: Role, member: str) -> None:
         """Give an account another role or member. One that is left with neither is deleted.
@@ -412,8 +269,8 @@ class Accounts:
         """
         with self._lock, self._db:
             # Both checks are in the transaction, so two users cannot remove each other.
-            others = self._db.execute(f"{_SELECT} WHERE id != ?", (account.id,)).fetchall()
-            _check_access(account, role, member, [_account_from_row(row) for row in others])
+            others = self._db.execute(f"{SELECT_ACCOUNTS} WHERE id != ?", (account.id,)).fetchall()
+            _check_access(account, role, member, [account_from_row(row) for row in others])
             if role is Role.MEMBER and not member:
                 self._db.execute("DELETE FROM accounts WHERE id = ?", (account.id,))
                 return
@@ -427,7 +284,7 @@ class Accounts:
                     (account.id,),
                 )
             if member != account.member:
-                self._db.execute(_REVOKE_TOKEN, (account.id,))
+                self._db.execute(REVOKE_READ_TOKEN, (account.id,))
 
     def remove_member(self, member: str) -> None:
         """Delete a member's accounts. One with a role in the office only ceases to be a member."""
@@ -440,33 +297,27 @@ class Accounts:
             self._db.execute("DELETE FROM accounts WHERE member = ? AND role = 'member'", (member,))
             self._db.execute("UPDATE accounts SET member = '' WHERE member = ?", (member,))
 
-    def _token(self, account: int, use: str, until_s: int) -> str:
-        token = secrets.token_urlsafe(32)
-        row = (_hash(token), account, use, until_s)
-        self._db.execute("INSERT INTO tokens VALUES (?, ?, ?, ?)", row)
-        return token
-
-    def _holder(self, token: str, use: str, now_s: int) -> Account | None:
-        rows = self._all(
-            f"{_SELECT} JOIN tokens ON account = id WHERE hash = ? AND use = ? AND until_s >= ?",
-            (_hash(token), use, now_s),
+    def find_holder(self, token: str, use: str, now_s: int) -> Account | None:
+        """Return the account of a valid token for this use, or None."""
+        rows = self.select(
+            f"{SELECT_ACCOUNTS} JOIN tokens ON account = id "
+            "WHERE hash = ? AND use = ? AND until_s >= ?",
+            (hash_token(token), use, now_s),
         )
-        return _account_from_row(rows[0]) if rows else None
+        return account_from_row(rows[0]) if rows else None
 
-    def _all(self, query: str, values: tuple[object, ...]) -> list[tuple[Any, ...]]:
+    def select(self, query: str, values: tuple[object, ...]) -> list[tuple[Any, ...]]:
+        """Return the rows of a query."""
         with self._lock:
             return self._db.execute(query, values).fetchall()
 
 
-def check_password(password: str) -> None:
-    """Reject passwords that are short enough to guess or too long to hash quickly.
-
-    Raises:
-        InputError: the length is out of range.
-    """
-    if not PASSWORD_LETTERS <= len(password) <= PASSWORD_LETTERS_MAX:
-        text = f"has {len(password)} characters; use {PASSWORD_LETTERS} to {PASSWORD_LETTERS_MAX}"
-        raise InputError([Problem("password", text)])
+def insert_token(db: sqlite3.Connection, account: int, use: str, until_s: int) -> str:
+    """Store the hash of a new token, and return the token."""
+    token = secrets.token_urlsafe(32)
+    row = (hash_token(token), account, use, until_s)
+    db.execute("INSERT INTO tokens VALUES (?, ?, ?, ?)", row)
+    return token
 
 
 def _check_access(account: Account, role: Role, member: str, others: list[Account]) -> None:
@@ -484,15 +335,12 @@ def _check_access(account: Account, role: Role, member: str, others: list[Accoun
             raise InputError([Problem("member", text)])
 
 
-def _account_from_row(row: tuple[Any, ...]) -> Account:
+def account_from_row(row: tuple[Any, ...]) -> Account:
+    """Convert a row of `SELECT_ACCOUNTS`."""
     number, name, role, member, _ = row
     return Account(number, name, Role(role), member)
 
 
-@cache
-def _dummy_password_hash() -> bytes:
-    return argon2id.str(secrets.token_bytes(32))
-
-
-def _hash(token: str) -> bytes:
+def hash_token(token: str) -> bytes:
+    """Return a token as it is stored."""
     return sha256(token.encode(errors="replace"))

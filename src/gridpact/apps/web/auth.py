@@ -13,18 +13,12 @@ from litestar.exceptions import NotAuthorizedException
 from litestar.params import FromPath, FromQuery, URLEncodedBody
 from litestar.response import Redirect
 
-from gridpact.apps.web.accounts import (
-    KNOWN_S,
-    PASSWORD_LETTERS,
-    PASSWORD_LETTERS_MAX,
-    SECOND_STEP_S,
-    SIGNED_IN_S,
-    Account,
-    Role,
-)
+from gridpact.apps.web import passwords
+from gridpact.apps.web.accounts import KNOWN_S, SIGNED_IN_S, Account, Role
 from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.errors import render_error
 from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.passwords import PASSWORD_LETTERS, PASSWORD_LETTERS_MAX
 from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import make_cookie, redirect, render
 from gridpact.apps.web.request_context import (
@@ -35,6 +29,8 @@ from gridpact.apps.web.request_context import (
     WebRequest,
     get_context,
 )
+from gridpact.apps.web.second_factor import policy
+from gridpact.apps.web.second_factor.policy import SECOND_STEP_S
 from gridpact.apps.web.site import Part
 from gridpact.apps.web.words import LANGUAGES
 from gridpact.core.errors import InputError
@@ -82,7 +78,7 @@ async def show_sign_in(
     context = get_context(request)
     text = Message("Your session had ended, so nothing was changed. Sign in, and try again.")
     if account := context.account:
-        if context.site.accounts.must_enrol(account) and is_fresh(context):
+        if policy.must_enrol(context.site.accounts, account) and is_fresh(context):
             return redirect(request, SECOND_FACTOR)
         get_form(request).values["name"] = account.name
         text = Message("Nothing was changed yet. Sign in again, and repeat the last step.")
@@ -103,7 +99,7 @@ async def sign_in(request: WebRequest, data: URLEncodedBody[SignIn]) -> Response
     except RateLimitError as error:
         return _render_sign_in(request, data.back, describe_wait(error), status=429)
     account = await get_running_loop().run_in_executor(
-        HASHING, site.accounts.authenticate, data.name, data.password
+        HASHING, passwords.authenticate, site.accounts, data.name, data.password
     )
     if account is None:
         problem = Message("The name or the password is wrong.")
@@ -125,11 +121,11 @@ async def accept_invitation(
     """Set a password and begin a session."""
     context = get_context(request)
     accounts, now_s = context.site.accounts, context.site.now_s()
-    if accounts.find_invited(token, now_s) is None or _is_shared_demo(context):
+    if passwords.find_invited(accounts, token, now_s) is None or _is_shared_demo(context):
         return _render_invitation(request, token)
     try:
         account = await get_running_loop().run_in_executor(
-            HASHING, accounts.accept, token, data.password, now_s
+            HASHING, passwords.accept, accounts, token, data.password, now_s
         )
     except InputError:
         get_form(request).reject("password", PASSWORD_RULE)
@@ -176,7 +172,9 @@ def is_fresh(context: RequestContext, within_s: int = FRESH_S) -> bool:
     session, site = context.session, context.site
     if session is None:
         return False
-    is_complete = session.is_verified or not site.accounts.needs_second_step(session.account)
+    is_complete = session.is_verified or not policy.needs_second_step(
+        site.accounts, session.account
+    )
     return is_complete and site.now_s() - session.began_s <= within_s
 
 
@@ -195,7 +193,11 @@ def require_fresh_sign_in(request: WebRequest, within_s: int = FRESH_S) -> None:
 def is_guest(context: RequestContext) -> bool:
     """Return whether the user is one of the visitors who share an account in a demo."""
     account, accounts = context.account, context.site.accounts
-    return context.folder.is_demo and account is not None and not accounts.has_password(account)
+    return (
+        context.folder.is_demo
+        and account is not None
+        and not passwords.has_password(accounts, account)
+    )
 
 
 def start_session(
@@ -232,9 +234,9 @@ def end_session(request: WebRequest) -> Redirect:
 def _continue_after_password(request: WebRequest, account: Account, back: str) -> Redirect:
     """Start a session, or first ask for the second factor."""
     site = get_context(request).site
-    if not site.accounts.needs_second_step(account):
+    if not policy.needs_second_step(site.accounts, account):
         return start_session(request, account, back)
-    token = site.accounts.begin_second_step(account, site.now_s())
+    token = policy.begin_second_step(site.accounts, account, site.now_s())
     return Redirect(
         f"{SECOND_STEP}?{urlencode({'back': back})}" if back else SECOND_STEP,
         cookies=[make_cookie(request, SESSION, token, SECOND_STEP_S)],
@@ -260,7 +262,7 @@ def _render_invitation(request: WebRequest, token: str) -> Response[Any]:
     site, form = get_context(request).site, get_form(request)
     if _is_shared_demo(get_context(request)):
         return render_error(request, Message("Guests of the demo cannot set passwords."), 403)
-    account = site.accounts.find_invited(token, site.now_s())
+    account = passwords.find_invited(site.accounts, token, site.now_s())
     if account is None:
         return render(request, "access/expired.html", status=404)
     return render(

@@ -14,6 +14,7 @@ from litestar import Response, Router, get, post
 from litestar.background_tasks import BackgroundTask
 from litestar.concurrency import sync_to_thread
 
+from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Account, Role
 from gridpact.apps.web.auth import describe_wait
 from gridpact.apps.web.forms import Form, get_form
@@ -94,7 +95,7 @@ def _send_links(context: RequestContext, address: str, name: str) -> None:
 
 def _compose_text(context: RequestContext, account: Account, recipient: Party, address: str) -> str:
     site = context.site
-    if not site.accounts.can_reset(account):
+    if not passwords.can_reset(site.accounts, account):
         return context.translator.gettext(
             "Hello {name},\n\nthe sign-in name {account} needs a second factor and has none yet, "
             "so its password cannot be reset by e-mail. Ask somebody in the office for a new "
@@ -109,7 +110,7 @@ def _compose_text(context: RequestContext, account: Account, recipient: Party, a
         "message. Your password stays as it is.\n\n{community}\n",
         name=recipient.name,
         account=account.name,
-        link=f"{address}/invitation/{site.accounts.begin_reset(account, site.now_s())}",
+        link=f"{address}/invitation/{passwords.begin_reset(site.accounts, account, site.now_s())}",
         community=site.name,
     )
 

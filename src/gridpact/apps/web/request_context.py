@@ -15,6 +15,7 @@ from litestar.exceptions import (
 
 from gridpact.apps.web.accounts import Account, Role, Session
 from gridpact.apps.web.cash_audit import READABLE
+from gridpact.apps.web.second_factor import policy
 from gridpact.apps.web.words import LANGUAGES, Words, language_for
 from gridpact.community.views.finances import Finances, read_finances
 
@@ -126,7 +127,9 @@ def _list_open_roles(site: Site, session: Session | None) -> list[Role]:
     if session is None:
         return []
     roles = _list_roles(session.account)
-    is_open = session.is_verified or not site.accounts.is_second_factor_required(session.account)
+    is_open = session.is_verified or not policy.is_second_factor_required(
+        site.accounts, session.account
+    )
     return roles if is_open else roles[1:]
 
 

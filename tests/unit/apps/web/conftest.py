@@ -11,6 +11,7 @@ from tests.support.community_folder import KEY, TODAY, day_file, month, new_offi
 from tests.support.site_client import connect
 from tests.support.waiting import extend_deadlines
 
+from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Accounts, Role
 from gridpact.apps.web.data import engine
 from gridpact.apps.web.office import progress
@@ -43,7 +44,7 @@ def site(folder: Path) -> Iterator[Site]:
 
 
 def join(accounts: Accounts, name: str, role: Role, member: str = "", now_s: int = 0) -> None:
-    accounts.accept(accounts.invite(name, role, member, now_s), PASSWORD, now_s)
+    passwords.accept(accounts, accounts.invite(name, role, member, now_s), PASSWORD, now_s)
 
 
 @pytest.fixture

@@ -16,6 +16,7 @@ from litestar.testing import TestClient
 from tests.support.community_folder import KEY, TODAY, unlock
 from tests.support.site_client import connect
 
+from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.sites import open_site
 
@@ -28,7 +29,9 @@ def clicking(
     site = open_site(folder, unlock(folder / KEY) if can_write else None)
     noon = datetime.combine(today, time(12), ZoneInfo("Europe/Vienna"))
     site = replace(site, now_s=lambda: int(noon.timestamp()))
-    account = site.accounts.find_invited(site.accounts.invite("o", Role.OPERATOR, "", 0), 0)
+    account = passwords.find_invited(
+        site.accounts, site.accounts.invite("o", Role.OPERATOR, "", 0), 0
+    )
     assert account is not None
     token = site.accounts.begin_session(account, site.now_s())
     with connect(site, host) as client:

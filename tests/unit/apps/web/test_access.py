@@ -26,6 +26,7 @@ from tests.support.searches import cases, sized
 from tests.support.site_client import connect
 from tests.support.waiting import HANG_S
 
+from gridpact.apps.web import read_tokens
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.setup.app import SetupApp
@@ -207,7 +208,7 @@ def sign_in_everyone(site):
         session = accounts.begin_session(account, site.now_s())
         credentials[user] = {"cookie": f"session={session}"}
         if user == "owner":
-            token = accounts.create_token(account, site.now_s())
+            token = read_tokens.create_token(accounts, account, site.now_s())
             credentials["token"] = {
                 "authorization": f"Bearer {token}",
                 "cookie": f"session={token}",

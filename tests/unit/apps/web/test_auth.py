@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from tests.unit.apps.web.conftest import NAMES, PASSWORD, sign_in
 
+from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import INVITED_S, SIGNED_IN_S, Accounts, Role
 from gridpact.apps.web.rate_limit import (
     FIRST_PAUSE_S,
@@ -26,15 +27,15 @@ def accounts(tmp_path):
 
 def test_an_invitation_works_once_and_expires(accounts):
     token = accounts.invite("ada", Role.MEMBER, "m1", 0)
-    assert accounts.accept(token, PASSWORD, INVITED_S + 1) is None
-    assert accounts.accept(token, PASSWORD, INVITED_S).member == "m1"
-    assert accounts.accept(token, PASSWORD, 0) is None
+    assert passwords.accept(accounts, token, PASSWORD, INVITED_S + 1) is None
+    assert passwords.accept(accounts, token, PASSWORD, INVITED_S).member == "m1"
+    assert passwords.accept(accounts, token, PASSWORD, 0) is None
 
 
 def test_another_invitation_ends_the_first(accounts):
     first = accounts.invite("ada", Role.MEMBER, "m1", 0)
     accounts.invite("Ada", Role.MEMBER, "m1", 0)
-    assert accounts.find_invited(first, 0) is None
+    assert passwords.find_invited(accounts, first, 0) is None
     assert len(accounts.list_all()) == 1
 
 
@@ -42,12 +43,12 @@ def test_another_invitation_ends_the_first(accounts):
 def test_a_rejected_password_keeps_the_invitation_valid(accounts, password):
     token = accounts.invite("ada", Role.MEMBER, "m1", 0)
     with pytest.raises(InputError, match="use 10 to 200"):
-        accounts.accept(token, password, 0)
-    assert accounts.find_invited(token, 0) is not None
+        passwords.accept(accounts, token, password, 0)
+    assert passwords.find_invited(accounts, token, 0) is not None
 
 
 def test_sessions_end(accounts):
-    account = accounts.accept(accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
+    account = passwords.accept(accounts, accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
     first, second = (accounts.begin_session(account, 0) for _ in range(2))
     accounts.end_session(first)
     assert accounts.session(first, 0) is None
@@ -56,7 +57,7 @@ def test_sessions_end(accounts):
 
 
 def test_the_database_holds_no_usable_session_token(accounts, tmp_path):
-    account = accounts.accept(accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
+    account = passwords.accept(accounts, accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
     token = accounts.begin_session(account, 0)
     content = (tmp_path / "accounts.sqlite").read_bytes()
     assert token.encode() not in content

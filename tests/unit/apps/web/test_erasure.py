@@ -7,6 +7,7 @@ from contextlib import closing
 from tests.support.community_folder import new_office
 from tests.unit.apps.web.conftest import PASSWORD, join
 
+from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import FILE, Accounts, Role
 from gridpact.apps.web.data.device_store import FILE as DEVICES
 from gridpact.apps.web.data.device_store import Devices
@@ -31,7 +32,7 @@ def test_erasure_deletes_accounts_sessions_and_devices(tmp_path):
         remove_forgotten(folder)
         assert [account.member for account in accounts.list_all()] == ["m2"]
         assert [accounts.session(token, 0) is None for token in sessions] == [True, False]
-        assert accounts.authenticate("m1", PASSWORD) is None
+        assert passwords.authenticate(accounts, "m1", PASSWORD) is None
         assert [devices.has_device(member) for member in ("m1", "m2")] == [False, True]
 
 

@@ -11,6 +11,7 @@ from tests.support.community_folder import ADA, SUNS, join, new_office
 from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import NAMES, sign_in
 
+from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.app import BODY_BYTES_MAX
 from gridpact.apps.web.sites import open_site
@@ -73,7 +74,9 @@ def test_names_with_markup_are_text_on_all_pages(tmp_path):
     with connect(site) as client:
         for role, member, first in ((Role.MEMBER, "m1", "/me"), (Role.OPERATOR, "", "/office")):
             name = f"{MARKUP}{role}"
-            account = site.accounts.find_invited(site.accounts.invite(name, role, member, 0), 0)
+            account = passwords.find_invited(
+                site.accounts, site.accounts.invite(name, role, member, 0), 0
+            )
             client.cookies["session"] = site.accounts.begin_session(account, site.now_s())
             paths = [first, "/account", f"/sign-in?back=%22%3E{MARKUP}", f"/{MARKUP}"]
             for path in paths:  # grows by the links of each page

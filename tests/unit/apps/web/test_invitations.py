@@ -7,6 +7,7 @@ from tests.unit.apps.web.conftest import PASSWORD, join
 from typer.testing import CliRunner
 
 from gridpact.apps.cli.office.group import community
+from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import FILE, Accounts, Role
 from gridpact.apps.web.invitations import invite
 from gridpact.community.membership.directory import read_people
@@ -28,7 +29,7 @@ def accounts(tmp_path):
 @pytest.mark.parametrize("name", ["m1", "ada moser", " Ada Moser "])
 def test_a_member_is_invited_by_any_of_its_names(accounts, people, name):
     sign_in_name, path = invite(accounts, people, name, Role.MEMBER, 0)
-    account = accounts.accept(path.rpartition("/")[2], PASSWORD, 0)
+    account = passwords.accept(accounts, path.rpartition("/")[2], PASSWORD, 0)
     assert (account.name, account.member) == (sign_in_name, "m1")
 
 
@@ -58,7 +59,7 @@ def test_the_command_invites_operators_and_auditors(folder, role, home):
     link, _, token = said.split()[-1].rpartition("/")
     assert link == "https://a.example/invitation"
     accounts = Accounts(folder / FILE)
-    account = accounts.find_invited(token, 0)
+    account = passwords.find_invited(accounts, token, 0)
     assert account is not None
     assert (account.name, account.role, account.member) == (f"new {role}", home, "")
     accounts.close()

@@ -8,6 +8,7 @@ import msgspec
 from litestar import get
 from litestar.exceptions import NotAuthorizedException
 
+from gridpact.apps.web import read_tokens
 from gridpact.apps.web.api.problems import describe_rejection
 from gridpact.apps.web.data.forecast import ForecastHour, forecast
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
@@ -74,7 +75,7 @@ def read_household(request: WebRequest) -> Household:
     """Read your own energy and forecast, with the header `Authorization: Bearer TOKEN`."""
     context = get_context(request)
     scheme, _, token = request.headers.get("authorization", "").partition(" ")
-    account = context.site.accounts.find_token_holder(token.strip())
+    account = read_tokens.find_token_holder(context.site.accounts, token.strip())
     if scheme.lower() != "bearer" or account is None or not account.member:
         raise NotAuthorizedException(
             "Send a valid token as `Authorization: Bearer TOKEN`. Create one at /account.",

@@ -13,7 +13,8 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import PermissionDeniedException
 from stdnum import iban
 
-from gridpact.apps.web.accounts import PASSWORD_LETTERS, Role, check_password
+from gridpact.apps.web import passwords, read_tokens
+from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.auth import (
     HASHING,
     PASSWORD_RULE,
@@ -26,6 +27,7 @@ from gridpact.apps.web.auth import (
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.member.access import MEMBERS_ONLY, NoMemberError, find_person
 from gridpact.apps.web.passkeys.store import list_passkeys
+from gridpact.apps.web.passwords import PASSWORD_LETTERS, check_password
 from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
@@ -76,12 +78,14 @@ async def change_password(request: WebRequest) -> Response[Any]:
         form.reject("password", PASSWORD_RULE)
     except RateLimitError as error:
         form.reject("current", describe_wait(error))
-    if form.is_valid and not await run(HASHING, site.accounts.authenticate, account.name, current):
+    if form.is_valid and not await run(
+        HASHING, passwords.authenticate, site.accounts, account.name, current
+    ):
         form.reject("current", Message("This is not your current password."))
     if not form.is_valid:
         return await sync_to_thread(_render_account, request, form)
     site.password_limiter.succeed(*attempt)
-    await run(HASHING, site.accounts.change_password, account, new)
+    await run(HASHING, passwords.change_password, site.accounts, account, new)
     confirmation = Message("Your password is changed. You are signed out everywhere else.")
     # The new session proves no more than the one that it replaces.
     _, began_s, is_verified = context.session or (account, None, False)
@@ -102,14 +106,16 @@ def create_token(request: WebRequest) -> Response[str]:
     """Create the member's read-only token and show it. Only its hash is stored."""
     context = get_context(request)
     find_person(context)
-    token = context.site.accounts.create_token(require_account(request), context.site.now_s())
+    token = read_tokens.create_token(
+        context.site.accounts, require_account(request), context.site.now_s()
+    )
     return render(request, "member/token.html", token=token)
 
 
 @post(f"{PATH}/token/revoke", guards=MEMBERS_ONLY, sync_to_thread=True)
 def revoke_token(request: WebRequest) -> Response[Any]:
     """Revoke the member's read-only token."""
-    get_context(request).site.accounts.revoke_token(require_account(request))
+    read_tokens.revoke_token(get_context(request).site.accounts, require_account(request))
     return redirect(request, f"{PATH}#devices", Message("The token is revoked."))
 
 
@@ -137,7 +143,7 @@ def _render_account(request: WebRequest, form: Form) -> Response[str]:
         snapshot = context.community.read()
         person, contact = snapshot.people.get(context.member), snapshot.office.settings.sender.email
         member = None if person is None or person.is_forgotten else person.member
-    created_s = context.site.accounts.read_token_created_s(account)
+    created_s = read_tokens.read_token_created_s(context.site.accounts, account)
     return render(
         request,
         "member/account.html",

@@ -23,6 +23,7 @@ from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.roles import EXPLANATIONS, LABELS
+from gridpact.apps.web.second_factor import policy
 from gridpact.apps.web.second_factor.store import set_required
 from gridpact.community.invoicing import Party
 from gridpact.core.errors import InputError, Problem
@@ -118,7 +119,7 @@ def set_requirement(request: WebRequest) -> Response[Any]:
         if is_required
         else Message("The office and auditors no longer need a second factor.")
     )
-    if is_required != context.site.accounts.is_second_factor_required():
+    if is_required != policy.is_second_factor_required(context.site.accounts):
         with log_change(context, summary):
             set_required(context.site.accounts, is_required=is_required)
     return redirect(request, ACCESS, summary)
@@ -133,7 +134,9 @@ def _authorize(request: WebRequest) -> RequestContext:
 def _can_require(context: RequestContext) -> bool:
     """Return whether the user has just proved a factor, and so cannot be locked out."""
     session, accounts = context.session, context.site.accounts
-    return bool(session and session.is_verified and accounts.has_second_factor(session.account))
+    return bool(
+        session and session.is_verified and policy.has_second_factor(accounts, session.account)
+    )
 
 
 def _invite_staff(request: WebRequest, form: Form) -> Response[Any]:
@@ -210,6 +213,8 @@ def _render_access(request: WebRequest, form: Form) -> Response[str]:
         status=200 if form.is_valid else 422,
         form=form,
         states=[state for state in states if state.account.role is not Role.MEMBER],
+        is_required=policy.is_second_factor_required(accounts),
+        has_second_factor=lambda account: policy.has_second_factor(accounts, account),
         find_day=find_day,
         labels=LABELS,
         roles=_ROLE_OPTIONS,

@@ -35,6 +35,7 @@ from gridpact.apps.web.passkeys.store import (
 )
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import SESSION, WebRequest, get_context, signed_in
+from gridpact.apps.web.second_factor import policy
 from gridpact.apps.web.second_factor.pages import ENROLMENT_S, HANDLERS, reject_removal
 from gridpact.apps.web.second_factor.store import has_authenticator
 from gridpact.apps.web.site import Part
@@ -97,7 +98,9 @@ async def add_passkey(request: WebRequest, data: JSONBody[dict[str, Any]]) -> Re
 def remove_all(request: WebRequest) -> Response[Any]:
     """Delete all passkeys of the current user."""
     accounts, account = get_context(request).site.accounts, _current_account(request)
-    if accounts.is_second_factor_required(account) and not has_authenticator(accounts, account):
+    if policy.is_second_factor_required(accounts, account) and not has_authenticator(
+        accounts, account
+    ):
         return reject_removal(request)
     remove_passkeys(accounts.file, account.id)
     return redirect(request, SECOND_FACTOR, Message("Your passkeys are removed."))

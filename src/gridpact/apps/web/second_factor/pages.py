@@ -32,7 +32,7 @@ from gridpact.apps.web.passkeys.store import list_passkeys
 from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import SESSION, WebRequest, get_context, signed_in
-from gridpact.apps.web.second_factor import store
+from gridpact.apps.web.second_factor import policy, store
 from gridpact.core.text.translation import Message
 
 ENROLMENT_S = 3 * FRESH_S
@@ -68,7 +68,9 @@ def add_app(request: WebRequest) -> Response[Any]:
 def remove_app(request: WebRequest) -> Response[Any]:
     """Turn off the authenticator app."""
     accounts, account = get_context(request).site.accounts, _authorize(request)
-    if accounts.is_second_factor_required(account) and not list_passkeys(accounts.file, account.id):
+    if policy.is_second_factor_required(accounts, account) and not list_passkeys(
+        accounts.file, account.id
+    ):
         return reject_removal(request)
     store.remove_authenticator(accounts, account)
     return redirect(request, SECOND_FACTOR, Message("The authenticator app is removed."))
@@ -78,7 +80,7 @@ def remove_app(request: WebRequest) -> Response[Any]:
 def replace_backup_codes(request: WebRequest) -> Response[Any]:
     """Show new backup codes, which end the earlier ones."""
     account = _authorize(request)
-    if not get_context(request).site.accounts.needs_second_step(account):
+    if not policy.needs_second_step(get_context(request).site.accounts, account):
         return redirect(request, SECOND_FACTOR)
     return _render_new_backup_codes(request, account)
 
@@ -147,7 +149,7 @@ def _derive_secret(request: WebRequest) -> bytes:
 
 def _find_waiting_account(request: WebRequest) -> Account | None:
     site = get_context(request).site
-    return site.accounts.find_second_step(request.cookies.get(SESSION, ""), site.now_s())
+    return policy.find_second_step(site.accounts, request.cookies.get(SESSION, ""), site.now_s())
 
 
 def _start_again(request: WebRequest, back: str) -> Response[Any]:
@@ -180,10 +182,10 @@ def _render_factors(request: WebRequest, account: Account, form: Form) -> Respon
         "access/second_factor.html",
         status=200 if form.is_valid else 422,
         form=form,
-        must_enrol=accounts.must_enrol(account),
+        must_enrol=policy.must_enrol(accounts, account),
         has_app=store.has_authenticator(accounts, account),
         passkey_count=len(list_passkeys(accounts.file, account.id)),
-        has_second_step=accounts.needs_second_step(account),
+        has_second_step=policy.needs_second_step(accounts, account),
         backup_count=store.count_backup_codes(accounts, account),
         app_address=address,
         picture=segno.make_qr(address).svg_data_uri(border=0, omitsize=True),

@@ -15,11 +15,12 @@ from litestar.params import FromPath, FromQuery
 from litestar.response import Redirect
 from litestar.types import ControllerRouterHandler
 
-from gridpact.apps.web.accounts import PASSWORD_LETTERS, SIGNED_IN_S
+from gridpact.apps.web.accounts import SIGNED_IN_S
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.settings.controls import Day, Flag
 from gridpact.apps.web.office.settings.fields import Field, list_fields
 from gridpact.apps.web.office.settings.steps import format_value
+from gridpact.apps.web.passwords import PASSWORD_LETTERS
 from gridpact.apps.web.proxy import ForeignRequestError
 from gridpact.apps.web.rendering import make_cookie
 from gridpact.apps.web.request_context import LANGUAGE, SESSION, WebRequest

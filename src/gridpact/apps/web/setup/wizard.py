@@ -11,7 +11,7 @@ from secrets import token_urlsafe
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
-from gridpact.apps.web import accounts
+from gridpact.apps.web import accounts, passwords
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.office.settings.fields import Group, list_fields, read_values
 from gridpact.apps.web.office.settings.market_fields import read_terms, reject_terms
@@ -213,7 +213,7 @@ def _build_founding(answers: dict[str, Any]) -> Founding:
 
 
 def _check_secret(form: Form, name: str) -> None:
-    shortest, longest = accounts.PASSWORD_LETTERS, accounts.PASSWORD_LETTERS_MAX
+    shortest, longest = passwords.PASSWORD_LETTERS, passwords.PASSWORD_LETTERS_MAX
     secret = form.values.get(name, "")
     if not shortest <= len(secret) <= longest:
         message = Message(
@@ -231,5 +231,5 @@ def _open_account(folder: Path, name: str, password: str) -> str:
     now_s = int(time.time())
     with closing(accounts.Accounts(folder / accounts.FILE)) as store:
         invitation = store.invite(name, accounts.Role.OPERATOR, "", now_s)
-        store.accept(invitation, password, now_s)
+        passwords.accept(store, invitation, password, now_s)
         return store.begin_session(store.list_all()[0], now_s)

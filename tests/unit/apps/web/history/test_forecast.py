@@ -7,6 +7,7 @@ import pytest
 from tests.support.site_client import connect
 from tests.unit.apps.web.history.conftest import DAYS, ZONE
 
+from gridpact.apps.web import passwords, read_tokens
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.api.household import PATH
 from gridpact.apps.web.data.expected_prices import ExpectedPrices
@@ -79,7 +80,7 @@ def served(office):
     site = replace(open_site(office.folder), now_s=lambda: int(NOW.timestamp()))
     account = site.accounts.guest("ada", Role.MEMBER, "m1")
     with connect(site) as client:
-        yield client, site.accounts, account, site.accounts.create_token(account, 5)
+        yield client, site.accounts, account, read_tokens.create_token(site.accounts, account, 5)
     site.accounts.close()
 
 
@@ -104,7 +105,7 @@ def test_a_token_reads_the_members_energy_and_rates(served):
         "surplus_kwh": None,
     }
     assert body["forecast"][12]["share_percent"] == 100
-    assert accounts.read_token_created_s(account) == 5
+    assert read_tokens.read_token_created_s(accounts, account) == 5
     assert token.encode() not in accounts.file.read_bytes()
 
 
@@ -123,11 +124,11 @@ def test_a_token_opens_nothing_else_and_a_session_is_no_token(served):
 @pytest.mark.parametrize(
     "end",
     [
-        lambda accounts, account: accounts.revoke_token(account),
-        lambda accounts, account: accounts.create_token(account, 6),
+        read_tokens.revoke_token,
+        lambda accounts, account: read_tokens.create_token(accounts, account, 6),
         lambda accounts, _: accounts.remove_member("m1"),
-        lambda accounts, _: accounts.accept(
-            accounts.invite("ada", Role.MEMBER, "m1", 0), "a new password", 0
+        lambda accounts, _: passwords.accept(
+            accounts, accounts.invite("ada", Role.MEMBER, "m1", 0), "a new password", 0
         ),
     ],
     ids=["revoked", "replaced", "erased", "reset"],

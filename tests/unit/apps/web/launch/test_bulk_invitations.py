@@ -15,6 +15,7 @@ from tests.unit.apps.web.launch.conftest import (
 )
 from tests.unit.apps.web.office_client import clicking, ended, words_of
 
+from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.office.launch import invitations
 from gridpact.community.views.mailings.letters import Link
@@ -51,12 +52,12 @@ def test_people_who_share_an_address_keep_their_own_logins(mail, office):
     accounts, now_s = site.accounts, site.now_s()
     join(accounts, "moser@example.org", Role.OPERATOR)
     send(office)
-    ada, ben = (accounts.accept(token, PASSWORD, now_s) for token in list_tokens(mail))
+    ada, ben = (passwords.accept(accounts, token, PASSWORD, now_s) for token in list_tokens(mail))
     assert [(item.name, item.member) for item in (ada, ben)] == [
         ("Ada Moser", "m1"),
         ("Ben Moser", "m3"),
     ]
-    treasurer = accounts.authenticate("moser@example.org", PASSWORD)
+    treasurer = passwords.authenticate(accounts, "moser@example.org", PASSWORD)
     assert (treasurer.role, treasurer.member) == (Role.OPERATOR, "")
     send(office, again="on")
     assert len(mail.taken) == 2
@@ -71,7 +72,9 @@ def test_a_member_who_is_an_office_user_gets_no_link(mail, office):
     site = office.app.state.site
     site.accounts.invite("ada", Role.OPERATOR, "m1", site.now_s())
     send(office, again="on")
-    assert [site.accounts.find_invited(token, 0).member for token in list_tokens(mail)] == ["m3"]
+    assert [
+        passwords.find_invited(site.accounts, token, 0).member for token in list_tokens(mail)
+    ] == ["m3"]
 
 
 def test_only_those_whom_no_link_has_reached_are_invited_again(own, mail, office, monkeypatch):
@@ -94,10 +97,10 @@ def test_printed_links_last_long_and_survive_later_ones(mail, office, printed):
         assert office.post(f"{PAGE}/letters", data=fields).content.startswith(b"%PDF")
     send(office, again="on")
     later_s = site.now_s() + 59 * SECONDS_PER_DAY
-    members = [site.accounts.find_invited(token, later_s).member for token in printed]
+    members = [passwords.find_invited(site.accounts, token, later_s).member for token in printed]
     assert members == ["m2", "m1", "m3", "m2"]
-    site.accounts.accept(printed[0], PASSWORD, later_s)
-    assert site.accounts.find_invited(printed[3], later_s) is None
+    passwords.accept(site.accounts, printed[0], PASSWORD, later_s)
+    assert passwords.find_invited(site.accounts, printed[3], later_s) is None
 
 
 @pytest.mark.parametrize("way", ["mail", "letters"])

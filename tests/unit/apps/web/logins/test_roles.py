@@ -7,6 +7,7 @@ from lxml import html
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.logins.conftest import ACCESS
 
+from gridpact.apps.web import passwords, read_tokens
 from gridpact.apps.web.accounts import Role
 from gridpact.community.database.requests import select_requests
 from gridpact.core.errors import InputError
@@ -41,7 +42,7 @@ def test_a_members_invitation_never_reaches_an_office_login(browser):
     earlier = accounts.invite("ada", Role.MEMBER, "m1", browser.now_s)
     browser.sign_in("tina")
     browser.post(f"{ACCESS}/promote", login="ada", new_role="operator")
-    assert accounts.find_invited(earlier, browser.now_s) is None
+    assert passwords.find_invited(accounts, earlier, browser.now_s) is None
     before = accounts.list_states(browser.now_s)
     assert browser.post("/office/members/m1/invitation").status_code == 422
     with pytest.raises(InputError):
@@ -59,12 +60,12 @@ def test_removing_the_role_keeps_the_members_login(treasurer):
 
 @pytest.mark.parametrize("is_erased", [False, True])
 def test_removing_the_member_keeps_the_office_login(treasurer, is_erased):
-    token = treasurer.accounts.create_token(treasurer.find("ada"), treasurer.now_s)
+    token = read_tokens.create_token(treasurer.accounts, treasurer.find("ada"), treasurer.now_s)
     if is_erased:
         treasurer.accounts.remove_member("m1")
     else:
         treasurer.change("ada", "/remove")
-    assert treasurer.accounts.find_token_holder(token) is None
+    assert read_tokens.find_token_holder(treasurer.accounts, token) is None
     assert treasurer.sign_in("ada").url.path == "/office"
     assert treasurer.get("/me").status_code == 403
 
@@ -94,7 +95,7 @@ def test_the_command_invites_a_cash_auditor_who_reads_names(browser):
     result = call("community", "invite", browser.folder, "carl", "--role", "cash-auditor")
     assert select_requests(browser.folder)[0].channel == "command"
     token = result.out.strip().rpartition("/")[2]
-    browser.accounts.accept(token, "a long password", 0)
+    passwords.accept(browser.accounts, token, "a long password", 0)
     assert browser.sign_in("carl", "a long password").url.path == "/office/reports"
     assert "Ada Moser" in browser.get("/office/closing/2026-11").text
     assert browser.get("/documents/2026-0001.pdf").status_code == 200

@@ -9,12 +9,14 @@ import pytest
 from tests.unit.apps.web.conftest import PASSWORD
 from tests.unit.apps.web.logins.conftest import ACCESS, FACTORS
 
-from gridpact.apps.web.accounts import SECOND_STEP_S, Accounts, Role
+from gridpact.apps.web import passwords
+from gridpact.apps.web.accounts import Accounts, Role
 from gridpact.apps.web.auth import FRESH_S
 from gridpact.apps.web.passkeys.store import Passkey, list_passkeys, save_passkey
 from gridpact.apps.web.rate_limit import FIRST_PAUSE_S, FREE
-from gridpact.apps.web.second_factor import store
+from gridpact.apps.web.second_factor import policy, store
 from gridpact.apps.web.second_factor.pages import ENROLMENT_S
+from gridpact.apps.web.second_factor.policy import SECOND_STEP_S
 from gridpact.community.database.requests import select_requests
 
 CODE, NEW = "/sign-in/code", "another password"
@@ -26,7 +28,7 @@ def strict(browser):
     browser.sign_in("tina")
     browser.enrol("tina")
     browser.post(f"{ACCESS}/second-factor", required="yes")
-    assert browser.accounts.is_second_factor_required()
+    assert policy.is_second_factor_required(browser.accounts)
     return browser
 
 
@@ -37,7 +39,7 @@ def test_codes_match_the_example_of_rfc_6238():
 def test_a_members_app_is_asked_for_and_each_code_works_once(browser):
     browser.sign_in("ada")
     assert browser.post(f"{FACTORS}/app", code="123456").status_code == 422
-    assert not browser.accounts.has_second_factor(browser.find("ada"))
+    assert not policy.has_second_factor(browser.accounts, browser.find("ada"))
     browser.enrol("ada")
     assert browser.sign_in("ada").url.path == CODE
     assert not browser.opens("/me")
@@ -99,7 +101,7 @@ def test_only_a_user_who_has_shown_a_factor_can_require_one(browser):
     for _ in ("without a factor", "with a passkey that this session has not used"):
         assert browser.post(f"{ACCESS}/second-factor", required="yes").status_code == 422
         save_passkey(browser.accounts.file, Passkey(b"1", browser.find("tina").id, b"", 0))
-    assert not browser.accounts.is_second_factor_required()
+    assert not policy.is_second_factor_required(browser.accounts)
 
 
 def test_the_last_required_factor_stays(strict):
@@ -134,11 +136,11 @@ def test_an_older_session_neither_opens_the_office_nor_adds_a_factor(strict):
 
 def test_a_reset_link_does_not_get_past_the_factor(strict):
     accounts, olga = strict.accounts, strict.find("olga")
-    link = f"/invitation/{accounts.begin_reset(olga, strict.now_s)}"
+    link = f"/invitation/{passwords.begin_reset(accounts, olga, strict.now_s)}"
     assert strict.post(link, password=NEW).status_code == 404
     save_passkey(accounts.file, Passkey(b"1", olga.id, b"", 0))
     for account in (olga, strict.find("tina")):
-        link = f"/invitation/{accounts.begin_reset(account, strict.now_s)}"
+        link = f"/invitation/{passwords.begin_reset(accounts, account, strict.now_s)}"
         assert strict.post(link, password=NEW).url.path == CODE
         assert not strict.opens("/office")
     assert list_passkeys(accounts.file, olga.id)
@@ -154,7 +156,7 @@ def test_a_colleagues_invitation_leads_back_in_and_is_in_the_history(strict):
     assert strict.post(f"/invitation/{token}", password=NEW).url.path == FACTORS
     strict.enrol("tina")
     strict.post(f"{ACCESS}/second-factor")
-    assert not strict.accounts.is_second_factor_required()
+    assert not policy.is_second_factor_required(strict.accounts)
 
 
 def test_a_file_of_an_earlier_release_keeps_its_sessions(tmp_path):

@@ -15,7 +15,8 @@ from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import PASSWORD, join, sign_in
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.apps.web.accounts import FILE, RESET_S, Role
+from gridpact.apps.web.accounts import FILE, Role
+from gridpact.apps.web.passwords import RESET_S
 from gridpact.apps.web.sites import open_site
 from gridpact.community.office import SETTINGS
 

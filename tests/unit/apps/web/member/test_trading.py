@@ -11,6 +11,7 @@ from tests.support.trading_invoices import report, sign_contract, start, trade
 from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
 from tests.unit.apps.web.office_client import words_of
 
+from gridpact.apps.web import passwords
 from gridpact.apps.web.member import agent
 from gridpact.apps.web.member.instruction_form import build_form, list_groups, read_changes
 from gridpact.community.agents import read_instructions
@@ -112,7 +113,9 @@ def test_a_demo_guest_gets_a_device_but_no_password_or_passkey(own):
         token = site.accounts.invite("guest-m1", "member", "m1", site.now_s())
         for path in ("/account/password", "/account/passkey/options", f"/invitation/{token}"):
             assert client.post(path, data=data).status_code == 403
-        assert not any(map(site.accounts.has_password, site.accounts.list_all()))
+        assert not any(
+            passwords.has_password(site.accounts, item) for item in site.accounts.list_all()
+        )
 
 
 @pytest.mark.parametrize("market", ["bilateral", "requests", "blocks", "microgrid", "continuous"])

@@ -11,6 +11,7 @@ from tests.unit.apps.web.conftest import PASSWORD
 from tests.unit.apps.web.members.conftest import change_settings, list_invalid_fields, submit
 from tests.unit.apps.web.office_client import clicking, words_of
 
+from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Role
 
 
@@ -45,13 +46,13 @@ def test_a_members_access_is_removed(office):
     token = read_token(office.post("/office/members/m1/invitation"))
     page = submit(office, office.get("/office/members/m1"), "Remove access")
     assert "has not been invited" in words_of(page)
-    assert accounts.find_invited(token, 0) is None
+    assert passwords.find_invited(accounts, token, 0) is None
 
 
 def test_staff_are_invited_and_removed(office):
     accounts, page = office.app.state.site.accounts, office.get("/office/members/access")
     token = read_token(office.post("/office/auditors", data={"name": "anna"}))
-    anna = accounts.find_invited(token, 0)
+    anna = passwords.find_invited(accounts, token, 0)
     assert anna.role is Role.AUDITOR
     office.post("/office/members/m1/invitation")
     before = accounts.list_all()
@@ -66,9 +67,14 @@ def test_staff_are_invited_and_removed(office):
     assert accounts.list_all() == before
     session = accounts.begin_session(anna, 0)
     submit(office, office.get(f"/office/members/access/{anna.id}"), "Remove access")
-    assert (accounts.session(session, 0), accounts.find_invited(token, 0)) == (None, None)
+    assert (accounts.session(session, 0), passwords.find_invited(accounts, token, 0)) == (
+        None,
+        None,
+    )
     assert (
-        accounts.find_invited(read_token(submit(office, page, "Invite", {"name": "eva"})), 0).role
+        passwords.find_invited(
+            accounts, read_token(submit(office, page, "Invite", {"name": "eva"})), 0
+        ).role
         is Role.OPERATOR
     )
 

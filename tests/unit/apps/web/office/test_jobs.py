@@ -15,7 +15,7 @@ from tests.support.waiting import HANG_S
 from tests.support.web_forms import read_form
 from tests.unit.apps.web.office_client import clicking, ended, words_of
 
-from gridpact.apps.web import forms
+from gridpact.apps.web import forms, passwords
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.forms import build_form
 from gridpact.apps.web.office import progress
@@ -52,7 +52,7 @@ def list_cash_texts(folder):
 def open_session(office, name, role, member=""):
     """Return the headers of another browser's requests."""
     site = office.app.state.site
-    account = site.accounts.find_invited(site.accounts.invite(name, role, member, 0), 0)
+    account = passwords.find_invited(site.accounts, site.accounts.invite(name, role, member, 0), 0)
     return {"cookie": f"session={site.accounts.begin_session(account, site.now_s())}"}
 
 

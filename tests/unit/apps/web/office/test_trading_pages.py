@@ -9,6 +9,7 @@ from tests.support.trading_community import day
 from tests.support.trading_invoices import list_documents, report, start, trade, write_day
 from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
 
+from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import FILE, Accounts, Role
 from gridpact.apps.web.network.audit import PATH as AUDIT
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
@@ -62,7 +63,7 @@ def test_a_member_sees_a_day_that_the_server_has_billed(own):
     asyncio.run(watcher.bill_final_days())
     with clicking(own) as client:
         accounts = Accounts(own / FILE)
-        ada = accounts.find_invited(accounts.invite("ada", Role.MEMBER, "m1", 0), 0)
+        ada = passwords.find_invited(accounts, accounts.invite("ada", Role.MEMBER, "m1", 0), 0)
         client.cookies["session"] = accounts.begin_session(ada, 2**32)
         accounts.close()
         text = words_of(client.get("/me"))

@@ -8,6 +8,7 @@ from base64 import urlsafe_b64encode
 import pytest
 from tests.unit.apps.web.conftest import PASSWORD
 
+from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Accounts, Role
 from gridpact.apps.web.passkeys.challenges import VALID_S, Challenges
 from gridpact.apps.web.passkeys.store import Passkey, list_passkeys, save_passkey
@@ -53,8 +54,8 @@ def test_what_no_passkey_has_signed_is_refused(ada, site, sent):
 
 def test_another_password_ends_passkeys(tmp_path):
     accounts = Accounts(tmp_path / "accounts.sqlite")
-    account = accounts.accept(accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
+    account = passwords.accept(accounts, accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
     save_passkey(accounts.file, Passkey(b"1", account.id, b"", 0))
-    accounts.accept(accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
+    passwords.accept(accounts, accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
     assert list_passkeys(accounts.file, account.id) == []
     accounts.close()

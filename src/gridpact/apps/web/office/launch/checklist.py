@@ -18,6 +18,7 @@ from gridpact.apps.web.office.settings.tasks import BACKUPS, DAILY_AGE_MAX
 from gridpact.apps.web.proxy import Fault
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.second_factor import policy
 from gridpact.community.actions.backups.schedule import (
     read_failure,
     read_last_backup,
@@ -221,7 +222,7 @@ def _check_office_logins(context: RequestContext) -> Step:
     is_done = True
     if len(active) > 1:
         detail = Message("{number} people can sign in as the office.", number=len(active))
-    elif active and accounts.needs_second_step(active[0]):
+    elif active and policy.needs_second_step(accounts, active[0]):
         detail = Message("The office's only login needs a second factor besides its password.")
     else:
         is_done = False

@@ -8,11 +8,11 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.accounts import PASSWORD_LETTERS, PASSWORD_LETTERS_MAX
 from gridpact.apps.web.auth import HASHING, PASSWORD_RULE, describe_wait
 from gridpact.apps.web.errors import list_problems
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.access import log_change
+from gridpact.apps.web.passwords import PASSWORD_LETTERS, PASSWORD_LETTERS_MAX
 from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import SESSION, RequestContext, WebRequest, get_context
