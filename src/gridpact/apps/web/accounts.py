@@ -12,6 +12,7 @@ from enum import StrEnum
 from itertools import chain
 from threading import Lock
 from typing import TYPE_CHECKING, Any, NamedTuple
+from unicodedata import normalize
 
 from gridpact.apps.web.accounts_schema import SCHEMA
 from gridpact.core.codec import sha256
@@ -105,6 +106,16 @@ class Accounts:
             account_from_row(row) for row in self.select(f"{SELECT_ACCOUNTS} ORDER BY name", ())
         ]
 
+    def find_named(self, name: str) -> Account | None:
+        """Return the account with a sign-in name, whatever its case and Unicode form."""
+        name, key = name.strip(), fold_name(name)
+        matches = [account for account in self.list_all() if fold_name(account.name) == key]
+        # Older files may have both "Öller" and "öller", and each keeps the spellings that it had.
+        for spell in (_lower_ascii, lambda text: _lower_ascii(normalize("NFC", text))):
+            if closer := [account for account in matches if spell(account.name) == spell(name)]:
+                return closer[0]
+        return matches[0] if len(matches) == 1 else None
+
     def list_states(self, now_s: int) -> list[AccountState]:
         """Return the state of each account, sorted by name."""
         query = (
@@ -134,6 +145,8 @@ class Accounts:
         Raises:
             InputError: the name belongs to an account with another role or member.
         """
+        if existing := self.find_named(name):
+            name = existing.name
         with self._lock, self._db:
             self._db.execute(_INSERT, (name, role, member))
             account = account_from_row(
@@ -175,8 +188,8 @@ class Accounts:
                 name=own[0].name,
             )
             raise InputError([Problem("", text)])
-        used = {account.name.casefold() for account in everyone}
-        free = (name for name in names if name and name.casefold() not in used)
+        used = {fold_name(account.name) for account in everyone}
+        free = (name for name in names if name and fold_name(name) not in used)
         if (name := next(chain(own_names, free), None)) is None:
             text = Message("Other logins have this member's name and e-mail address. Change one.")
             raise InputError([Problem("", text)])
@@ -255,7 +268,7 @@ class Accounts:
     def knows_browser(self, token: str, name: str, now_s: int) -> bool:
         """Return whether a browser token belongs to the account with this name."""
         account = self.find_holder(token, "browser", now_s)
-        return account is not None and account.name.casefold() == name.strip().casefold()
+        return account is not None and account == self.find_named(name)
 
     def list_activated(self) -> set[int]:
         """Return the ids of the accounts whose invitation has been accepted."""
@@ -310,6 +323,16 @@ class Accounts:
         """Return the rows of a query."""
         with self._lock:
             return self._db.execute(query, values).fetchall()
+
+
+def fold_name(name: str) -> str:
+    """Return a sign-in name for comparison, by Unicode's canonical caseless matching."""
+    return normalize("NFD", normalize("NFD", name.strip()).casefold())
+
+
+def _lower_ascii(name: str) -> bytes:
+    """Return a name as SQLite's NOCASE compares it, which ignores the case of A to Z only."""
+    return name.encode(errors="replace").lower()
 
 
 def insert_token(db: sqlite3.Connection, account: int, use: str, until_s: int) -> str:

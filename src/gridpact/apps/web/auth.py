@@ -14,7 +14,7 @@ from litestar.params import FromPath, FromQuery, URLEncodedBody
 from litestar.response import Redirect
 
 from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import KNOWN_S, SIGNED_IN_S, Account, Role
+from gridpact.apps.web.accounts import KNOWN_S, SIGNED_IN_S, Account, Role, fold_name
 from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.errors import render_error
 from gridpact.apps.web.forms import get_form
@@ -93,7 +93,7 @@ async def sign_in(request: WebRequest, data: URLEncodedBody[SignIn]) -> Response
     if site.accounts.knows_browser(browser, data.name, site.now_s()):
         attempt = browser, ""
     else:
-        attempt = data.name.strip().casefold(), request.client.host if request.client else ""
+        attempt = fold_name(data.name), request.client.host if request.client else ""
     try:
         site.password_limiter.begin(*attempt, site.now_s())
     except RateLimitError as error:

@@ -41,8 +41,7 @@ def invite(
         person = person_named(people, name, "NAME")
         name, token = accounts.invite_member(person.id, list_sign_in_names(person), now_s)
         return name, f"/invitation/{token}"
-    matches = (item for item in accounts.list_all() if item.name.casefold() == name.casefold())
-    existing = next(matches, None)
+    existing = accounts.find_named(name)
     if existing and existing.role is not role:
         whose = (
             Message("member {member}", member=existing.member)

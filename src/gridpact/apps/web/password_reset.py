@@ -15,7 +15,7 @@ from litestar.background_tasks import BackgroundTask
 from litestar.concurrency import sync_to_thread
 
 from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Account, Role
+from gridpact.apps.web.accounts import Account, Role, fold_name
 from gridpact.apps.web.auth import describe_wait
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.rate_limit import RateLimitError
@@ -44,7 +44,7 @@ def show_reset(request: WebRequest) -> Response[str]:
 async def request_reset(request: WebRequest) -> Response[str]:
     """Send a link that sets a new password, if the name belongs to an account."""
     context, form = get_context(request), get_form(request)
-    name = form.read_text("name", required=True).casefold()
+    name = fold_name(form.read_text("name", required=True))
     if not form.is_valid or not await sync_to_thread(_can_send, request):
         return await sync_to_thread(_render_page, request, form, 422)
     try:
@@ -80,7 +80,7 @@ def _send_links(context: RequestContext, address: str, name: str) -> None:
     site, snapshot = context.site, context.community.read()
     for account in site.accounts.list_all():
         recipient = _find_recipient(snapshot, account)
-        if recipient and name in {account.name.casefold(), address_of(recipient).casefold()}:
+        if recipient and name in {fold_name(account.name), fold_name(address_of(recipient))}:
             subject = context.translator.gettext("{community}: new password", community=site.name)
             text = _compose_text(context, account, recipient, address)
             now, password = (

@@ -103,7 +103,8 @@ def authenticate(accounts: Accounts, name: str, password: str) -> Account | None
 
     An unknown name takes just as long, so timing does not reveal who is a member.
     """
-    rows = accounts.select(f"{SELECT_ACCOUNTS} WHERE name = ?", (name.strip(),))
+    account = accounts.find_named(name)
+    rows = accounts.select(f"{SELECT_ACCOUNTS} WHERE id = ?", (account.id if account else None,))
     hashed = rows[0][-1] if rows and rows[0][-1] else _dummy_password_hash()
     try:
         argon2id.verify(hashed, password.encode()[:PASSWORD_BYTES_MAX])

@@ -24,7 +24,7 @@ EXPLANATIONS = {
 def describe_invitation(accounts: Accounts, name: str, role: Role) -> Message:
     """Return the history's sentence for an invitation that is about to be made."""
     name = name.strip()
-    if any(account.name.casefold() == name.casefold() for account in accounts.list_all()):
+    if accounts.find_named(name):
         return Message(
             "{name} was invited again. The link replaces the password and the second factor.",
             name=name,

@@ -169,3 +169,20 @@ def test_a_link_leads_back_but_never_to_another_site(visitor):
         form = {"name": NAMES["m1"], "password": PASSWORD, "back": back}
         answer = visitor.post("/sign-in", data=form, follow_redirects=False)
         assert answer.headers["location"] == where
+
+
+def test_a_sign_in_name_matches_in_any_case_and_unicode_form(accounts):
+    token = accounts.invite("Clara Öller", Role.MEMBER, "m1", 0)
+    clara = passwords.accept(accounts, token, PASSWORD, 0)
+    for name in ("clara öller", " CLARA ÖLLER ", "clara o\N{COMBINING DIAERESIS}ller"):
+        assert passwords.authenticate(accounts, name, PASSWORD) == clara
+        with pytest.raises(InputError):
+            accounts.invite(name, Role.OPERATOR, "", 0)
+    assert passwords.authenticate(accounts, "clara oller", PASSWORD) is None
+    assert accounts.list_all() == [clara]
+
+
+def test_older_accounts_that_differ_in_case_only_keep_their_names(accounts):
+    names = ("Öller", "öller", "O\N{COMBINING DIAERESIS}ller", "Strauß", "Strauss")
+    older = [accounts.guest(name, Role.OPERATOR, "") for name in names]
+    assert [accounts.find_named(name.replace("r", "R")) for name in names] == older
