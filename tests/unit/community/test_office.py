@@ -330,7 +330,7 @@ def test_a_member_that_has_left_and_paid_is_forgotten(office: Office) -> None:
     join(office, f"Name;Zählpunkt;Richtung;bis\nAda Moser;{ADA};Verbrauch;30.11.2026\n{SUNS}")
     close(office, "2026-11", key, TODAY)
     before = dict(office.entries)
-    with pytest.raises(InputError, match=r"after 1.March 2027[\s\S]*balance of .€28.80"):
+    with pytest.raises(InputError, match=r"after 1.March 2027[\s\S]*owes €28.80"):
         forget(office, "Ada Moser", key)
     assert office.entries == before
     book(office, [statement(office.folder.parent, ("2026-0001", "28,80"))], key, BOOKED)
@@ -363,7 +363,7 @@ def test_a_few_cents_are_written_off_and_the_ledger_says_so(office: Office) -> N
         ["2026-0001"],
     )
     end_days(office, key, date(2027, 6, 1))
-    with pytest.raises(InputError, match=r"balance of \N{MINUS SIGN}€0.02[\s\S]*--write-off"):
+    with pytest.raises(InputError, match=r"owes €0.02[\s\S]*--write-off"):
         forget(office, "Ada Moser", key)
     pay = ["community", "pay", str(office.folder), "--write-off", "2026-0001"]
     said = [CliRunner().invoke(app, pay).output for _ in range(2)]

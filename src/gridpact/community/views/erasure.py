@@ -118,8 +118,16 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
         names = ", ".join(dict.fromkeys(name.partition(".from-")[0] for name in periods))
         yield Message("The member has a bill for {periods}. Close it first.", periods=names)
     elif account is not None and account.available_nano:
-        yield Message(
-            "The member's account has a balance of {amount}. Book the payment first, or write "
-            "it off (on the command line: `gridpact community pay --write-off`).",
-            amount=Money(account.available_nano, office.settings.currency),
-        )
+        amount = Money(abs(account.available_nano), office.settings.currency)
+        if account.available_nano < 0:
+            yield Message(
+                "The member owes {amount}. Book the payment first, or write it off (on the "
+                "command line: `gridpact community pay --write-off`).",
+                amount=amount,
+            )
+        else:
+            yield Message(
+                "The member is owed {amount}. Book the payout first, or write it off (on the "
+                "command line: `gridpact community pay --write-off`).",
+                amount=amount,
+            )

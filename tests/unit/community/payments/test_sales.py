@@ -315,7 +315,7 @@ def test_erasing_a_buyer_leaves_its_sellers_balances(market):
         account = market.value(kernel.account_key(seller), kernel.Account)
         assert account.available_nano == cents * NANO_PER_CENT
     assert figures(market, "m5")[1] == 292
-    with pytest.raises(InputError, match="balance of"):
+    with pytest.raises(InputError, match="is owed €"):
         forget(market, "Sol", key_of(market))
     assert {path.stem for path in forget(market, "Rosa", key_of(market)).documents} == {
         *(BEN_TO_ROSA, GIFT)
