@@ -21,6 +21,7 @@ from gridpact.community.views.energy.totals import (
     compute_totals,
     describe_terms,
     sum_by_meter,
+    sum_community,
 )
 from gridpact.community.views.energy.traded_days import divide_traded_day
 from gridpact.core.codec import decode
@@ -100,7 +101,8 @@ class Builder:
         elif source.totals is not None:
             results = read_shared_results(source)
         totals = compute_totals(source, results, table, self.office)
-        cache.write_day(self.db, day, totals, describe_terms(self.office, date.fromisoformat(day)))
+        terms = describe_terms(self.office, date.fromisoformat(day))
+        cache.write_day(self.db, day, totals, sum_community(source, totals.values()), terms)
         cache.write_meters(self.db, day, sum_by_meter(source, results))
         if table is not None:
             self._write_slots(source, table)

@@ -15,7 +15,7 @@ from gridpact.community.views.energy.day_table import ROWS, Rows, list_slots, me
 from gridpact.community.views.energy.types import MeteredEnergy, Slot, Totals
 from gridpact.core.files import OWNER_ONLY
 
-VERSION = 5
+VERSION = 6
 """Cache format version. Increase it when the schema or a value's meaning changes."""
 FILE = "history.sqlite"
 COMMUNITY, PUBLIC = "/community", "/public"
@@ -72,8 +72,10 @@ def connect(folder: Path | None) -> sqlite3.Connection:
     return db
 
 
-def write_day(db: sqlite3.Connection, day: str, totals: Mapping[str, Totals], terms: str) -> None:
-    """Replace a day's cached totals by member, and drop its cached slots and its month's sums."""
+def write_day(
+    db: sqlite3.Connection, day: str, totals: Mapping[str, Totals], community: Totals, terms: str
+) -> None:
+    """Replace a day's cached totals, and drop its cached slots and its month's sums."""
     for table in ("member_days", "community_days", "slots"):
         db.execute(f"DELETE FROM {table} WHERE day = ?", (day,))
     db.execute("DELETE FROM member_months WHERE month = ?", (day[:7],))
@@ -81,11 +83,11 @@ def write_day(db: sqlite3.Connection, day: str, totals: Mapping[str, Totals], te
         f"INSERT INTO member_days VALUES (?, ?{', ?' * len(_FIELDS)})",
         [(day, member, *msgspec.structs.astuple(own)) for member, own in totals.items()],
     )
-    db.execute(
-        f"INSERT INTO community_days SELECT day, {_SUMS} FROM member_days "
-        "WHERE day = ? GROUP BY day",
-        (day,),
-    )
+    if community != Totals():
+        db.execute(
+            f"INSERT INTO community_days VALUES (?{', ?' * len(_FIELDS)})",
+            (day, *msgspec.structs.astuple(community)),
+        )
     db.execute("UPDATE days SET is_stale = 0, terms = ?, times = NULL WHERE day = ?", (terms, day))
 
 

@@ -6,10 +6,12 @@ from collections.abc import Iterable, Mapping
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
+from msgspec.structs import replace
+
 from gridpact.community.bill_items import get_energy_wh
 from gridpact.community.views.energy.day_table import BOUGHT, OWN_SOLAR, SOLD
 from gridpact.community.views.energy.savings import gain_nano
-from gridpact.community.views.energy.types import MeteredEnergy, Totals
+from gridpact.community.views.energy.types import MeteredEnergy, Totals, add_totals
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, CarbonStatement, LineKind, SlotState
@@ -91,6 +93,22 @@ def compute_totals(
             estimated_days=int(is_estimated),
         )
     return totals
+
+
+def sum_community(source: DaySource, members: Iterable[Totals]) -> Totals:
+    """Return the community's totals of a day. Only the energies include erased members."""
+    totals = add_totals(members)
+    if (day := source.totals) is None:
+        return totals
+    # The ledger's sums name no member, so an erasure leaves them as they are.
+    shared_wh = sum(day.shared_wh)
+    return replace(
+        totals,
+        import_wh=max(sum(day.taken_wh), shared_wh),
+        export_wh=max(sum(day.given_wh), totals.sold_wh),
+        bought_wh=shared_wh,
+        sold_wh=max(totals.sold_wh, min(shared_wh, sum(day.given_wh))),
+    )
 
 
 def sum_by_meter(source: DaySource, members: Iterable[str]) -> dict[tuple[str, str], MeteredEnergy]:

@@ -33,6 +33,11 @@ OCTOBER, MEMBERS = (date(2026, 10, 1), date(2026, 10, 31)), ("m1", "m2", "m3")
 INVOICED, MUCH_LATER = date(2026, 11, 3), date(2027, 6, 1)
 
 
+def read_energies(history):
+    days = history.sum_days(*ALWAYS).items()
+    return {day: (own.import_wh, own.export_wh, own.bought_wh, own.sold_wh) for day, own in days}
+
+
 def read_everything(history):
     days = {member: history.list_days(member, *ALWAYS) for member in MEMBERS}
     return days, {member: history.read_days(member, DAYS) for member in MEMBERS}
@@ -110,11 +115,14 @@ def test_erasure_removes_the_member_and_keeps_the_others(office, open_folder):
     )
     book(office, [paid], key, MUCH_LATER)
     before, _ = read_everything(history)
+    energies = read_energies(history)
     assert b"m3" in get_cache(office).read_bytes()
     forget(office, "m3", key)
     assert not get_cache(office).exists()
     after, slots = read_everything(history)
     assert after == before | {"m3": {}}
+    assert any(totals.bought_wh for totals in before["m3"].values())
+    assert read_energies(history) == energies
     assert not any(slots["m3"].values())
     check_slots(history, DAYS)
     with closing(sqlite3.connect(get_cache(office))) as db:
