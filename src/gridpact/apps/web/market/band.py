@@ -83,7 +83,7 @@ def _write_lead(state: MarketState, context: RequestContext, gate: Gate | None) 
         total = Message(
             "{period}: {count} members shared {energy}, which is {percent} of their consumption.",
             period=translator.format_period(min(state.recent), max(state.recent)),
-            count=state.members,
+            count=state.recent_members,
             energy=translator.format_energy(shared_wh, 0),
             percent=translator.format_percent(shared_wh, sum(slot.import_wh for slot in slots)),
         )

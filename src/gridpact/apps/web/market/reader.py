@@ -21,12 +21,14 @@ from gridpact.apps.web.market.day import (
 )
 from gridpact.apps.web.market.grid import Grid, GridSlot, Home
 from gridpact.apps.web.market.privacy import Step, find_street, merge_quotes
+from gridpact.community.views.energy.day_source import read_memberships
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.errors import InputError
 from gridpact.core.log import get_logger
 from gridpact.core.model import CarbonRules, Clock, Phase, Side, SlotState
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.grid import load_network
+from gridpact.ledger.days.types import midnight_s
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import CLOCK, metering_key
@@ -66,6 +68,7 @@ class MarketState:
     market: Market
     terms: MarketTerms | None
     members: int
+    """Number of members that have not left."""
     is_complete: bool
     """Whether nothing is hidden, because the members are invented."""
     day: MarketDay | None
@@ -79,6 +82,8 @@ class MarketState:
     latest: Sequence[Exchange] = ()
     """The slots whose traded energy and price may be published, the latest first."""
     expected: Sequence[ForecastHour] = ()
+    recent_members: int = 0
+    """Number of members that took part on the days of `recent`."""
     pages: dict[object, object] = field(default_factory=dict)
     """Charts and maps by language, which expire with this state."""
 
@@ -139,12 +144,20 @@ class MarketReader:
         if carbon is None and folder.community is not None:
             factor = folder.community.read().office.settings.grid_co2_mg_per_kwh
             carbon = None if factor is None else CarbonRules(0, factor)
-        is_complete = folder.history.shows_everything
+        is_complete, members = (
+            folder.history.shows_everything,
+            self._count_members(homes, now.date()),
+        )
         if not slots:
             recent = self._read_recent_days()
             day = self._describe_shared_day(recent, zone) if recent else None
             grid = self._read_grid(homes, recent, now_s)
-            return MarketState(market, terms, len(homes), is_complete, day, recent, carbon, grid)
+            return MarketState(
+                *(market, terms, members, is_complete, day, recent, carbon, grid),
+                recent_members=self._count_members(homes, min(recent), max(recent))
+                if recent
+                else 0,
+            )
 
         knows_zone = terms is not None or folder.simulation is not None
         day = self._read_traded_day(slots, *locate_day(slots, zone, knows_zone=knows_zone), homes)
@@ -155,12 +168,24 @@ class MarketReader:
         traded = [slot for slot in cleared if slot.energy_wh]
         expected = forecast(folder, now) if day.measured and day.day == now.date() else None
         return MarketState(
-            *(market, terms, len(homes), is_complete, day, {}, carbon),
+            *(market, terms, members, is_complete, day, {}, carbon),
             self._read_grid(homes, measured, now_s),
             self._read_curves(cleared[-1], homes) if cleared else None,
             self.read_trades(traded[-1]) if traded else None,
             traded[::-1],
             expected.hours if expected else (),
+        )
+
+    def _count_members(self, homes: Mapping[str, Home], first: date, last: date = date.max) -> int:
+        """Count the members that take part on any day of a range."""
+        first_s, last_s = midnight_s(first.isoformat()), midnight_s(last.isoformat())
+        with self._folder.read_ledger() as view:
+            memberships = read_memberships(view)
+        # Only real communities have memberships; everybody in a simulation takes part.
+        return sum(
+            own is None
+            or any(term.since_s <= last_s and first_s < term.until_s for term in own.participations)
+            for own in map(memberships.get, homes)
         )
 
     def _read_recent_days(self) -> dict[date, list[Slot]]:

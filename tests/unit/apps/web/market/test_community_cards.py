@@ -111,6 +111,17 @@ def answer(client, member, button):
     switch_member(client, "m1")
 
 
+def test_the_count_of_members_omits_one_that_has_left(tmp_path):
+    rows = [
+        f"Home {n};{point};Verbrauch;{'30.11.2026' if n == 1 else ''}"
+        for n, point in enumerate(POINTS[:3], 1)
+    ]
+    office = new_office(tmp_path, "\n".join(["Name;Zählpunkt;Richtung;bis", *rows]))
+    for today, count in ((date(2026, 11, 30), 3), (date(2026, 12, 1), 2)):
+        with browse(office.folder, "m2", today=today, can_write=False) as client:
+            assert f"{count} members take part" in words_of(client.get("/"))
+
+
 def test_totals_appear_while_all_producers_agree(small):
     with browse(small) as client:
         before = client.get("/")
