@@ -1,4 +1,4 @@
-"""The guard against issuing an invoice number or a debit twice after a backup was restored.
+"""The guards against issuing a number or a debit twice, or reviving a permission, after a restore.
 
 People restore a backup by copying it, so gridpact cannot observe that moment. Every backup
 therefore carries a mark, which the original folder never has.
@@ -11,6 +11,7 @@ from datetime import date, datetime
 from typing import TYPE_CHECKING
 
 import msgspec
+from msgspec.structs import replace
 
 from gridpact.community.database.bank import PENDING, select_entries
 from gridpact.community.database.batches import select_batches
@@ -40,6 +41,32 @@ RESTORED = "restored.json"
 """Marker file of a confirmed restore, which stays until the next SEPA file is written."""
 LOST_DOCUMENTS = "lost-documents.json"
 """Marker file of a restore that skipped numbers, which stays until cancellations are confirmed."""
+LAST_RESTORE = "last-restore.json"
+"""Record of the latest confirmed restore, which stays."""
+ENDED_ACCESS = Message(
+    "All sign-ins, invitations, links for a new password, backup codes and read-only tokens from "
+    "the backup have ended, and consents to the totals count only once they are given again. "
+    "Tell the members and auditors."
+)
+LOST_DECISIONS = (
+    Message(
+        "Mandates that were ended, bank accounts that were changed, and notices to leave. Enter "
+        "them again before the next direct debit or payout, or it will be wrong."
+    ),
+    Message(
+        "Members' change requests and applications. Later ones are missing, and those that were "
+        "decided or withdrawn are open again."
+    ),
+    Message(
+        "Logins that were removed or got another role. They work as before; change them again."
+    ),
+    Message(
+        "Passwords, passkeys, authenticator apps and connected devices that were changed or "
+        "removed. The earlier ones work again, so their owners must change them again."
+    ),
+    Message("Members who were erased, and members' choices about e-mails."),
+)
+"""The decisions since a backup that a restored folder cannot know, the most urgent first."""
 REPEAT_CHANGES = Message(
     "Before you close a period, repeat all that was done since the backup: changes of settings and "
     "members, imports, corrections, manual rows and opening balances. Then compare each new "
@@ -51,6 +78,20 @@ class _Mark(msgspec.Struct, frozen=True):
     made: datetime
     last_entry: int = 0
     """Id of the backup's last bank entry."""
+    restores: int = 1
+    """Number of unconfirmed restores that this copy stands for; see `mark_as_backup`."""
+
+
+class Restore(msgspec.Struct, frozen=True):
+    """The latest restore of a folder."""
+
+    number: int = 0
+    """Number of restores so far. It exceeds any that the backup's own databases have recorded."""
+    made: datetime | None = None
+    """Time of the backup; None for a copy without a mark."""
+    is_confirmed: bool = True
+    is_reviewed: bool = True
+    """Whether the office has stated that it has gone through `LOST_DECISIONS`."""
 
 
 class _LostDocuments(msgspec.Struct, frozen=True):
@@ -61,9 +102,12 @@ class _LostDocuments(msgspec.Struct, frozen=True):
 def mark_as_backup(copy: Path, now: datetime) -> None:
     """Write the marker file that identifies a copied folder as a backup.
 
-    A copy of an unconfirmed restore keeps the existing marker, since it has no newer data.
+    A copy of an unconfirmed restore keeps that marker's time, since it has no newer documents. It
+    may have newer sessions and consents, so restoring it counts as a further restore.
     """
-    if not (copy / MARK).exists():
+    if marks := read_list(copy / MARK, _Mark):
+        write_list(copy / MARK, [replace(marks[0], restores=marks[0].restores + 1)])
+    else:
         with read_database(copy) as db:
             last_entry = max(select_entries(db), default=0)
         write_list(copy / MARK, [_Mark(now, last_entry)])
@@ -72,6 +116,20 @@ def mark_as_backup(copy: Path, now: datetime) -> None:
 def is_restored(folder: Path) -> bool:
     """Return whether a folder is a restored backup, confirmed or not."""
     return (folder / MARK).exists() or (folder / RESTORED).exists()
+
+
+def read_restore(folder: Path) -> Restore:
+    """Return the latest restore, confirmed or not; its number is 0 if there was none."""
+    last = next(iter(read_list(folder / LAST_RESTORE, Restore)), Restore())
+    for mark in read_list(folder / MARK, _Mark):
+        number = last.number + mark.restores
+        return Restore(number, mark.made, is_confirmed=False, is_reviewed=False)
+    return last
+
+
+def mark_as_reviewed(folder: Path) -> None:
+    """Record that the office has repeated the decisions that a confirmed restore has lost."""
+    write_list(folder / LAST_RESTORE, [replace(read_restore(folder), is_reviewed=True)])
 
 
 def require_confirmed_restore(office: Office) -> None:
@@ -167,6 +225,10 @@ def confirm_restore(office: Office, last_number: str | None = None) -> None:
     # The list is empty for a copy without a mark, in which every bank entry may be new.
     marks = [mark for name in (RESTORED, MARK) for mark in read_list(office.folder / name, _Mark)]
     write_list(office.folder / RESTORED, marks)
+    latest = read_restore(office.folder)
+    if latest.is_confirmed:  # A copy without a mark cannot be told from a repeated confirmation.
+        latest = Restore(latest.number + 1, is_reviewed=False)
+    write_list(office.folder / LAST_RESTORE, [replace(latest, is_confirmed=True)])
     (office.folder / MARK).unlink(missing_ok=True)
     sync_folder(office.folder)
 

@@ -441,6 +441,10 @@ def erase_and_restore(user):
         settings.ConfirmRestore("2026-0100"),
         ["confirm-restore", "--last-number", "2026-0100", "--json"],
     )
+    user.do(
+        settings.ReviewRestore(),
+        page=lambda pages: pages.post("/office/settings/backups/restore-checked"),
+    )
 
 
 def run_market(user):

@@ -17,7 +17,8 @@ from urllib.parse import urlencode
 
 import numpy as np
 
-from gridpact.apps.web.accounts import FILE, Accounts, Role
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.restored_accounts import open_accounts
 from gridpact.community.office import LEDGER, MARKET
 from gridpact.community.views.members import read_people
 from gridpact.core.errors import invariant
@@ -105,7 +106,7 @@ def _find_fullest_year(folder: Path) -> str:
 def _create_accounts(folder: Path) -> tuple[list[str], list[str], str]:
     """Return invitation tokens for some members, the others' cookies and the office's cookie."""
     people, now_s = read_people(folder), int(time.time())
-    with closing(Accounts(folder / FILE)) as accounts:
+    with closing(open_accounts(folder)) as accounts:
         links = [
             accounts.invite(user.id, Role.MEMBER, user.id, now_s) for user in people[:WITH_PASSWORD]
         ]

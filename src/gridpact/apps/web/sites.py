@@ -6,7 +6,6 @@ import time
 from functools import partial
 from pathlib import Path
 
-from gridpact.apps.web.accounts import FILE, Accounts
 from gridpact.apps.web.api.routes import build_api_parts
 from gridpact.apps.web.applications import APPLYING
 from gridpact.apps.web.auth import SIGNING_IN
@@ -29,6 +28,7 @@ from gridpact.apps.web.office.routes import build_office_parts
 from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.passkeys.pages import PASSKEYS
 from gridpact.apps.web.password_reset import PASSWORD_RESET
+from gridpact.apps.web.restored_accounts import open_accounts
 from gridpact.apps.web.self_service.routes import SELF_SERVICE
 from gridpact.apps.web.setup.last_steps import LAST_STEPS
 from gridpact.apps.web.site import Part, Site
@@ -88,7 +88,7 @@ def build_site(
         country=country,
         currency=currency,
         is_rehearsal=folder.node is not None and folder.node.genesis.rehearsal is not None,
-        accounts=Accounts(folder.path / FILE),
+        accounts=open_accounts(folder.path),
         now_s=read_wall_clock_s,
         folder=folder,
         count_tasks=board.count_tasks,

@@ -12,6 +12,7 @@ from gridpact.community.membership.preferences import (
     read_preferences,
     save_preferences,
 )
+from gridpact.community.restore import read_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -43,12 +44,18 @@ class SavePreferences(Action[str, Preferences]):
     def apply(self, session: Session, preview: str) -> Outcome[Preferences]:
         """Store the choices."""
         old = read_preferences(session.office.folder, preview)
-        agrees = _choose(new=self.agrees_to_totals, old=old.totals_consent is not None)
+        consent, number = old.totals_consent, old.consent_restore
+        if self.agrees_to_totals:
+            restore = read_restore(session.office.folder)
+            # A repeated consent keeps its first time, which is the proof.
+            consent, number = old.get_valid_consent(restore) or session.now, restore.number
+        elif self.agrees_to_totals is not None:
+            consent, number = None, 0
         new = Preferences(
             invoices_by_email=_choose(new=self.invoices_by_email, old=old.invoices_by_email),
             letters_by_email=_choose(new=self.letters_by_email, old=old.letters_by_email),
-            # A repeated consent keeps its first time, which is the proof.
-            totals_consent=(old.totals_consent or session.now) if agrees else None,
+            totals_consent=consent,
+            consent_restore=number,
         )
         save_preferences(session.office.folder, preview, new)
         return Outcome(new, Message("The choices are saved."))

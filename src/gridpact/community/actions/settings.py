@@ -18,7 +18,9 @@ from gridpact.community.actions.types import Action, DirectAction, Outcome, Plan
 from gridpact.community.findings import Finding, Level
 from gridpact.community.mail_password import store_mail_password
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import command_line
 from gridpact.community.readings.deliveries import ARCHIVE
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -86,6 +88,10 @@ class ConfirmRestore(DirectAction[None]):
         if self.last_number or is_unconfirmed or not self.no_lost_cancellations:
             restore.confirm_restore(office, self.last_number)
             findings.append(Finding("repeat_changes", Level.NOTE, restore.REPEAT_CHANGES))
+            findings.append(Finding("access_ended", Level.NOTE, restore.ENDED_ACCESS))
+            for item in restore.LOST_DECISIONS:
+                text = Message("Check what happened since the backup: {item}", item=item)
+                findings.append(Finding("repeat_decisions", Level.NOTE, text))
             if (office.folder / ARCHIVE).exists():
                 text = Message(
                     "The grid operator's messages and cancellations since the backup are missing "
@@ -115,3 +121,24 @@ class ConfirmRestore(DirectAction[None]):
                 number=self.last_number,
             )
         return Outcome(None, summary, findings)
+
+
+@dataclass(frozen=True)
+class ReviewRestore(DirectAction[None]):
+    """State that the decisions since a restored backup were repeated, which ends the reminder."""
+
+    name = "review-restore"
+    needs_key = False
+    title = Message("Checking a restore")
+
+    def apply(self, session: Session, preview: None) -> Outcome[None]:
+        """Record the statement."""
+        folder = session.office.folder
+        if not restore.read_restore(folder).is_confirmed:
+            text = Message(
+                "Confirm the restore first, with `{command}` on the server.",
+                command=command_line("confirm-restore", folder),
+            )
+            raise InputError([Problem("", text)])
+        restore.mark_as_reviewed(folder)
+        return Outcome(None, Message("The restore is marked as checked."))

@@ -8,6 +8,7 @@ from pathlib import Path
 import msgspec
 
 from gridpact.community.membership.side_tables import SELF_SERVICE_FILE, SideTable
+from gridpact.community.restore import Restore
 
 _TABLE = SideTable(
     SELF_SERVICE_FILE,
@@ -30,6 +31,12 @@ class Preferences(msgspec.Struct, frozen=True, omit_defaults=True):
     """Whether the office's letters to all members are e-mailed."""
     totals_consent: datetime | None = None
     """When the member agreed to totals over fewer than five members; None without consent."""
+    consent_restore: int = 0
+    """Number of the folder's latest restore at the time of that consent."""
+
+    def get_valid_consent(self, restore: Restore) -> datetime | None:
+        """Return the time of the consent, unless a restore since then may have lost its end."""
+        return self.totals_consent if self.consent_restore == restore.number else None
 
 
 def read_preferences(folder: Path, member_id: str) -> Preferences:

@@ -15,6 +15,7 @@ import msgspec
 
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.membership.preferences import read_all_preferences
+from gridpact.community.restore import read_restore
 from gridpact.community.views.energy.member_sums import Total, sum_period, tabulate_slots
 from gridpact.community.views.energy.service import WAITING_MEMBER_DAYS_MAX
 from gridpact.core.errors import GridpactError
@@ -57,8 +58,8 @@ def list_period_totals(snapshot: Snapshot, history: History) -> list[PeriodTotal
                 _store_new_periods(snapshot, history)
         finally:
             _WRITING.release()
-    choices = read_all_preferences(folder)
-    agreed = {member for member, own in choices.items() if own.totals_consent is not None}
+    choices, restore = read_all_preferences(folder), read_restore(folder)
+    agreed = {member for member, own in choices.items() if own.get_valid_consent(restore)}
 
     def reveal(total: Total | None) -> int | None:
         return total.energy_wh if total and agreed.issuperset(total.exposed) else None

@@ -70,14 +70,19 @@ def confirm_restore(
 ) -> None:
     """Confirm that you have checked a restored backup, so that it issues documents again.
 
+    Sessions, invitations and backup codes from the backup have ended. If you cannot sign in with
+    your password and second factor, `invite` gives you a new link.
+
     Example: `gridpact community confirm-restore sonnfeld --last-number 2026-0042`
     """
+    from gridpact.apps.web.restored_accounts import end_restored_access
     from gridpact.community.actions.settings import ConfirmRestore
     from gridpact.community.views.documents import Numbering, parse_issuer
 
     output = JsonOutput(command, as_json)
     runner, action = Runner(command, folder), ConfirmRestore(last_number, no_lost_cancellations)
     office, outcome = runner.office, runner.apply(action, runner.plan(action))
+    end_restored_access(folder)
     issuers = {"", *(parse_issuer(number.strip()) for number in (last_number or "").split(","))}
     numbers = [
         Numbering(office, runner.session.today, name).take_number() for name in sorted(issuers)

@@ -39,9 +39,10 @@ def invite(
     import time
     from datetime import datetime
 
-    from gridpact.apps.web.accounts import FILE, Accounts, Role
+    from gridpact.apps.web.accounts import Role
     from gridpact.apps.web.addresses import is_local
     from gridpact.apps.web.invitations import invite as invite_person
+    from gridpact.apps.web.restored_accounts import open_accounts
     from gridpact.apps.web.roles import describe_invitation
     from gridpact.apps.web.validator_invitations import invite as invite_party
     from gridpact.community.actions.access_log import log_access_change
@@ -61,7 +62,7 @@ def invite(
     if beside_validator and role == "cash-auditor":
         text = "a validator's folder has no books; invite a cash auditor in the office's folder"
         raise InputError([Problem("--role", text)])
-    with closing(Accounts(folder / FILE)) as accounts:
+    with closing(open_accounts(folder)) as accounts:
         rights, now_s = Role.OPERATOR if role == "office" else Role(role), int(time.time())
         if beside_validator:
             invitee, path = invite_party(accounts, folder, name, rights, now_s)

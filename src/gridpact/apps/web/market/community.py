@@ -26,6 +26,7 @@ from gridpact.community.views.period_totals import (
     list_own_totals,
     list_period_totals,
 )
+from gridpact.community.views.restore import read_restore
 from gridpact.core.errors import InputError
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message, Translator
@@ -55,6 +56,8 @@ class Consent(NamedTuple):
     given: datetime | None
     is_needed: bool
     """Whether any total depends on it."""
+    is_suspended: bool
+    """Whether the only consent is from before a restore, and so does not count."""
 
 
 class CommunityCards(NamedTuple):
@@ -84,8 +87,10 @@ def read_cards(context: RequestContext) -> CommunityCards:
             cards = cards._replace(prices=[_describe_line(line, context) for line in lines])
     if person is None or folder.is_demo:
         return cards
-    given = read_preferences(folder.path, person.id).totals_consent
-    return cards._replace(consent=Consent(given, bool(list_own_totals(folder.path, person.id))))
+    choices = read_preferences(folder.path, person.id)
+    given = choices.get_valid_consent(read_restore(folder.path))
+    is_needed = bool(list_own_totals(folder.path, person.id))
+    return cards._replace(consent=Consent(given, is_needed, given != choices.totals_consent))
 
 
 @post("/me/consent", guards=MEMBERS_ONLY, sync_to_thread=True)

@@ -1,7 +1,7 @@
 """The start page of a small community: totals with consent, prices, news and contact."""
 
 import shutil
-from datetime import date
+from datetime import UTC, date, datetime
 
 import numpy as np
 import pytest
@@ -22,8 +22,10 @@ from tests.support.tariff_settings import edit_settings, time_table
 from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import clicking, press, words_of
 
+from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.office import Office
+from gridpact.community.restore import confirm_restore
 from gridpact.community.views.energy.day_table import DayTable
 from gridpact.community.views.energy.member_sums import sum_period
 from gridpact.community.views.news import list_news
@@ -120,6 +122,25 @@ def test_the_count_of_members_omits_one_that_has_left(tmp_path):
     for today, count in ((date(2026, 11, 30), 3), (date(2026, 12, 1), 2)):
         with browse(office.folder, "m2", today=today, can_write=False) as client:
             assert f"{count} members take part" in words_of(client.get("/"))
+
+
+def test_a_consent_from_before_a_restore_counts_only_when_given_again(small, tmp_path):
+    with browse(small) as client:
+        for member in ("m7", "m8"):
+            answer(client, member, "Agree")
+        assert SHOWN in read_card(client, "totals")
+    copy, _ = back_up(small, tmp_path / "usb", datetime(2026, 12, 3, tzinfo=UTC))
+    with browse(copy, "m7") as client:
+        assert HIDDEN in read_card(client, "totals")
+        assert "backup" in read_card(client, "consent")
+        answer(client, "m8", "Agree")
+        assert "backup" not in read_card(client, "consent")  # m1 had never agreed
+        confirm_restore(Office.open(copy))
+        switch_member(client, "m7")
+        assert client.post("/me/details", data={"letters_by_email": "on"}).status_code == 200
+        assert HIDDEN in read_card(client, "totals")
+        answer(client, "m7", "Agree")
+        assert SHOWN in read_card(client, "totals")
 
 
 def test_totals_appear_while_all_producers_agree(small):

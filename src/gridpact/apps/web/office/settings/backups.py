@@ -19,7 +19,7 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from litestar.response import Stream
 
-from gridpact.apps.web.actions import start_job
+from gridpact.apps.web.actions import perform, start_job
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.settings.editing import PATH, render_tab
@@ -30,9 +30,11 @@ from gridpact.community.actions.backups import schedule as schedules
 from gridpact.community.actions.backups.archives import check_archive, check_backup, stream_archive
 from gridpact.community.actions.backups.folders import list_backups
 from gridpact.community.actions.backups.schedule import Schedule
+from gridpact.community.actions.settings import ReviewRestore
 from gridpact.community.demo_guard import require_real
 from gridpact.community.office import SETTINGS
 from gridpact.community.settings import read_settings
+from gridpact.community.views.restore import ENDED_ACCESS, LOST_DECISIONS, read_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
@@ -122,6 +124,13 @@ async def check_uploaded_backup(request: WebRequest) -> Response[Any]:
     return start_job(request, title, BACKUPS, work)
 
 
+@post("/settings/backups/restore-checked", sync_to_thread=True)
+def review_restore(request: WebRequest) -> Response[Any]:
+    """Dismiss the reminder of what a restore has lost."""
+    _get_real_folder(request)
+    return redirect(request, BACKUPS, perform(request, ReviewRestore()).summary)
+
+
 def run_due_backup(site: Site) -> None:
     """Make the scheduled backup if it is due. A failure appears on the office's to-do list."""
     folder = site.folder.path
@@ -203,7 +212,7 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
     folder, zone = context.folder.path, context.community.read().office.settings.zone
     schedule, last = schedules.read_schedule(folder), schedules.read_last_backup(folder)
     target = None if schedule is None else Path(schedule.target)
-    is_same_disk = False
+    restore, is_same_disk = read_restore(folder), False
     with suppress(OSError):
         is_same_disk = target is not None and target.stat().st_dev == folder.stat().st_dev
     return render_tab(
@@ -213,6 +222,10 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
         schedule=schedule,
         last=None if last is None else last.made.astimezone(zone),
         failure=schedules.read_failure(folder),
+        restore=restore,
+        restored_time=restore.made and restore.made.astimezone(zone),
+        ended_access=ENDED_ACCESS,
+        lost_decisions=LOST_DECISIONS,
         stored=_list_stored(folder),
         is_same_disk=is_same_disk,
         free_bytes=shutil.disk_usage(folder).free,

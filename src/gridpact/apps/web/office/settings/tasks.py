@@ -16,6 +16,7 @@ from gridpact.community.actions.backups.schedule import (
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.settings import Settings, get_status_on
+from gridpact.community.views.restore import read_restore
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 
@@ -46,6 +47,13 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         tasks.append(Task(title, detail, Message("Enter details"), path, "settings"))
     if is_demo(office.folder):
         return tasks
+    if not read_restore(office.folder).is_reviewed:
+        title = Message("The data was restored from a backup")
+        detail = Message(
+            "Later changes of mandates, bank accounts, memberships, logins and passwords are "
+            "missing. Repeat them before the next direct debit."
+        )
+        tasks.append(Task(title, detail, Message("Check the restore"), BACKUPS, "alert", "bad"))
     # Backups are dated by the wall clock, even in a rehearsal.
     wall_time = datetime.fromtimestamp(time.time(), now.tzinfo) if office.is_rehearsal else now
     tasks += _check_backups(snapshot, wall_time)
