@@ -106,7 +106,7 @@ def test_nobody_reads_others_documents(ada, visitor, folder):
 
 
 def test_the_log_has_no_token_of_an_invitation(visitor, site, monkeypatch):
-    monkeypatch.setattr(site.accounts, "find_invited", lambda *_: 1 / 0)
+    monkeypatch.setattr(passwords, "find_invited", lambda *_: 1 / 0)
     with capture_logs() as logs:
         assert visitor.get("/invitation/made-up-token").status_code == 500
     assert "ZeroDivisionError" in repr(logs)

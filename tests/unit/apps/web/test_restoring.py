@@ -31,6 +31,7 @@ def test_members_sign_in_after_a_restore_and_the_next_month_closes(
     monkeypatch.setattr(backup, "TRIES", 1)
     monkeypatch.setattr(backup, "PAUSE_S", 0.0)
     copy, _ = back_up(folder, tmp_path / "usb", datetime(2026, 12, 3, tzinfo=UTC))
+    (folder / backup.LAST).unlink()  # Other tests share the folder, and expect no backup of it.
     restored = copy.rename(tmp_path / "sonnfeld")
 
     site = open_site(restored)

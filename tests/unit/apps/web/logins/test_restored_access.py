@@ -9,6 +9,7 @@ from io import BytesIO
 from zipfile import ZipFile
 
 import pytest
+from tests.support.community_folder import KEY, unlock
 from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import PASSWORD, sign_in
 from typer.testing import CliRunner
@@ -58,7 +59,7 @@ def test_a_restore_ends_the_credentials_of_the_backup_once(browser, tmp_path, ki
     try_old = issue_credentials(browser.accounts)
     copy, _ = back_up(browser.folder, tmp_path / "usb", NOW)
     if kind == "archive":
-        ZipFile(BytesIO(b"".join(stream_archive(copy)))).extractall(tmp_path)  # noqa: S202
+        ZipFile(BytesIO(b"".join(stream_archive(copy)))).extractall(tmp_path)
         copy = tmp_path / copy.name
     elif kind == "earlier release":
         (copy / MARK).write_text(json.dumps([{"made": NOW.isoformat()}]))
@@ -80,7 +81,7 @@ def test_the_office_gets_back_in_and_is_reminded_until_it_has_checked(browser, t
     assert "restored from a backup" not in browser.get("/office").text
     copy, _ = back_up(browser.folder, tmp_path / "usb", NOW)
     link = run("invite", copy, "olga", "--role", "office").partition("/invitation/")[2].split()[0]
-    site = open_site(copy)
+    site = open_site(copy, unlock(copy / KEY))
     with closing(site.accounts), connect(site) as client:
         client.headers["accept-language"] = "en"
         client.cookies["session"] = browser.client.cookies["session"]
@@ -95,5 +96,6 @@ def test_the_office_gets_back_in_and_is_reminded_until_it_has_checked(browser, t
         finish_restore(Office.open(copy))  # as the next SEPA file does
         assert client.get("/office").text.count("restored from a backup") == 1
         assert 'id="restore"' in client.get(BACKUPS).text
-        assert 'id="restore"' not in client.post(f"{BACKUPS}/restore-checked").text
+        page = client.post(f"{BACKUPS}/restore-checked")
+        assert (page.status_code, 'id="restore"' in page.text) == (200, False)
         assert "restored from a backup" not in client.get("/office").text

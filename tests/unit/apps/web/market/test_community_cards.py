@@ -121,7 +121,7 @@ def test_the_count_of_members_omits_one_that_has_left(tmp_path):
     office = new_office(tmp_path, "\n".join(["Name;Zählpunkt;Richtung;bis", *rows]))
     for today, count in ((date(2026, 11, 30), 3), (date(2026, 12, 1), 2)):
         with browse(office.folder, "m2", today=today, can_write=False) as client:
-            assert f"{count} members take part" in words_of(client.get("/"))
+            assert f"{count} members take part" in client.get("/").text
 
 
 def test_a_consent_from_before_a_restore_counts_only_when_given_again(small, tmp_path):
