@@ -17,11 +17,11 @@ from gridpact.community.invoicing.references import make_reference
 from gridpact.community.invoicing.types import Day, Document, Line, Party, Vat
 from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.periods.billing import ComparedEnergy, Row
+from gridpact.community.periods.daily_energy import read_days
 from gridpact.community.periods.documents import (
     check_draft,
     make_writer,
     party_of,
-    read_days,
     sum_days,
 )
 from gridpact.community.periods.issue_log import Numbering, name_bill

@@ -206,6 +206,9 @@ def _row(line: Line, translator: Translator) -> list[str]:
     period = ""
     if line.first_day and line.last_day:
         period = translator.format_period(line.first_day, line.last_day)
+        # Rows of changed prices and of a market's corrections name their days in their text.
+        if line.type != "manual" and re.search(rf"(?<!\w){re.escape(period)}", line.what):
+            period = ""
     if line.unit == "kWh":
         quantity = translator.format_energy(line.quantity_milli)
         price = translator.format_cents_per_kwh(line.price_micro)

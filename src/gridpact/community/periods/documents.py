@@ -1,4 +1,4 @@
-"""The parts that all documents share: the parties, the daily energy and the checks of a draft."""
+"""The parts that all documents share: the parties, the billed energy and the checks of a draft."""
 
 from __future__ import annotations
 
@@ -10,21 +10,14 @@ from typing import TYPE_CHECKING
 from stdnum import bic
 
 from gridpact.community.bill_items import classify_line, get_day, get_energy_wh, get_purpose
-from gridpact.community.invoicing.types import Day, Document, Party
+from gridpact.community.invoicing.types import Document, Party
 from gridpact.community.invoicing.validation import check_document
-from gridpact.community.ledger_days import energy_of, member_day
 from gridpact.community.membership.fields import LABELS
-from gridpact.community.office import MARKET, SETTINGS
-from gridpact.community.periods.billing import (
-    Kind,
-    Writer,
-    note_estimates,
-)
-from gridpact.community.readings.quality import note_marks
+from gridpact.community.office import SETTINGS
+from gridpact.community.periods.billing import Kind, Writer
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Message, Translator
-from gridpact.ledger.days.trading import TradedDay, traded_key
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -91,37 +84,6 @@ def sum_days(lines: Sequence[BillLine]) -> dict[date, int]:
         if classify_line(line) == (get_purpose(line), "energy"):
             sums[get_day(line)] += get_energy_wh(line)
     return sums
-
-
-def read_days(
-    office: Office, person: Person, kind: LineKind, period_days: Sequence[date]
-) -> tuple[list[Day], list[Message]]:
-    """Return the energy of each day, and notes on the readings that were not measured."""
-    days, taken = [], kind == LineKind.PURCHASE
-    estimated = substitute = provisional = 0
-    for day in period_days:
-        settled = member_day(office, person.id, day)
-        if settled is None:  # This includes days that have ended.
-            continue
-        shared = sum(point.allocated_wh if taken else point.sold_wh for point in settled.points)
-        total = sum(point.taken_wh if taken else point.given_wh for point in settled.points)
-        days.append(Day(day, shared, total - shared))
-        readings = energy_of(office, person.id, day)
-        billed = {point.point for point in settled.points}
-        points = [
-            point
-            for point in (readings.points if readings else ())
-            if point.point in billed and (point.taken_wh if taken else point.given_wh)
-        ]
-        # A market estimates the slots of a silent meter itself, until daily readings replace them.
-        traded = (
-            None if readings else office.value(traded_key(person.id, MARKET, str(day)), TradedDay)
-        )
-        estimated += any(part.estimated for part in (traded.slots if traded else points))
-        substitute += any(point.substitute for point in points)
-        provisional += any(point.provisional for point in points)
-    notes = [note_estimates(estimated, len(days))] if estimated else []
-    return days, [*notes, *note_marks(substitute, provisional, len(days))]
 
 
 def party_of(person: Person) -> Party:

@@ -20,7 +20,8 @@ from gridpact.community.member_types import Holding, Member
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.periods.billing import ComparedEnergy, Row, Writer
-from gridpact.community.periods.documents import make_writer, read_days
+from gridpact.community.periods.daily_energy import read_days
+from gridpact.community.periods.documents import make_writer
 from gridpact.community.periods.shared_rows import sum_shared_rows
 from gridpact.community.tariffs.prices import Comparison
 from gridpact.core.errors import InputError

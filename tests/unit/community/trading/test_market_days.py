@@ -34,7 +34,8 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.batches import files_for_bank
-from gridpact.community.periods.documents import note_estimates, read_days
+from gridpact.community.periods.billing import note_estimates
+from gridpact.community.periods.daily_energy import read_days
 from gridpact.community.periods.mail import _message, letters_of
 from gridpact.community.trading.market_days import explain_open_days, plan_day_billing
 from gridpact.community.views.books.records import read_records

@@ -13,12 +13,12 @@ from gridpact.community.member_types import Person
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.community.periods.billing import ComparedEnergy
+from gridpact.community.periods.daily_energy import read_days
 from gridpact.community.periods.documents import (
     KINDS,
     check_draft,
     make_writer,
     party_of,
-    read_days,
     sum_days,
 )
 from gridpact.community.periods.market_rows import sum_market_rows
@@ -37,12 +37,14 @@ def documents_of(
     lines: Sequence[BillLine],
     today: date,
     office_rows: OfficeRows | None = None,
+    cancelled: Sequence[Document] = (),
 ) -> list[Document]:
     """Write a member's documents of a period, without numbers.
 
     Args:
         lines: the lines of its bill on the ledger.
         office_rows: the source of fees and VAT, which several documents can share.
+        cancelled: for a replacement, its predecessors, the oldest first.
     Raises:
         InputError: a detail that the law or the bank requires is missing.
     """
@@ -68,7 +70,7 @@ def documents_of(
         rows += office_rows.list_rows(series, period)
         if not rows:
             continue
-        days, messages = read_days(office, person, line_kind, period_days)
+        days, messages = read_days(office, person, line_kind, period_days, own_lines, cancelled)
         notes[:0] = map(translator.render, mode.list_notes(person.id, kind, rows, days, messages))
         compared = [
             ComparedEnergy(day, energy_wh, settings.get_comparison(day), get_vat(day))

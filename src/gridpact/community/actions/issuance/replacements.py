@@ -85,8 +85,14 @@ def _draft(
             if any(draft.is_direct != old.is_direct for draft in drafts):
                 drafts, moved = write(invoiced), []
         else:
+            cancelled = [
+                document
+                for other in closed[period]
+                for document in other.documents
+                if document.reference == old.reference and not document.cancels
+            ]
             drafts = documents_of(
-                office, people[member], period, invoiced + moved, issue_date, rows
+                office, people[member], period, invoiced + moved, issue_date, rows, cancelled
             )
         numbering = get_numbering(seller)
         sign = 1 if old.kind == "invoice" else -1
