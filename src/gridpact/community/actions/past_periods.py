@@ -13,7 +13,6 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.period_facts import PRICES, PeriodFacts, save_period_facts
 from gridpact.community.database.year_lock import read_locked_year, save_locked_year
 from gridpact.community.findings import Finding, Level, list_findings
-from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.differences import (
@@ -29,7 +28,7 @@ from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.settlement import settling
 from gridpact.community.readings.staleness import describe_waiting_days
 from gridpact.community.restore import require_confirmed_restore
-from gridpact.community.views.corrections import iterate_adjustments
+from gridpact.community.views.corrections import compare_ended_prices, iterate_adjustments
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT, floor_divide
@@ -72,7 +71,7 @@ class CorrectPeriod(Action[PeriodCorrection, list[Difference]]):
         require_issued(office)
         office.settings.days_of(self.period)  # This rejects an invalid name.
         facts = get_mode(office).read_facts()
-        chosen = self._choose(list_differences(facts, self.period))
+        chosen = self._choose(office, list_differences(facts, self.period))
         tasks, findings = self._plan_prices(office) if PRICES in self.facts else ([], [])
         corrected = None
         if self.period in facts.closed:
@@ -102,10 +101,14 @@ class CorrectPeriod(Action[PeriodCorrection, list[Difference]]):
         )
         return Outcome(preview.differences, summary)
 
-    def _choose(self, differences: list[Difference]) -> list[Difference]:
+    def _choose(self, office: Office, differences: list[Difference]) -> list[Difference]:
         known = [item.fact for item in differences]
         if self.facts and set(self.facts) <= set(known):
             return [item for item in differences if item.fact in self.facts]
+        if PRICES in set(self.facts) - set(known) and (
+            findings := compare_ended_prices(office, self.period).list_findings()
+        ):
+            raise InputError([Problem(self.period, item.message, item.code) for item in findings])
         unknown = ", ".join(name for name in self.facts if name not in known) or "''"
         text = (
             Message(
@@ -116,7 +119,7 @@ class CorrectPeriod(Action[PeriodCorrection, list[Difference]]):
             if known
             else Message(
                 "No setting differs from those of this period. First enter the right value in the "
-                "settings or the member table. Prices of days that have ended need a manual row."
+                "settings or the member table."
             )
         )
         raise InputError([Problem(self.period, text)])
@@ -128,15 +131,8 @@ class CorrectPeriod(Action[PeriodCorrection, list[Difference]]):
         findings = [
             *list_findings("correction", Level.NOTE, amounts),
             *list_findings("waiting_days", Level.CONFIRM, describe_waiting_days(waiting)),
+            *compare_ended_prices(office, self.period).list_findings(),
         ]
-        if ended := [
-            day for day in list_ended_days(office) if office.settings.period(day) == self.period
-        ]:
-            text = Message(
-                "The days up to {day} have ended, and keep their prices. Add manual rows for them.",
-                day=ended[-1],
-            )
-            findings.append(Finding("days_ended", Level.CONFIRM, text))
         return tasks, findings
 
     def _check_rows(self, facts: BillingFacts) -> Iterator[Finding]:

@@ -12,7 +12,7 @@ from gridpact.community.member_types import key_of
 from gridpact.community.membership.terms import split_by_price
 from gridpact.community.office import SETTINGS
 from gridpact.community.tariffs.prices import cents_text
-from gridpact.core.text.translation import Message, Plain, join_messages
+from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 if TYPE_CHECKING:
@@ -25,6 +25,15 @@ if TYPE_CHECKING:
 _PARTY_FIELDS = (
     *("street", "post_code", "town", "country", "email"),
     *("iban", "bic", "vat_id", "tax_number"),
+)
+
+_ADD_MANUAL_ROW = verbatim(
+    "They stay as billed. Refund or charge the difference with `gridpact community row add`."
+).in_browser(
+    Message(
+        "They stay as billed. Refund or charge the difference with a manual row under "
+        "Billing → Corrections."
+    )
 )
 
 
@@ -95,13 +104,14 @@ def warn_about_past_days(
         if old == new:
             continue
         if days := [day for day in final_days if _list_terms(old, day) != _list_terms(new, day)]:
-            yield Message(
+            text = Message(
                 "The change to {name} is not applied to the days from {first} to {last}, because "
                 "they can no longer be corrected.",
                 name=person.member.name,
                 first=days[0],
                 last=days[-1],
             )
+            yield join_messages(" ", text, _ADD_MANUAL_ROW)
     directions = defaultdict(list)
     for member in before.values():
         for holding in member.holdings:

@@ -44,7 +44,7 @@ def correct(
     """
     from gridpact.community.actions.past_periods import CorrectPeriod
     from gridpact.community.office import command_line
-    from gridpact.community.views.corrections import list_differences
+    from gridpact.community.views.corrections import compare_ended_prices, list_differences
 
     output = JsonOutput(command, as_json)
     runner = Runner(command, folder, passphrase_file, strict=strict)
@@ -60,6 +60,8 @@ def correct(
         runner.report(plan.findings)
         runner.check_strict(plan)
         typer.echo(DRY_RUN if dry_run else str(runner.apply(action, plan).summary))
+    elif findings := compare_ended_prices(runner.office, period).list_findings():
+        runner.report(findings)
     elif not differences:
         typer.echo(f"No setting differs from those of {period}.")
     output.print(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from decimal import Decimal
 from typing import Any
 
 from litestar import Response, get, post
@@ -15,9 +16,15 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.views.corrections import list_differences, list_waiting_rows
+from gridpact.community.views.corrections import (
+    EndedPrices,
+    compare_ended_prices,
+    list_differences,
+    list_periods_with_ended_prices,
+    list_waiting_rows,
+)
 from gridpact.core.errors import InputError
-from gridpact.core.text.translation import DayRange
+from gridpact.core.text.translation import DayRange, Translator
 
 PATH = "/office/corrections"
 
@@ -66,7 +73,11 @@ def add_row(request: WebRequest) -> Response[Any]:
     )
     if form.is_valid:
         try:
-            return redirect(request, PATH, perform(request, action).summary)
+            summary = perform(request, action).summary
+            # The period stays chosen, since its ended days may need a row for each member.
+            return redirect(
+                request, f"{PATH}?period={action.period}" if action.period else PATH, summary
+            )
         except InputError as error:
             fields = {name: name for name in ("member", "amount", "text")}
             form.add_problems(error, fields | {"period": "row_period"})
@@ -77,6 +88,26 @@ def add_row(request: WebRequest) -> Response[Any]:
 def withdraw_row(request: WebRequest, number: FromPath[int]) -> Redirect:
     """Withdraw a manual row."""
     return redirect(request, PATH, perform(request, WithdrawManualRow(number)).summary)
+
+
+def _suggest_row(request: WebRequest, ended: EndedPrices, period: str) -> dict[str, str]:
+    """Return the form's values for the ended days of the member that the query names."""
+    context, query = get_context(request), request.query_params
+    for item in ended.amounts:
+        if (item.member, item.kind) == (query.get("member"), query.get("kind")):
+            settings = context.community.read().office.settings
+            text = Translator(settings.language, settings.country).gettext(
+                "Price correction, {days}", days=DayRange(ended.days[0], ended.days[-1])
+            )
+            amount = "" if item.net_cents is None else str(Decimal(item.net_cents).scaleb(-2))
+            return {
+                "member": item.member,
+                "kind": item.kind,
+                "text": text,
+                "amount": amount.replace(".", context.translator.decimal_symbol),
+                "row_period": period,
+            }
+    return {}
 
 
 def _render_page(request: WebRequest, form: Form) -> Response[str]:
@@ -95,6 +126,11 @@ def _render_page(request: WebRequest, form: Form) -> Response[str]:
         ),
         key=lambda option: option[1].casefold(),
     )
+    differences = list_differences(office, period) if period else []
+    ended = compare_ended_prices(office, period)
+    others = set(list_periods_with_ended_prices(office) if ended.days else ()) - {period}
+    if request.method == "GET":
+        form.values |= _suggest_row(request, ended, period)
     return render(
         request,
         "office/billing/corrections.html",
@@ -104,6 +140,8 @@ def _render_page(request: WebRequest, form: Form) -> Response[str]:
         periods=periods,
         closed=closed,
         members=members,
-        differences=list_differences(office, period) if period else [],
+        differences=differences,
+        ended=ended,
+        other_ended=[(name, days) for name, days in reversed(closed) if name in others],
         page=select_page(request, list_waiting_rows(office), lambda row: f"{row.name} {row.text}"),
     )
