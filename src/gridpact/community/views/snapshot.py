@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.database.bank import Entry
+from gridpact.community.database.bank import PENDING, Entry
 from gridpact.community.database.versions import DATABASE as OFFICE_DATABASE
 from gridpact.community.database.versions import REVISION
 from gridpact.community.invoicing.types import Document
@@ -26,8 +26,10 @@ from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.ledger_state import Block
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
-from gridpact.community.payments.balances import FOLDER, booked_until, dues, entries_of
+from gridpact.community.payments.balances import FOLDER, booked_until, dues, entries_of, read_owners
 from gridpact.community.payments.direct import DirectItem, read_direct_items
+from gridpact.community.payments.holds import find_suggested_members
+from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.periods.issue_log import DOCUMENTS, plans, read_member_bills
 from gridpact.community.readings.amounts import sum_ledger
 from gridpact.community.views.energy.totals import OfficeTerms
@@ -108,6 +110,18 @@ class Snapshot:
         """Day up to which payments are known; None without any."""
         return booked_until(self.office)
 
+    @cached_property
+    def possible_payers(self) -> frozenset[str]:
+        """The members to whom an unmatched bank entry may belong."""
+        if not any(entry.state in PENDING for entry in entries_of(self.office).values()):
+            return frozenset()
+        return frozenset(find_suggested_members(Reconciliation(self.office)))
+
+    def list_dues(self, member: str) -> list[Due]:
+        """Return the open amounts between a member and the community."""
+        owners = read_owners(self.office)
+        return [due for due in self.dues if owners[due.item.reference] == member]
+
     def list_bills(self, member: str) -> list[tuple[str, ClosedBill]]:
         """Return a member's closed bills with their billing periods, the latest first."""
         return self._read_member_bills(member)
@@ -138,6 +152,7 @@ _OFFICE_PROPERTIES = (
     "dues",
     "entries_by_reference",
     "booked_until",
+    "possible_payers",
     "_read_member_bills",
     "_comparisons",
 )

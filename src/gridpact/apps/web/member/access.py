@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import date
+from datetime import date, timedelta
 from typing import TypeVar, TypeVarTuple
 
 from litestar import Response
@@ -14,6 +14,7 @@ from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, only
 from gridpact.community.member_types import Person
+from gridpact.community.views.readings import find_first_correctable_day
 
 MEMBERS_ONLY = [only(Role.MEMBER)]
 Arguments = TypeVarTuple("Arguments")
@@ -48,6 +49,21 @@ def require_person(context: RequestContext) -> Person:
 def find_last_day(person: Person) -> date:
     """Return the last day on which a member takes part; `date.max` if that is open."""
     return max((point.last_day for point in person.member.holdings), default=date.max)
+
+
+def find_late_billed_day(context: RequestContext) -> date | None:
+    """Return the last day after the membership's end whose energy stays billed, if there is one.
+
+    A last day that is entered late does not reach the days that have ended by then.
+    """
+    snapshot, left_on = context.community.read(), find_last_day(require_person(context))
+    bills = snapshot.list_bills(context.member)
+    invoiced = max((item.last_day for _, bill in bills for item in bill.documents), default=left_on)
+    last = min(invoiced, find_first_correctable_day(snapshot.office) - timedelta(days=1))
+    if last <= left_on:
+        return None
+    days = context.folder.history.list_days(context.member, left_on + timedelta(days=1), last)
+    return max((day for day, sums in days.items() if sums.bought_wh or sums.sold_wh), default=None)
 
 
 def explain_missing_member(request: WebRequest, _: NoMemberError) -> Response[str]:

@@ -15,7 +15,12 @@ from stdnum.ch import esr
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.checker import checker_page
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
-from gridpact.apps.web.member.payment_state import PaymentState, describe_payment, sum_payments
+from gridpact.apps.web.member.payment_state import (
+    PaymentState,
+    describe_payment,
+    sum_open_amounts,
+    sum_payments,
+)
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.database.invoices import ClosedBill
@@ -81,6 +86,7 @@ def list_invoices(request: WebRequest) -> Response[str]:
         "member/invoices.html",
         rows=rows,
         summary=snapshot.money.summarize(context.member),
+        sums=sum_open_amounts(snapshot, context.member),
         accrual=snapshot.money.sum_accrual(context.folder.history.list_days, context.member),
         booked_until=snapshot.booked_until,
     )

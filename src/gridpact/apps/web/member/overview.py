@@ -15,6 +15,7 @@ from gridpact.apps.web.member.access import (
     MEMBERS_ONLY,
     call_market,
     find_last_day,
+    find_late_billed_day,
     find_person,
     require_person,
 )
@@ -29,6 +30,7 @@ from gridpact.apps.web.member.limits import (
     read_limits,
     save_limits,
 )
+from gridpact.apps.web.member.payment_state import sum_open_amounts
 from gridpact.apps.web.member.periods import Length
 from gridpact.apps.web.member.supply.signing import open_reader
 from gridpact.apps.web.rendering import redirect, render
@@ -62,6 +64,7 @@ def show_overview(
         name=(person.member.party.street or person.member.name) if person else context.member,
         holder=person.member.name if person and person.member.party.street else "",
         left_on=left_on if has_left else None,
+        billed_until=find_late_billed_day(context) if person and has_left else None,
         supply=supply,
         news=supply.list_news(context.translator) if supply else [],
         split=reader.read_split(),
@@ -71,7 +74,7 @@ def show_overview(
         meters=list_meters(context.folder.path, person) if person else [],
         invoices=_select_latest(rows),
         is_overdue=any(row.state.tone == "bad" and row.state.transfer_cents for row in rows),
-        owed_cents=money.summarize(context.member).owed_cents if money else 0,
+        sums=sum_open_amounts(context.community.read(), context.member) if money else None,
         accrual=money and money.sum_accrual(context.folder.history.list_days, context.member),
         bills=[] if person or is_refresh else list_daily_bills(context)[:1],
     )

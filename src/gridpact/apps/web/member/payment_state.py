@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from datetime import date
 from typing import NamedTuple
 
@@ -35,6 +36,45 @@ class PaymentState(NamedTuple):
     """Whether a direct debit collects the open amount, so that the member has nothing to do."""
     lacks_iban: bool = False
     """Whether a payout waits for the member's bank account."""
+    is_being_checked: bool = False
+    """Whether a bank entry that the office has not assigned yet may pay the transfer."""
+
+
+class OpenSums(NamedTuple):
+    """A member's open amounts in cents, by the way in which they get paid."""
+
+    transfer_cents: int
+    """The part that the member has to transfer."""
+    debit_cents: int
+    """The part that a direct debit collects."""
+    returned_cents: int
+    """The part whose direct debit has come back."""
+    credit_cents: int
+    """The amount that the member is owed."""
+    is_being_checked: bool
+    """Whether a bank entry that the office has not assigned yet may pay a part of the transfer."""
+
+
+def sum_open_amounts(snapshot: Snapshot, member: str) -> OpenSums:
+    """Divide a member's open amounts. Those that wait for a later document are left out."""
+    summary = snapshot.money.summarize(member)
+    cents: Counter[str] = Counter()
+    for due in snapshot.list_dues(member):
+        if due.waits_for or due.carried_from or (due.cents > 0 and due.item.is_sales_account):
+            cents["later" if due.cents > 0 else "later credit"] += abs(due.cents)
+        elif due.cents > 0 and _is_collected(snapshot, member, due):
+            is_returned = due.sent is None and _list_returns(snapshot, due.item.reference)
+            cents["returned" if is_returned else "debit"] += due.cents
+        elif due.cents > 0:
+            cents["transfer"] += due.cents
+    return OpenSums(
+        # The summary also has the invoices that are paid directly to a neighbour.
+        summary.owed_cents - cents["debit"] - cents["returned"] - cents["later"],
+        cents["debit"],
+        cents["returned"],
+        summary.credit_cents - cents["later credit"],
+        bool(cents["transfer"]) and member in snapshot.possible_payers,
+    )
 
 
 def describe_payment(snapshot: Snapshot, member: str, document: Document) -> PaymentState:
@@ -54,19 +94,30 @@ def describe_payment(snapshot: Snapshot, member: str, document: Document) -> Pay
     transfer_cents = sum(state.transfer_cents for state in states)
     is_debited = all(state.is_debited for state in states)
     lacks_iban = any(state.lacks_iban for state in states)
-    return PaymentState(label, tone, details, transfer_cents, is_debited, lacks_iban)
+    is_checked = any(state.is_being_checked for state in states)
+    return PaymentState(label, tone, details, transfer_cents, is_debited, lacks_iban, is_checked)
 
 
 def sum_payments(snapshot: Snapshot, document: Document) -> int:
     """Return the cents that the member has paid under a document's reference, less payouts."""
     if document.is_direct:
         return snapshot.direct_items[document.reference].paid_cents
-    return sum(cents for _, cents in _list_payments(snapshot, document))
+    return sum(cents for _, cents in _list_payments(snapshot, document.reference))
 
 
-def _list_payments(snapshot: Snapshot, document: Document) -> list[tuple[date, int]]:
-    entries = snapshot.entries_by_reference.get(document.reference, [])
+def _list_payments(snapshot: Snapshot, reference: str) -> list[tuple[date, int]]:
+    entries = snapshot.entries_by_reference.get(reference, [])
     return [(entry.row.day, cents) for entry, cents in entries if entry.state is State.BOOKED]
+
+
+def _list_returns(snapshot: Snapshot, reference: str) -> list[date]:
+    return [day for day, cents in _list_payments(snapshot, reference) if cents < 0]
+
+
+def _is_collected(snapshot: Snapshot, member: str, due: Due) -> bool:
+    # A mandate that has ended since the invoice collects nothing.
+    has_mandate = due.item.mandate and snapshot.people[member].member.mandate
+    return due.sent is not None or bool(has_mandate)
 
 
 def _describe_direct(item: DirectItem, document: Document) -> PaymentState:
@@ -103,7 +154,8 @@ def _describe_settled(snapshot: Snapshot, document: Document) -> PaymentState:
     paid_cents = sum_payments(snapshot, document)
     if not paid_cents:
         return PaymentState(_SETTLED, "ok", [name_set_off(document) or _SET_OFF])
-    amount, (day, _) = _to_money(abs(paid_cents), document), max(_list_payments(snapshot, document))
+    amount = _to_money(abs(paid_cents), document)
+    day, _ = max(_list_payments(snapshot, document.reference))
     label = Message("Paid", context="payment state")
     details = [Message("Paid on {day}: {amount}", day=day, amount=amount)]
     if paid_cents < 0:
@@ -126,9 +178,13 @@ def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due)
     is_late = snapshot.booked_until is not None and due.item.due < snapshot.booked_until
     person = snapshot.people[member]
     if due.cents > 0:
-        # A mandate that has ended since the invoice collects nothing.
-        if due.sent is not None or (due.item.mandate and person.member.mandate):
-            return _describe_debit(due, amount, _list_payments(snapshot, document))
+        if _is_collected(snapshot, member, due):
+            return _describe_debit(due, amount, _list_returns(snapshot, document.reference))
+        if member in snapshot.possible_payers:
+            # The entry may be somebody else's, so neither its amount nor its day is shown.
+            detail = Message("{amount} due on {day}", amount=amount, day=due.item.due)
+            label = Message("Being checked", context="payment state")
+            return PaymentState(label, "wait", [detail], due.cents, is_being_checked=True)
         return _describe_transfer(due, amount, is_late=is_late)
     # Payouts go to the current account, which may differ from the one on the document.
     iban = (due.item.member if person.is_forgotten else person.member.party).iban
@@ -146,11 +202,11 @@ def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due)
     return PaymentState(_PAYOUT, "wait", [detail])
 
 
-def _describe_debit(due: Due, amount: Money, payments: list[tuple[date, int]]) -> PaymentState:
+def _describe_debit(due: Due, amount: Money, returns: list[date]) -> PaymentState:
     if due.sent is not None:
         detail = Message("Direct debit of {amount} on {day}", amount=amount, day=due.sent)
         return PaymentState(Message("Direct debit"), "wait", [detail], is_debited=True)
-    if returns := [day for day, cents in payments if cents < 0]:
+    if returns:
         details = [
             Message("The payment was returned on {day}", day=max(returns)),
             Message("The office will debit {amount} again or contact you", amount=amount),

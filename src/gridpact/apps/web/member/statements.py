@@ -10,6 +10,7 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
+from gridpact.apps.web.member.payment_state import sum_open_amounts
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.views.books import labels
@@ -65,6 +66,7 @@ def show_statements(request: WebRequest) -> Response[str]:
         statements=statements,
         tabs=[(name, f"{PATH}?year={name}", None) for name in years],
         current=f"{PATH}?year={year}",
+        sums=sum_open_amounts(context.community.read(), context.member),
         booked_until=context.community.read().booked_until,
     )
 

@@ -9,7 +9,7 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.member.access import require_person
+from gridpact.apps.web.member.access import find_late_billed_day, require_person
 from gridpact.apps.web.office.members.labels import describe_value
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
@@ -93,5 +93,6 @@ def _render_details(request: WebRequest, form: Form) -> Response[str]:
         earlier=[item for item in reversed(requests) if item.state != "pending"],
         kinds=KIND_LABELS,
         describe=describe_value,
+        billed_until=find_late_billed_day(context),
         has_left=last_day is None or last_day < context.today,
     )

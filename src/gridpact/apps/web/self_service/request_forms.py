@@ -19,6 +19,8 @@ from gridpact.apps.web.self_service.details import PATH, try_action
 from gridpact.community.actions.change_requests import RequestChange
 from gridpact.community.actions.registration.admission import compose_mandate
 from gridpact.community.views.change_requests import KEYS, SENSITIVE_KINDS, Kind, read_values
+from gridpact.community.views.readings import find_first_correctable_day
+from gridpact.energy.tables.calendar import FIRST_DATE
 
 
 @get(f"{PATH}/{{name:str}}", sync_to_thread=True)
@@ -63,6 +65,7 @@ def _compose_mandate(context: RequestContext) -> str:
 def _render_form(request: WebRequest, kind: Kind, form: Form) -> Response[str]:
     context = get_context(request)
     mandate = _compose_mandate(context)
+    correctable = find_first_correctable_day(context.community.read().office)
     return render(
         request,
         "self_service/request.html",
@@ -70,6 +73,7 @@ def _render_form(request: WebRequest, kind: Kind, form: Form) -> Response[str]:
         kind=kind,
         form=form,
         member=require_person(context).member,
+        first_correctable_day=correctable if correctable > FIRST_DATE else None,
         mandate=mandate,
         wording=digest_mandate(mandate),
     )

@@ -74,6 +74,7 @@ class Comparer(NamedTuple):
             frozenset([(document.first_day, document.last_day)]),
             frozenset(prices.retail for prices in used if not is_sale),
             frozenset(prices.feed_in for prices in used if is_sale),
+            frozenset(prices.network_fee for prices in used if not is_sale),
         )
         return saving, supplies
 

@@ -87,16 +87,18 @@ class MoneyView:
             for supply in self._compare(member, document, is_sale)[1]
         ]
         saved_nano: Fraction | int = 0
-        retail, feed_in = set(), set()
+        retail, feed_in, network_fees = set(), set(), set()
         for day, totals in days.items():
             supplies = [row for row in invoiced if row.first_day <= day <= row.last_day]
             day_nano, bought, sold = self._compare_day(member, day, totals, supplies)
             saved_nano += day_nano
             if totals.bought_wh:
                 retail.add(bought.retail)
+                network_fees.add(bought.network_fee)
             if totals.sold_wh:
                 feed_in.add(sold.feed_in)
-        return Saving(round_cents(saved_nano), 0, frozenset(), *map(frozenset, (retail, feed_in)))
+        prices = map(frozenset, (retail, feed_in, network_fees))
+        return Saving(round_cents(saved_nano), 0, frozenset(), *prices)
 
     def estimate_savings(
         self, sum_members: Callable[[date, date], dict[str, Totals]], first: date, last: date

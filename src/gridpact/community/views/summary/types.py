@@ -27,6 +27,8 @@ class Saving:
     retail_micro_per_kwh: frozenset[int] = frozenset()
     """The prices that the bought energy was compared with."""
     feed_in_micro_per_kwh: frozenset[int] = frozenset()
+    network_fee_micro_per_kwh: frozenset[int] = frozenset()
+    """The parts of the retail prices that are due in the community too, and so are not saved."""
 
     @property
     def cents(self) -> int:
@@ -45,6 +47,7 @@ class Saving:
             self.periods | other.periods,
             self.retail_micro_per_kwh | other.retail_micro_per_kwh,
             self.feed_in_micro_per_kwh | other.feed_in_micro_per_kwh,
+            self.network_fee_micro_per_kwh | other.network_fee_micro_per_kwh,
         )
 
     def describe(self, unit: str) -> list[Message]:
@@ -57,6 +60,14 @@ class Saving:
             price = _name_prices(prices, unit)
             notes.append(
                 Message("Compared with {price} from a supplier, with all charges.", price=price)
+            )
+        if any(prices := self.network_fee_micro_per_kwh):
+            notes.append(
+                Message(
+                    "Of that, {price} for the grid are deducted, because they are due on "
+                    "neighbours' energy too.",
+                    price=_name_prices(prices, unit),
+                )
             )
         if prices := self.feed_in_micro_per_kwh:
             price = _name_prices(prices, unit)

@@ -159,16 +159,43 @@ def test_a_debit_needs_no_transfer_until_the_mandate_ends(tmp_path):
         page = client.get(path)
         assert "by direct debit You do not have to transfer anything." in words_of(page)
         assert list_copied(page) == []
+        for name in ("/me", "/me/invoices"):
+            text = words_of(client.get(name))
+            assert "We collect €0.96 by direct debit" in text
+            assert "Please transfer" not in text
         debit = sepa_office.Run(office, 7, 10).entries()[:1]
         assert "Direct debit of €0.96 on 17 July 2026" in words_of(client.get(path))
         sepa_office.book_entries(office, "2026-07-17", debit)
         sepa_office.book_entries(office, "2026-07-20", debit, "AM04")
         assert "Returned The payment was returned on 20 July 2026" in words_of(client.get(path))
+        assert "will debit €0.96 again" in words_of(client.get("/me"))
         sepa_office.edit_members(office, ("M-1;10.01.2026", ";"))
         page = client.get(path)
         assert "How to pay Overdue €0.96" in words_of(page)
         assert len(list_copied(page)) == 2
-        assert "You owe €0.96 in total, and a payment is overdue" in words_of(client.get("/me"))
+        assert "transfer €0.96 in total. A payment is overdue" in words_of(client.get("/me"))
+
+
+def test_a_payment_that_waits_for_the_office_is_not_asked_for_again(office):
+    path = statement(office.folder.parent, (reference_of(office), "41,23"))
+    book(office, [path], unlock(office.folder / KEY), BOOKED)
+    assert describe(office, 1).startswith("Being checked")
+    with browse(office.folder) as client:
+        for name in ("/me", "/me/invoices", "/me/statements", "/me/invoices/2026-0001"):
+            text = words_of(page := client.get(name))
+            assert "do not pay again" in text
+            assert not re.search("41.23|booked up to|Please transfer|How to pay", text)
+        # Somebody who has not paid still finds the bank details.
+        assert len(lxml.html.fromstring(page.text).xpath("//details//*[@data-copy]")) == 2
+        switch_member(client, "m2")
+        assert "do not pay again" not in client.get("/me").text
+
+
+def test_prices_say_what_they_leave_out(ada):
+    text = words_of(ada.get("/me"))
+    assert "12.0 ct/kWh without VAT" in text
+    for page in (text, words_of(ada.get("/me/invoices"))):
+        assert "with all charges. Of that, 5 ct/kWh for the grid are deducted" in page
 
 
 def test_a_swiss_invoice_offers_the_qr_iban_with_its_reference(tmp_path):

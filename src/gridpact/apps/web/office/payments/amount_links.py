@@ -17,7 +17,7 @@ _CHIPS: dict[State, tuple[Message, str]] = {
     "advanced": (Message("Deducted from next payouts"), "wait"),
     "open": (Message("Not due yet"), ""),
     "carried": (Message("Carried forward"), ""),
-    "at_bank": (Message("With the bank"), "ok"),
+    "at_bank": (Message("In a SEPA file"), "ok"),
 }
 
 

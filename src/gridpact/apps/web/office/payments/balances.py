@@ -35,7 +35,7 @@ _FILTERS: dict[str, tuple[Message, Callable[[OpenAmount], bool]]] = {
     "overdue": (Message("Overdue"), lambda amount: amount.state == "overdue"),
     "owed": (Message("Members owe"), lambda amount: amount.due.cents > 0),
     "payouts": (Message("Members receive"), lambda amount: amount.due.cents < 0),
-    "bank": (Message("With the bank"), lambda amount: amount.state == "at_bank"),
+    "bank": (Message("In a SEPA file"), lambda amount: amount.state == "at_bank"),
 }
 
 
