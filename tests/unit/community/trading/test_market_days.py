@@ -1,10 +1,13 @@
 """Closing, correcting and paying the periods of a trading community."""
 
+import email.policy
 import re
 import shutil
-from datetime import date
+from datetime import UTC, date, datetime
 from random import Random
+from unittest import mock
 
+import msgspec
 import pytest
 from facturx import get_xml_from_pdf
 from polars import read_csv, read_excel
@@ -30,13 +33,15 @@ from gridpact.community import clock
 from gridpact.community.actions.issuance.close import preview
 from gridpact.community.invoicing.labels import REHEARSAL
 from gridpact.community.ledger_days import member_day
+from gridpact.community.mail_server import Mailer
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.periods.billing import note_estimates
 from gridpact.community.periods.daily_energy import read_days
-from gridpact.community.periods.mail import _message, letters_of
+from gridpact.community.periods.mail import letters_of, send_letters
+from gridpact.community.settings import Mail
 from gridpact.community.trading.market_days import explain_open_days, plan_day_billing
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
@@ -162,9 +167,14 @@ def test_nothing_from_a_rehearsal_asks_for_money_but_its_books_balance(folder):
     text, xml = read_text(folder, invoice), get_xml_from_pdf(find_pdf(folder, invoice).read_bytes())
     assert ("Rehearsal: Invoice 2026-0001" in text, "Direct debit" in text) == (True, False)
     assert (b"This is a rehearsal" in xml[1], b"PaymentMeans" in xml[1]) == (True, False)
-    mail = _message(office, folder / "documents/2026-11", letters_of(office, "2026-11")[0])
+    letter = letters_of(office, "2026-11")[0]._replace(address="ada@example.org")
+    mail_settings = Mail(server="localhost", sender="office@example.org")
+    mailing = office.with_settings(msgspec.structs.replace(office.settings, mail=mail_settings))
+    with mock.patch.object(Mailer, "_transmit", return_value=None) as transmit:
+        list(send_letters(mailing, "2026-11", [letter], "", datetime(2026, 12, 4, tzinfo=UTC)))
+    mail = email.message_from_bytes(transmit.call_args.args[1], policy=email.policy.default)
     assert (
-        mail["Subject"]
+        mail["Subject"].strip()
         == "Rehearsal: Sonnfeld: Invoice 2026-0001, Credit note (self-billing) 2026-0002"
     )
     assert mail.get_body().get_content().startswith("This is a rehearsal.")
