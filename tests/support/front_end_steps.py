@@ -10,6 +10,10 @@ from gridpact.community.actions.meter_names import NameMeters
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun, FetchBankFile
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.preferences import SavePreferences
+from gridpact.community.actions.unexecuted import MarkNotExecuted
+from gridpact.community.banking import Batch, BatchItem
+from gridpact.community.database.batches import insert_batch
+from gridpact.community.database.connection import write_database
 from gridpact.community.database.meter_names import read_meter_names
 from gridpact.community.membership.change_requests import list_own_requests
 from gridpact.community.membership.circulars import read_circulars
@@ -131,6 +135,19 @@ def go_live(user):
     )
     user.do(circulars.SendCircular(1), page=lambda _: None)
     assert read_circulars(user.folder)[0].count_in("sent")
+
+
+def mark_not_executed(user, reference, day):
+    """Mark a direct debit of an earlier day, which no statement has, as not executed."""
+    with write_database(user.folder) as db:
+        insert_batch(db, Batch("DD-2", day, (BatchItem(reference, 31, "M-1"),)))
+    path = f"/office/payments/items/{reference}/not-executed"
+    user.do(
+        MarkNotExecuted(reference),
+        ["pay", "--not-executed", reference, "--json"],
+        lambda pages: pages.submit(path, path),
+    )
+    assert batches_of(Office.open(user.folder))[-1].unexecuted == (reference,)
 
 
 def run_month(user, period, mail_server):

@@ -625,6 +625,7 @@ def test_all_front_ends_give_equal_findings_and_records(
             bill_month(user, correction)
             collect_payments(user)
             explain_return(user)
+            front_end_steps.mark_not_executed(user, find_invoice(folder).reference, DAY)
             correct_the_past(user)
             manage_readings(user, correction)
             {"trading": run_market, "contracts": run_contracts}.get(mode, id)(user)

@@ -30,7 +30,10 @@ class Attempt:
 def trace_attempts(
     batches: Iterable[Batch], payments: Iterable[Payment]
 ) -> dict[str, list[Attempt]]:
-    """Pair each debit or payout sent to the bank with its booking and return, by reference."""
+    """Pair each debit or payout sent to the bank with its booking and return, by reference.
+
+    One that is marked as not executed is no attempt, unless the statements show the opposite.
+    """
     sent = defaultdict(list)
     for batch in batches:
         for item in batch.items:
@@ -61,16 +64,31 @@ def _pair(
                 return bookings.pop(index)[0]
         return None
 
+    # An item that is marked as not executed gets only the rows that its repetition leaves.
+    is_marked = [item.reference in batch.unexecuted for item, batch in sent]
+    order = sorted(enumerate(sent), key=lambda pair: is_marked[pair[0]])
+    marked_ids = {item.end_to_end_id for index, (item, _) in order if is_marked[index]} - {""}
     # Executions are paired first, so that a refund is not mistaken for the return of a debit.
-    executions = [take(item.cents, batch.day, batch.id) for item, batch in sent]
+    executions = [
+        take(item.cents, batch.day, batch.id, excluded_ids=marked_ids - {item.end_to_end_id})
+        for _, (item, batch) in order
+    ]
     # A seller's payouts share a reference and may have equal amounts, so the ids tell them apart.
-    attempts, ids = [], {item.end_to_end_id for item, _ in sent} - {""}
-    for (item, batch), row in zip(sent, executions, strict=True):
+    attempts, ids = {}, {item.end_to_end_id for item, _ in sent} - {""}
+    for (index, (item, batch)), row in zip(order, executions, strict=True):
         # A return can be read before the statement that has its execution.
         since, others = row.day if row else batch.day, ids - {item.end_to_end_id}
         returned = take(-item.cents, since, needs_reason=row is None, excluded_ids=others)
-        attempts.append(Attempt(item, batch.day, row is not None, returned, batch.creditor))
-    return attempts
+        if not is_marked[index] or (row and (returned or _is_execution(row, item, batch))):
+            attempts[index] = Attempt(item, batch.day, row is not None, returned, batch.creditor)
+    return [attempts[index] for index in sorted(attempts)]
+
+
+def _is_execution(row: BankRow, item: BatchItem, batch: Batch) -> bool:
+    """Return whether a row is certainly the item's, and not the member's own transfer."""
+    if row.batch_id == batch.id or (row.mandate_id and row.mandate_id == item.route):
+        return True
+    return bool(row.end_to_end_id) and row.end_to_end_id == item.end_to_end_id
 
 
 def sum_underway(attempts: Iterable[Attempt]) -> int:

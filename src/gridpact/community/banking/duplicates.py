@@ -157,10 +157,15 @@ class _Search:
             elif batches:
                 key = old_totals.pop(batches[0].id)
                 is_same_day = self.old.pop(key, row).day == row.day
-                self._record(index, key, is_same_day or bool(self.scan(row).batches))
+                # A payment that was left out may follow later as a total of its own.
+                is_named = bool(self.scan(row).batches) and not batches[0].unexecuted
+                self._record(index, key, is_same_day or is_named)
         new_parts = self._index_parts(self.new)
         for batch_id, key in old_totals.items():
             batch, total = self.scanner.batches[batch_id], self.payments[key].row
+            # The total may lack the items that were not executed, which are then no parts of it.
+            totals = self.scanner.list_batches(total.net_cents)
+            batch = next((other for other in totals if other.id == batch_id), batch)
             for index, is_certain in self._find_parts(batch, total, new_parts):
                 self._record(index, key, is_certain)
                 self.old.pop(key, None)
@@ -244,6 +249,9 @@ class _Search:
     def _contradict(self, old: BankRow, new: BankRow) -> bool:
         """Return whether two rows name different references, members, batches or accounts."""
         if old.iban and new.iban and old.iban != new.iban:
+            return True
+        # A payment that the bank books late may arrive together with its repetition.
+        if len({old.end_to_end_id, new.end_to_end_id} & self.scanner.end_to_end_ids) > 1:
             return True
         return any(
             first and second and set(first).isdisjoint(second)

@@ -158,6 +158,8 @@ class Batch:
     """Name of the file that holds it."""
     creditor: Creditor | None = field(default=None, compare=False, repr=False)
     """The creditor of direct debits; None for payouts, and in batches of versions before 0.3."""
+    unexecuted: tuple[str, ...] = field(default=(), compare=False, repr=False)
+    """The references of the items that a person has marked as not executed by the bank."""
 
     @property
     def cents(self) -> int:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
+from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -78,6 +79,7 @@ class Scanner:
             if len(compact(name)) >= REFERENCE_LENGTH_MIN
         ]
         self.batches = {batch.id: batch for batch in batches}
+        self.end_to_end_ids = {i.end_to_end_id for batch in batches for i in batch.items} - {""}
         self._spellings = {name for name, _ in names}
         self._references = _Lexicon(names)
         self._ibans = _Lexicon(ibans)
@@ -86,6 +88,10 @@ class Scanner:
         self._batches_by_total: dict[int, list[Batch]] = defaultdict(list)
         for batch in batches:
             self._batches_by_total[batch.cents].append(batch)
+            rest = tuple(item for item in batch.items if item.reference not in batch.unexecuted)
+            if batch.unexecuted and rest:
+                executed = replace(batch, items=rest)
+                self._batches_by_total[executed.cents].append(executed)
         self._cache: dict[tuple[str, str], Mentions] = {}
 
     def scan(self, row: BankRow) -> Mentions:
@@ -108,12 +114,14 @@ class Scanner:
         return not (mentions.references or mentions.members)
 
     def list_batches(self, total_cents: int) -> Sequence[Batch]:
-        """Return the batches with a given total."""
+        """Return the batches with a given total, with or without their unexecuted items."""
         return self._batches_by_total.get(total_cents, ())
 
     def find_batches(self, row: BankRow) -> list[Batch]:
         """Return the batches that a row can be the total of: by id, or else by amount and date."""
         batches = self.list_batches(row.net_cents)
+        if not self.is_anonymous(row):  # A late single payment may have the amount of the rest.
+            batches = [batch for batch in batches if batch is self.batches[batch.id]]
         if named := self.scan(row).batches:
             return [batch for batch in batches if batch.id in named]
         if row.reason or row.iban not in {"", self._own_iban} or not self.is_anonymous(row):

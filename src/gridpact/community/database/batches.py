@@ -46,6 +46,14 @@ CREATE TABLE IF NOT EXISTS sepa_creditors (
 ) STRICT
 """
 """Schema of the direct debits' creditors. It is created on first use, as version 0.2 lacks it."""
+_UNEXECUTED = """
+CREATE TABLE IF NOT EXISTS sepa_unexecuted (
+    batch_id TEXT NOT NULL REFERENCES sepa_batches ON DELETE CASCADE,
+    reference TEXT NOT NULL,
+    PRIMARY KEY (batch_id, reference)
+) STRICT
+"""
+"""Schema of the items that a person has marked as not executed. It is created on first use too."""
 
 
 def select_batches(db: Connection) -> list[Batch]:
@@ -60,8 +68,12 @@ def select_batches(db: Connection) -> list[Batch]:
         items[row["batch_id"]].append(BatchItem(row["reference"], row["cents"], *details))
     rows = db.execute("SELECT * FROM sepa_creditors") if has_table(db, "sepa_creditors") else ()
     creditors = {key: Creditor(identifier, name) for key, identifier, name in rows}
+    marks: dict[str, tuple[str, ...]] = defaultdict(tuple)
+    if has_table(db, "sepa_unexecuted"):
+        for key, reference in db.execute("SELECT * FROM sepa_unexecuted"):
+            marks[key] += (reference,)
     return [
-        Batch(key, date.fromisoformat(day), tuple(items[key]), file, creditors.get(key))
+        Batch(key, date.fromisoformat(day), tuple(items[key]), file, creditors.get(key), marks[key])
         for key, day, file in db.execute(
             "SELECT id, day, file FROM sepa_batches WHERE state != 'withdrawn' ORDER BY rowid"
         )
@@ -102,6 +114,12 @@ def insert_batch(db: Connection, batch: Batch, state: BatchState = "written") ->
             "INSERT INTO sepa_items VALUES (?, ?, ?, ?, ?, nullif(?, ''))",
             (batch.id, item.reference, item.cents, item.route, mandate_id, item.end_to_end_id),
         )
+
+
+def insert_unexecuted(db: Connection, batch_id: str, reference: str) -> None:
+    """Record that the bank did not execute one item of a batch."""
+    db.execute(_UNEXECUTED)
+    db.execute("INSERT OR IGNORE INTO sepa_unexecuted VALUES (?, ?)", (batch_id, reference))
 
 
 def set_batch_state(db: Connection, batches: Iterable[Batch], state: BatchState) -> None:

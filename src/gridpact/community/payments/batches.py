@@ -17,11 +17,14 @@ from gridpact.community.database.batches import (
 )
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.findings import build_stop
+from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.office import command_line
 from gridpact.community.payments.balances import FOLDER, batches_of, payments_of
 from gridpact.community.payments.orders import plan_files
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.restore import (
     finish_restore,
+    is_restored,
     require_confirmed_restore,
     require_matched_entries,
 )
@@ -41,6 +44,8 @@ if TYPE_CHECKING:
 TIME = "%Y-%m-%d-%H%M"
 SIGNS = {"collection": 1, "payout": -1}
 """The two kinds of file, as they appear in file names, and the signs of their amounts."""
+RESTORED_FILES = "restored-files.json"
+"""The names of the SEPA files that were written before the latest restore from a backup."""
 
 
 def files_for_bank(office: Office, now: datetime) -> SepaFiles:
@@ -88,6 +93,8 @@ def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Proble
                 for batch in files.batches
                 if SIGNS[kind] * batch.cents > 0
             ]
+    if is_restored(office.folder) and (finished or new_batches):  # The restore's mark goes below.
+        write_list(office.folder / RESTORED_FILES, sorted({batch.file for batch in known}))
     if new_batches or unwritten:
         with write_database(office.folder) as db:
             delete_batches(db, unwritten)
@@ -108,7 +115,7 @@ def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Proble
         "The document counts on a payment whose file was never written. "
         "Cancel it, and close its period again."
     )
-    outdated = [Problem(number, text) for number, _ in _find_outdated(office, unwritten)]
+    outdated = [Problem(number, text) for number, _ in find_outdated(office, unwritten)]
     return summaries, [*files.left_out, *outdated]
 
 
@@ -142,10 +149,22 @@ def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
             "The bank has this file, since it has booked {references}.",
             references=", ".join(booked),
         )
-        raise InputError([Problem(file, text)])
+        remedy = Message(
+            "If it left out a single payment, run `{command}`.",
+            command=command_line("pay", office.folder, "--not-executed", "INVOICE"),
+        ).in_browser(Message("If it left out a single payment, open that under Open amounts."))
+        has_rest = len(booked) < len(items)
+        raise InputError([Problem(file, part) for part in ((text, remedy) if has_rest else [text])])
     with write_database(office.folder) as db:
         set_batch_state(db, withdrawn, "withdrawn")
-    return _summarize(withdrawn, "payment"), list(_find_outdated(office, withdrawn))
+    return _summarize(withdrawn, "payment"), list(find_outdated(office, withdrawn))
+
+
+def list_restored_files(office: Office) -> set[str]:
+    """Return the files from before a restore, of which the folder cannot know what became."""
+    if is_restored(office.folder):
+        return {batch.file for batch in batches_of(office)}
+    return set(read_list(office.folder / RESTORED_FILES, str))
 
 
 def find_batches(file: str, batches: Sequence[Batch]) -> list[Batch]:
@@ -185,7 +204,7 @@ def _find_interrupted(office: Office) -> tuple[list[Batch], list[Batch]]:
     return written, unwritten
 
 
-def _find_outdated(office: Office, removed: Sequence[Batch]) -> Iterator[tuple[str, str]]:
+def find_outdated(office: Office, removed: Sequence[Batch]) -> Iterator[tuple[str, str]]:
     """Yield the number and period of each document that deducts a payment of a removed batch."""
     references = {item.reference for batch in removed for item in batch.items}
     if not references:

@@ -80,7 +80,7 @@ def plan_files(
     community, items = community_of(office), account_items(office)
     debits = DebitHistory(office, batches)
     attempts = debits.attempts
-    orders, problems = _make_orders(office, debits)
+    orders, problems = _make_orders(office, debits, batches)
     orders, limited = limit_orders(office, skip_carried(office, orders), attempts)
     orders, unmatched = (orders, []) if with_held else hold_for_unmatched(office, orders)
     held = to_replace(office)
@@ -98,20 +98,26 @@ def plan_files(
         )
         problems += in_arrears
     if office.settings.payout_after_collection:
-        transactions, waiting = _hold_payouts(transactions, items, attempts)
+        # The repetition of a debit that was not executed is a retry, which nobody waits for.
+        repeated = {reference for batch in batches for reference in batch.unexecuted}
+        awaited = [item for item in items if item.reference not in repeated]
+        transactions, waiting = _hold_payouts(transactions, awaited, attempts)
         problems += waiting
     transactions, early = _hold_early_debits(transactions, now.date())
     blocks = _make_blocks(transactions, office.genesis_hash)
     return write_files(community, blocks, now, problems + early)
 
 
-def _make_orders(office: Office, debits: DebitHistory) -> tuple[list[Order], list[Problem]]:
+def _make_orders(
+    office: Office, debits: DebitHistory, batches: Sequence[Batch]
+) -> tuple[list[Order], list[Problem]]:
     """Give each payable item its member's current account, holder, address and mandate."""
     people = {person.id: person for person in read_people(office.folder)}
     owners, attempts = read_owners(office), debits.attempts
     with read_database(office.folder) as db:
         versions, withdrawn = select_mandate_versions(db), count_withdrawn_items(db)
         debited = select_debited_mandates(db)
+    sent = Counter(item.reference for batch in batches for item in batch.items)
     by_member: Attempts = defaultdict(list)
     first_use: dict[str, tuple[str, str]] = {}
     for reference, earlier in attempts.items():
@@ -167,7 +173,7 @@ def _make_orders(office: Office, debits: DebitHistory) -> tuple[list[Order], lis
                 if attempt.item.iban == account and not _is_outdated_return(attempt, item)
             ]
         # Only a deliberate repetition is counted, so only that gets a new id.
-        number = len(earlier) + withdrawn[item.reference] + 1
+        number = sent[item.reference] + withdrawn[item.reference] + 1
         end_to_end_id = make_end_to_end_id(item.reference, f"-R{number}" if number > 1 else "")
         order = Order(
             item=item,
@@ -224,6 +230,12 @@ def _explain_cancelled(
                 "Close {period} again.",
                 period=periods[item.reference],
             )
+            if sent_cents:
+                text = Message(
+                    "The document was cancelled, but its amount is in a SEPA file already. "
+                    "Close {period} again to settle the difference.",
+                    period=periods[item.reference],
+                )
             yield Problem(locate(item), text)
 
 

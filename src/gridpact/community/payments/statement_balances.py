@@ -6,6 +6,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking.continuity import Discrepancy, Movement, find_discrepancies
+from gridpact.community.banking.mentions import BATCH_DELAY_MAX
 from gridpact.community.banking.readers.options import compact
 from gridpact.community.database.bank import State
 from gridpact.community.database.cache import cache_query
@@ -17,6 +18,7 @@ from gridpact.community.database.statements import (
     select_movements,
     select_sources,
 )
+from gridpact.community.payments.balances import entries_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -79,6 +81,17 @@ def list_discrepancies(office: Office) -> list[Discrepancy]:
     if not (balances := _read_balances(office.folder)):
         return []
     return _compare(office, balances, _read_movements(office.folder))
+
+
+def covers_days(office: Office, first_day: date, last_day: date) -> bool:
+    """Tell whether the imported statements span these days, without a known gap among them."""
+    days = [entry.row.day for entry in entries_of(office).values() if entry.is_from_bank]
+    days += [item.last_day for item in _read_balances(office.folder)]
+    # A statement is known only from its first row on, which a bank may book some days late.
+    if not days or min(days) > first_day + BATCH_DELAY_MAX or max(days) < last_day:
+        return False
+    gaps = (item for item in list_discrepancies(office) if item.is_gap)
+    return not any(gap.first_day <= last_day and first_day <= gap.last_day for gap in gaps)
 
 
 def predict_discrepancies(

@@ -2,36 +2,43 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import dues
+from gridpact.community.periods.issue_log import plans
 from gridpact.community.periods.run_log import Run, read_runs
 from gridpact.community.readings.inbox import list_held
-from gridpact.community.restore import MARK, is_restored
+from gridpact.community.restore import MARK, is_restored, require_confirmed_restore
 from gridpact.community.views.periods import State, find_state, list_period_names
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from datetime import date
     from pathlib import Path
 
+    from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.office import Office
     from gridpact.community.views.snapshot import Snapshot
 
 __all__ = [
     "BANK_CODES",
+    "NEGATIVE_BALANCE",
     "Run",
+    "check_balance",
     "check_bank_records",
     "find_current_period",
     "is_backup",
     "is_restored",
     "list_open_periods",
     "read_runs",
+    "require_confirmed_restore",
 ]
 
 BANK_CODES = (
@@ -42,6 +49,7 @@ BANK_CODES = (
     "change_request_pending",
 )
 """The findings that hold up the SEPA files, and that approving the documents does not confirm."""
+NEGATIVE_BALANCE = "negative_balance"
 
 
 def is_backup(folder: Path) -> bool:
@@ -105,6 +113,34 @@ def check_bank_records(office: Office, today: date) -> Iterator[Finding]:
             "documents already, and that the bank does not have their payments."
         )
         yield Finding("restored", Level.CONFIRM, text)
+
+
+def check_balance(office: Office, period: str, bills: Sequence[ClosedBill]) -> list[Finding]:
+    """Report that a period pays out more than it collects; as a note if the last one did too."""
+    if not (cents := _sum_deficit(bills)):
+        return []
+    settings = office.settings
+    previous = settings.period(settings.days_of(period)[0] - timedelta(1))
+    text = Message(
+        "The community pays out {amount} more than it collects for this period. Check the prices "
+        "and the VAT, and that the bank account can cover it.",
+        amount=Money(cents * NANO_PER_CENT, settings.currency),
+    )
+    is_usual = _sum_deficit(plans(office).get(previous, ())) > 0
+    return [Finding(NEGATIVE_BALANCE, Level.NOTE if is_usual else Level.WARNING, text)]
+
+
+def _sum_deficit(bills: Sequence[ClosedBill]) -> int:
+    """Return the cents by which credit notes exceed invoices, unless rounding explains them."""
+    documents = [document for bill in bills for document in bill.documents]
+    cancelled = {document.cancels for document in documents}
+    totals = [
+        -item.total_cents if item.kind == "invoice" else item.total_cents
+        for item in documents
+        # The money for an invoice in a seller's name is not the community's.
+        if not (item.cancels or item.number in cancelled or item.organiser)
+    ]
+    return sum(totals) if sum(totals) > len(totals) else 0
 
 
 def _has_days(office: Office, period: str) -> bool:

@@ -15,7 +15,7 @@ from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from gridpact.apps.cli.office.pay_report import Printer
     from gridpact.community.database.bank import Entry
@@ -86,6 +86,14 @@ def pay(
         Path | None,
         typer.Option("--not-at-bank", help="Withdraw a SEPA file that was lost or rejected."),
     ] = None,
+    unexecuted: Annotated[
+        str | None,
+        typer.Option(
+            "--not-executed",
+            metavar="INVOICE[=FILE]",
+            help="Open the amount of a debit or payout again that the bank left out of a file.",
+        ),
+    ] = None,
     list_open: Annotated[
         bool, typer.Option("--unmatched", help="List the entries that wait for a decision.")
     ] = False,
@@ -118,10 +126,11 @@ def pay(
     from gridpact.community.actions import payments
 
     books = bool(files or meant or ignored or duplicates)
-    if sum(map(bool, (books, undone, refunds, waived, reason, missing, list_open, list_all))) > 1:
+    steps = books, undone, refunds, waived, reason, missing, unexecuted, list_open, list_all
+    if sum(map(bool, steps)) > 1:
         text = (
             "Give either a statement or a decision, or one of --undo, --refund, --write-off, "
-            "--reason, --not-at-bank, --unmatched and --list."
+            "--reason, --not-at-bank, --not-executed, --unmatched and --list."
         )
         raise InputError([Problem("pay", text)])
     data: dict[str, object]
@@ -159,6 +168,8 @@ def pay(
             data, lines = _enter_reason(runner, reason)
         elif missing:
             data, lines = _withdraw_file(runner, missing.name)
+        elif unexecuted:
+            data, lines = _mark_not_executed(runner, unexecuted)
         else:
             data, lines = _create_files(runner)
         data["findings"] = runner.encode_findings()
@@ -251,10 +262,26 @@ def _withdraw_file(runner: Runner, file: str) -> Output:
     lines = [
         f"withdrawn: {file}: {payments}",
         f"Do not send this file. `{again}` writes a new one, with new ids.",
+        *_describe_outdated(office, outdated),
     ]
-    for number, period in outdated:
-        lines.append(f"! {number} still announces this payment. To correct it, run")
-        lines.append(f"  {command_line('cancel', office.folder, number)}")
-        lines.append(f"  {command_line('close', office.folder, period)}")
     numbers = [number for number, _ in outdated]
     return {"withdrawn": file, "summary": payments, "outdated_documents": numbers}, lines
+
+
+def _mark_not_executed(runner: Runner, value: str) -> Output:
+    from gridpact.community.actions.unexecuted import MarkNotExecuted
+
+    invoice, _, file = value.partition("=")
+    outcome = runner.run(MarkNotExecuted(invoice, Path(file).name))
+    summary, numbers = str(outcome.summary), [number for number, _ in outcome.result]
+    lines = [summary, *_describe_outdated(runner.office, outcome.result)]
+    return {"summary": summary, "outdated_documents": numbers}, lines
+
+
+def _describe_outdated(office: Office, documents: Iterable[tuple[str, str]]) -> Iterator[str]:
+    from gridpact.community.office import command_line
+
+    for number, period in documents:
+        yield f"! {number} still announces this payment. To correct it, run"
+        yield f"  {command_line('cancel', office.folder, number)}"
+        yield f"  {command_line('close', office.folder, period)}"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 import typer
 
 from gridpact.apps.cli.office.commands import (
@@ -9,6 +11,11 @@ from gridpact.apps.cli.office.commands import (
     open_office,
 )
 from gridpact.community import clock
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.community.office import Office
 
 
 def status(folder: Folder) -> None:
@@ -66,5 +73,26 @@ def status(folder: Folder) -> None:
         typer.echo(f"members with a key of their own: {', '.join(own)}")
     for finding in check_statements(office):
         typer.echo(f"! {finding}")
+    for warning in _describe_bank_files(office):
+        typer.echo(f"! {warning}")
     for line in open_lines(office, clock.today(office)):
         typer.echo(line)
+
+
+def _describe_bank_files(office: Office) -> Iterator[str]:
+    """Name the SEPA files that must not simply be uploaded, and the payments that are missing."""
+    from gridpact.community.office import command_line
+    from gridpact.community.views.bank_files import FILE_RESTORED, check_files, list_missed_payments
+
+    for name, findings in check_files(office).items():
+        yield from (f"{name}: {finding}" for finding in findings)
+        if any(finding.code != FILE_RESTORED for finding in findings):
+            withdraw = command_line("pay", office.folder, "--not-at-bank", name)
+            again = command_line("pay", office.folder)
+            yield f"If {name} has not gone to the bank, run `{withdraw}` and then `{again}`."
+    for due in list_missed_payments(office, clock.today(office)):
+        command = command_line("pay", office.folder, "--not-executed", due.item.documents[-1])
+        yield (
+            f"{due.item.member.name}: the statements lack the payment of {due.sent}. "
+            f"If the bank did not execute it, run `{command}`."
+        )

@@ -14,7 +14,6 @@ from gridpact.community.actions.monthly_run.steps import Report, hash_finding, t
 from gridpact.community.actions.payments import check_unmatched_entries
 from gridpact.community.actions.types import (
     Action,
-    DirectAction,
     Outcome,
     Plan,
     Session,
@@ -27,15 +26,16 @@ from gridpact.community.payments.balances import FOLDER, batches_of
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.periods.issue_log import plans
 from gridpact.community.periods.run_log import Run, read_runs, save_run
-from gridpact.community.restore import is_restored
-from gridpact.community.views.monthly_run import BANK_CODES, check_bank_records
+from gridpact.community.restore import is_restored, require_confirmed_restore
+from gridpact.community.views.bank_files import check_files
+from gridpact.community.views.monthly_run import BANK_CODES, check_balance, check_bank_records
 from gridpact.community.views.periods import State
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
 
     from gridpact.community.banking.items import BatchItem
     from gridpact.community.invoicing import Document
@@ -85,6 +85,7 @@ class ApproveRun(Action[Proposal, Report]):
         bank = check_bank_records(office, today)
         findings = [
             *closing.findings,
+            *check_balance(office, self.period, closing.preview),
             *(item for item in bank if not (is_checked and item.code == "restored")),
             *check_unmatched_entries(office),
             *_describe_earlier(office, earlier),
@@ -136,25 +137,39 @@ class ContinueRun(Action[Run, Report]):
 
 
 @dataclass(frozen=True)
-class FetchBankFile(DirectAction[Path]):
+class FetchBankFile(Action[Path, Path]):
     """Find the SEPA file with a batch, and note in a period's run that the office has it."""
 
     period: str
     batch: str
     name = "fetch-file"
-    needs_key = False
     title = Message("Downloading a SEPA file")
+    outdated = Message(
+        "The records have changed since this page was shown. Open it again, and check whether "
+        "the file is still right."
+    )
 
-    def apply(self, session: Session, preview: None) -> Outcome[Path]:
-        """Return the file's path, unless it was withdrawn."""
-        folder, path = session.office.folder, find_bank_file(session.office, self.batch)
-        if path is None:
+    def plan(self, office: Office, today: date) -> Plan[Path]:
+        """Find the file, unless it was withdrawn, and the reasons not to upload it."""
+        require_confirmed_restore(office)
+        if (path := find_bank_file(office, self.batch)) is None:
             text = Message("This file was withdrawn, or is missing. Look under Payments.")
             raise build_stop("file_unknown", [Problem("", text)])
+        findings = check_files(office).get(path.name, [])
+        return Plan(path, findings, hash_file_findings(findings), needs_key=False)
+
+    def apply(self, session: Session, preview: Path) -> Outcome[Path]:
+        """Note the download, and return the file's path."""
+        folder, path = session.office.folder, preview
         run = read_runs(folder).get(self.period)
         if run and path.name not in run.downloaded:
             save_run(folder, replace(run, downloaded=(*run.downloaded, path.name)))
         return Outcome(path, Message("{file} was downloaded.", file=path.name))
+
+
+def hash_file_findings(findings: Iterable[Finding]) -> str:
+    """Return the digest of a plan that fetches a file with these findings."""
+    return compute_digest([*map(hash_finding, findings)])
 
 
 def find_bank_file(office: Office, batch: str) -> Path | None:

@@ -15,7 +15,9 @@ from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.mail_server import Mailer
 from gridpact.community.payments.balances import batches_of
 from gridpact.community.periods.mail import letters_of
+from gridpact.community.views.bank_files import check_files
 from gridpact.community.views.finances import read_finances
+from gridpact.community.views.monthly_run import NEGATIVE_BALANCE
 from gridpact.community.views.periods import State, list_open_days
 from gridpact.core.text.translation import DayRange, Message, Translator, join_messages
 
@@ -57,7 +59,9 @@ def describe_ready(office: Office, ready: Sequence[str], plan: Plan[Proposal] | 
         )
         return Notice([f"blocked {period}"], period, _title_held(office, period), text)
     count = len(plan.preview.documents)
-    findings = sum(finding.level is not Level.NOTE for finding in plan.findings)
+    findings = sum(
+        item.level is not Level.NOTE or item.code == NEGATIVE_BALANCE for item in plan.findings
+    )
     sentences = [
         Message(
             "The readings are final, and {count} document waits for your approval.",
@@ -180,7 +184,9 @@ def _summarize(snapshot: Snapshot, run: Run, today: date) -> Iterator[Message]:
             count=count,
         )
     waiting = read_finances(snapshot, today).next_files
-    if any(batch.file >= day for batch in batches_of(office)):  # A name begins with its date.
+    if check_files(office):
+        yield Message("Read the warnings on the page before you upload a SEPA file.")
+    elif any(batch.file >= day for batch in batches_of(office)):  # A name begins with its date.
         yield Message("Download the SEPA files, and upload them in your online banking.")
     if waiting.batches or waiting.left_out:
         yield Message("Some payments are in no SEPA file yet; the page says why.")

@@ -26,10 +26,12 @@ from gridpact.community.actions.monthly_run.approval import (
     ContinueRun,
     FetchBankFile,
     find_bank_file,
+    hash_file_findings,
 )
 from gridpact.community.actions.monthly_run.steps import Report, read_step_findings
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.findings import Level
+from gridpact.community.views.bank_files import list_missed_payments
 from gridpact.community.views.monthly_run import (
     BANK_CODES,
     find_current_period,
@@ -82,9 +84,11 @@ def fetch_file(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
     author = identify_request(request).author
     with get_context(request).community.jobs.open_locked() as office:
         session = open_session(request, office)
-        if seen and find_bank_file(office, batch) is None:
+        if is_new := bool(seen) and find_bank_file(office, batch) is None:
             perform(CreateBankFiles(), session, Request("web", author), seen)
-        path = perform(FetchBankFile(name, batch), session, Request("web", author)).result
+        # A file that is created now is current. Any other needs the warnings that were shown.
+        shown = "" if is_new else values.get("findings") or hash_file_findings([])
+        path = perform(FetchBankFile(name, batch), session, Request("web", author), shown).result
         return download(path.read_bytes(), path.name, "application/xml")
 
 
@@ -119,6 +123,7 @@ def _render(request: WebRequest, name: str, form: Form) -> Response[str]:
     run = read_runs(office.folder).get(name)
     is_issuing = run is not None and "issue" in run.pending
     issue_findings = read_step_findings(office.folder, run, "issue") if run else ()
+    missed = list_missed_payments(office, today)
     values = {
         "period": period,
         "path": locate_run(name),
@@ -127,6 +132,7 @@ def _render(request: WebRequest, name: str, form: Form) -> Response[str]:
         "run": run,
         "issue_errors": [item.message for item in issue_findings if item.level is Level.STOP],
         "form": form,
+        "missed": missed,
         "has_backup_place": read_schedule(office.folder) is not None,
         "has_mail_server": bool(office.settings.mail.server) and not context.folder.is_demo,
     }
@@ -141,7 +147,7 @@ def _render(request: WebRequest, name: str, form: Form) -> Response[str]:
             status=status,
             totals=sum_documents(period.documents),
             is_issuing=is_issuing,
-            steps=run_state.describe_steps(snapshot, get_finances(request), period, run)
+            steps=run_state.describe_steps(snapshot, get_finances(request), period, run, missed)
             if is_complete
             else None,
             following=run_state.read_period(snapshot, ready[0], today) if ready else None,

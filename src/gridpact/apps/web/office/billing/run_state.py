@@ -39,6 +39,8 @@ class Steps(NamedTuple):
     delivery: Delivery | None
     """None if the period has no documents."""
     mail_errors: Sequence[Finding]
+    retried: set[str]
+    """The numbers of the documents that the server will try to send again."""
     files: list[BankFile]
     downloaded: set[str]
     next_digest: str
@@ -46,6 +48,8 @@ class Steps(NamedTuple):
     next_findings: list[Finding]
     unpaid: list[Due]
     """The amounts that members still have to pay for the period."""
+    awaited: list[Due]
+    """Those of them for whose date no statement is booked yet."""
     is_backed_up: bool
     has_backup_failed: bool
 
@@ -89,7 +93,7 @@ def read_previous(snapshot: Snapshot, period: Period, today: date) -> Period:
 
 
 def describe_steps(
-    snapshot: Snapshot, finances: Finances, period: Period, run: Run | None
+    snapshot: Snapshot, finances: Finances, period: Period, run: Run | None, missed: Sequence[Due]
 ) -> Steps:
     """Find out what is done and what is left, whether the run or a person has done it."""
     office, batches = snapshot.office, finances.next_files.batches
@@ -98,6 +102,9 @@ def describe_steps(
     checks = finances.statement_findings
     if batches:
         checks = check_batches(office, batches, finances.today)
+    unpaid = [due for due in snapshot.dues if due.cents > 0 and due.item.reference in references]
+    missing = {(due.file, due.item.reference) for due in missed}
+    booked_until = finances.booked_until or date.min
     return Steps(
         finances=finances,
         delivery=describe_delivery(snapshot, period) if period.documents else None,
@@ -106,6 +113,7 @@ def describe_steps(
             for item in mail
             if item.level is Level.STOP or item.code in {"mail_deferred", "mail_rejected"}
         ],
+        retried=set(run.numbers if run and "send" in run.pending else ()),
         files=_list_period_files(snapshot, finances, period),
         downloaded={name for item in read_runs(office.folder).values() for name in item.downloaded},
         next_digest=compute_digest(batches),
@@ -117,7 +125,13 @@ def describe_steps(
                 if batches or (item.code == "restored" and office.settings.general_profile.sepa)
             ),
         ],
-        unpaid=[due for due in snapshot.dues if due.cents > 0 and due.item.reference in references],
+        unpaid=unpaid,
+        awaited=[
+            due
+            for due in unpaid
+            if (due.file, due.item.reference) not in missing
+            and (due.sent or due.item.due > booked_until)
+        ],
         is_backed_up=run is not None and (run.is_backed_up or _has_backup(snapshot, run.approved)),
         has_backup_failed=read_failure(office.folder) is not None,
     )

@@ -6,15 +6,17 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
-from litestar.params import FromPath
+from litestar.params import FromPath, FromQuery
 
 from gridpact.apps.web.actions import perform, start
 from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.office.billing.periods import locate_run
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.listing import build_listing
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
+from gridpact.community.actions.monthly_run.approval import hash_file_findings
 from gridpact.community.actions.payments import (
     CreateBankFiles,
     WithdrawBankFile,
@@ -22,15 +24,18 @@ from gridpact.community.actions.payments import (
     list_left_out,
 )
 from gridpact.community.actions.types import compute_digest
+from gridpact.community.views.bank_files import FILE_RESTORED, check_files, count_unexecuted
 from gridpact.community.views.checks import check_batches
 from gridpact.community.views.finances import Finances
 from gridpact.community.views.money import FOLDER, UNKNOWN_REASON, batches_of, find_batches
+from gridpact.community.views.monthly_run import is_backup, read_runs, require_confirmed_restore
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from datetime import date
 
     from gridpact.community.banking import Batch
+    from gridpact.community.findings import Finding
 
 FILES = f"{PATH}/files"
 
@@ -43,6 +48,21 @@ class BankFile(NamedTuple):
     """The file's batches; empty if the file was withdrawn."""
     exists: bool
     unbooked_count: int
+    unexecuted_count: int
+    findings: list[Finding]
+    """The reasons for which it must not simply be uploaded."""
+    is_available: bool
+    """Whether it exists and may be downloaded, which an unconfirmed restore rules out."""
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether some of its payments no longer match the records."""
+        return any(finding.code != FILE_RESTORED for finding in self.findings)
+
+    @property
+    def digest(self) -> str:
+        """The digest with which a download confirms the findings."""
+        return hash_file_findings(self.findings)
 
     @property
     def size(self) -> int:
@@ -84,9 +104,13 @@ def show_files(request: WebRequest) -> Response[str]:
         },
     )
     left_out = finances.next_files.left_out
+    # A run keeps the record of downloads. A cash auditor or a locked server cannot write it.
+    context, periods = get_context(request), list(read_runs(finances.office.folder))
+    is_recorded = periods and context.role == "operator" and context.community.jobs.can_write
     return render(
         request,
         "office/payments/files.html",
+        fetch_path=f"{locate_run(periods[-1])}/download" if is_recorded else "",
         finances=finances,
         listing=listing,
         debits=[item.cents for *_, item in payments if item.cents > 0],
@@ -111,19 +135,23 @@ def create_files(request: WebRequest) -> Response[Any]:
 @get("/payments/files/{name:str}", sync_to_thread=True)
 def download_file(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
     """Send a file for the bank."""
-    folder = get_context(request).community.read().office.folder / FOLDER
-    for path in folder.glob("*.xml"):
+    office = get_context(request).community.read().office
+    require_confirmed_restore(office)
+    for path in (office.folder / FOLDER).glob("*.xml"):
         if path.name == name:
             return download(path.read_bytes(), name, "application/xml")
     raise NotFoundException
 
 
 @get("/payments/files/{name:str}/lost", sync_to_thread=True)
-def confirm_withdrawal(request: WebRequest, name: FromPath[str]) -> Response[str]:
+def confirm_withdrawal(
+    request: WebRequest, name: FromPath[str], back: FromQuery[str] = ""
+) -> Response[str]:
     """Ask whether the bank has really not executed a file."""
     for file in list_files(get_finances(request)):
         if file.name == name and file.batches:
-            return render(request, "office/payments/withdraw.html", file=file)
+            back = own_path(back or FILES)
+            return render(request, "office/payments/withdraw.html", file=file, back=back)
     raise NotFoundException
 
 
@@ -131,10 +159,17 @@ def confirm_withdrawal(request: WebRequest, name: FromPath[str]) -> Response[str
 def withdraw_file(request: WebRequest, name: FromPath[str]) -> Response[Any]:
     """Withdraw a file, so that its payments go into the next one."""
     outcome = perform(request, WithdrawBankFile(name))
-    message, outdated = outcome.summary, outcome.result.outdated
-    if outdated:
-        return render(request, "office/payments/outdated.html", message=message, documents=outdated)
-    return redirect(request, FILES, message)
+    back = own_path(get_form(request).values.get("back") or FILES)
+    if outcome.result.outdated:
+        return render(
+            request,
+            "office/payments/outdated.html",
+            title=Message("Withdraw a SEPA file"),
+            message=outcome.summary,
+            documents=outcome.result.outdated,
+            back=back,
+        )
+    return redirect(request, back, outcome.summary)
 
 
 def list_files(finances: Finances) -> list[BankFile]:
@@ -142,11 +177,14 @@ def list_files(finances: Finances) -> list[BankFile]:
     batches = batches_of(finances.office)
     stored = {path.name for path in (finances.office.folder / FOLDER).glob("*.xml")}
     unbooked = {(a.due.item.reference, a.due.sent) for a in finances.open_amounts if a.due.sent}
+    findings, unexecuted = check_files(finances.office), count_unexecuted(finances.office)
+    available = () if is_backup(finances.office.folder) else stored
     files = []
     for name in sorted(stored | {batch.file for batch in batches if batch.file}, reverse=True):
         own = find_batches(name, batches)
         count = sum(
             (item.reference, batch.day) in unbooked for batch in own for item in batch.items
         )
-        files.append(BankFile(name, own, name in stored, count))
+        state = unexecuted[name], findings.get(name, []), name in available
+        files.append(BankFile(name, own, name in stored, count, *state))
     return files

@@ -12,6 +12,7 @@ from gridpact.apps.web.office.payments import (
     other_entries,
     reminders,
     statements,
+    unexecuted,
 )
 from gridpact.apps.web.site import Part
 
@@ -53,5 +54,7 @@ def build_part(_: Community) -> Part:
             statements.preview_statements,
             statements.book_statements,
             statements.undo_statements,
+            unexecuted.confirm_not_executed,
+            unexecuted.mark_not_executed,
         ]
     )

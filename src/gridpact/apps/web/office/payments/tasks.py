@@ -5,17 +5,19 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.office.billing.periods import locate_run
-from gridpact.apps.web.office.payments.amount_links import PATH
+from gridpact.apps.web.office.payments.amount_links import PATH, locate_amount
 from gridpact.apps.web.office.tasks import Task
+from gridpact.community.views.bank_files import check_files, list_missed_payments
 from gridpact.community.views.finances import Finances, read_finances
 from gridpact.community.views.money import UNKNOWN_REASON
 from gridpact.community.views.monthly_run import Run, read_runs
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping
     from datetime import datetime
 
+    from gridpact.community.findings import Finding
     from gridpact.community.views.snapshot import Snapshot
 
 
@@ -27,19 +29,38 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         max(snapshot.plans, key=snapshot.office.settings.days_of) if runs and snapshot.plans else ""
     )
     run_path = locate_run(last) if last in runs else ""
+    doubtful = check_files(finances.office)
     return [
+        *_list_doubtful_files(finances, doubtful),
         *_list_amount_tasks(finances),
-        *(_list_downloads(finances, runs, last) if run_path else ()),
+        *(_list_downloads(finances, runs, last, doubtful) if run_path else ()),
         *_list_bank_tasks(finances, run_path),
+        *_list_unbooked(finances, run_path),
     ]
 
 
-def _list_downloads(finances: Finances, runs: Mapping[str, Run], last: str) -> Iterator[Task]:
+def _list_doubtful_files(finances: Finances, files: Mapping[str, list[Finding]]) -> Iterator[Task]:
+    """Warn of the files that must not simply be uploaded, until they are due."""
+    dues = (amount.due for amount in finances.open_amounts)
+    names = {due.file for due in dues if due.sent and due.sent >= finances.today} & files.keys()
+    if names:
+        title = Message(
+            "{count} SEPA file needs a check before it is uploaded",
+            "{count} SEPA files need a check before they are uploaded",
+            count=len(names),
+        )
+        detail = files[min(names)][0].message
+        yield Task(title, detail, Message("Review"), f"{PATH}/files", "alert", "bad")
+
+
+def _list_downloads(
+    finances: Finances, runs: Mapping[str, Run], last: str, doubtful: Collection[str]
+) -> Iterator[Task]:
     """Remind of the files since the last run that nobody has fetched, until they are due."""
-    fetched = {name for run in runs.values() for name in run.downloaded}
+    fetched = {name for run in runs.values() for name in run.downloaded}.union(doubtful)
     since = runs[last].issue_date.isoformat()  # A file's name begins with its date.
     days = {
-        due.file: due.sent
+        (due.file, due.sent)
         for due in (amount.due for amount in finances.open_amounts)
         if due.sent and due.sent >= finances.today and due.file >= since and due.file not in fetched
     }
@@ -47,9 +68,9 @@ def _list_downloads(finances: Finances, runs: Mapping[str, Run], last: str) -> I
         title = Message(
             "{count} SEPA file is not downloaded yet",
             "{count} SEPA files are not downloaded yet",
-            count=len(days),
+            count=len({file for file, _ in days}),
         )
-        detail = Message("Due at the bank on {day}", day=min(days.values()))
+        detail = Message("Due at the bank on {day}", day=min(day for _, day in days))
         yield Task(title, detail, Message("Open the monthly run"), locate_run(last), "bank", "ok")
 
 
@@ -142,7 +163,33 @@ def _list_bank_tasks(finances: Finances, run_path: str) -> Iterator[Task]:
             "bank",
             "ok",
         )
-    days = [day for a in finances.open_amounts if (day := a.due.sent) and day < finances.today]
+
+
+def _list_unbooked(finances: Finances, run_path: str) -> Iterator[Task]:
+    """List the payments past their date: those that a statement lacks, and those that need one."""
+    missing = {
+        (d.file, d.item.reference) for d in list_missed_payments(finances.office, finances.today)
+    }
+    missed, days = [], []
+    for amount in finances.open_amounts:
+        due = amount.due
+        if due.sent and (due.file, due.item.reference) in missing:
+            missed.append(amount)
+        elif due.sent and due.sent < finances.today:
+            days.append(due.sent)
+    if missed:
+        yield Task(
+            Message(
+                "{count} SEPA payment is missing from the statements",
+                "{count} SEPA payments are missing from the statements",
+                count=len(missed),
+            ),
+            Message("Ask the bank. A payment that it did not execute must be marked."),
+            Message("Review"),
+            f"{PATH}?filter=bank" if missed[1:] else locate_amount(missed[0]),
+            "alert",
+            "bad",
+        )
     if days:
         yield Task(
             Message(

@@ -1,0 +1,115 @@
+"""Checks of written SEPA files: whether they may still go to the bank, and what it left out."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING
+
+from stdnum import iban
+
+from gridpact.community.banking.mentions import BATCH_DELAY_MAX
+from gridpact.community.findings import Finding, Level
+from gridpact.community.membership.change_requests import list_pending_requests
+from gridpact.community.membership.directory import read_people
+from gridpact.community.payments.balances import Due, batches_of, dues, read_owners
+from gridpact.community.payments.batches import list_restored_files
+from gridpact.community.payments.statement_balances import covers_days
+from gridpact.community.payments.unexecuted import count_unexecuted
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from datetime import date
+
+    from gridpact.community.banking.items import BatchItem
+    from gridpact.community.member_types import Member
+    from gridpact.community.office import Office
+
+__all__ = ["FILE_RESTORED", "check_files", "count_unexecuted", "list_missed_payments"]
+
+FILE_RESTORED = "file_restored"
+_RESTORED = Message(
+    "This file is older than the restore from a backup, so the bank may have it already, or it "
+    "may have been withdrawn. Check your online banking first, and book its statements."
+)
+
+
+def check_files(office: Office) -> dict[str, list[Finding]]:
+    """Return by name the files without a booked payment that must not simply be uploaded."""
+    sent, rest_cents = {}, Counter[str]()
+    for due in dues(office):
+        if due.sent:
+            sent[due.file, due.item.reference] = due
+        else:
+            rest_cents[due.item.reference] = due.cents
+    files: dict[str, list[BatchItem]] = defaultdict(list)
+    names = {name for name, _ in sent if name}
+    for batch in batches_of(office):
+        if batch.file in names:
+            files[batch.file] += batch.items
+    untouched = [name for name in files if all((name, i.reference) in sent for i in files[name])]
+    if not untouched:
+        return {}
+    members = {person.id: person.member for person in read_people(office.folder)}
+    asking = {r.member_id for r in list_pending_requests(office.folder) if r.kind == "bank"}
+    cancelled = {due.item.reference for due in dues(office) if due.waits_for}
+    owners, restored = read_owners(office), list_restored_files(office)
+    findings = defaultdict(list)
+    for name in untouched:
+        if name in restored:
+            findings[name].append(Finding(FILE_RESTORED, Level.CONFIRM, _RESTORED))
+        for item in files[name]:
+            owner, reasons = owners[item.reference], []
+            if item.reference in cancelled:
+                reasons.append(("payment_cancelled", Message("The document was cancelled.")))
+            elif rest_cents[item.reference] * item.cents < 0:
+                text = Message("Less is open now, because of a payment or a replacement.")
+                reasons.append(("payment_settled", text))
+            reasons += _compare_account(item, members[owner])
+            if owner in asking:
+                text = Message("A request to change the bank account or mandate is waiting.")
+                reasons.append(("change_request_pending", text))
+            findings[name] += [
+                Finding(code, Level.CONFIRM, _describe(office, sent[name, item.reference], reason))
+                for code, reason in reasons
+            ]
+    return {name: own for name, own in findings.items() if own}
+
+
+def list_missed_payments(office: Office, today: date) -> list[Due]:
+    """Return the unbooked payments that the imported statements should have had."""
+    late = [due for due in dues(office) if due.sent and due.sent < today]
+    if not late:
+        return []
+    unbooked = {(due.file, due.item.reference) for due in dues(office) if due.sent}
+    booked: dict[str, date] = {}
+    for batch in batches_of(office):
+        references = {item.reference for item in batch.items}.difference(batch.unexecuted)
+        if batch.file and any((batch.file, name) not in unbooked for name in references):
+            booked[batch.file] = max(batch.day, booked.get(batch.file, batch.day))
+    # Nothing else of a file is booked if it has one payment, or if its total is unmatched.
+    days = {due.sent for due in late if due.sent}
+    covered = {day for day in days if covers_days(office, day, day + BATCH_DELAY_MAX)}
+    return [
+        due
+        for due in late
+        if due.sent in covered or (due.sent and due.file in booked and due.sent <= booked[due.file])
+    ]
+
+
+def _compare_account(item: BatchItem, member: Member) -> Iterator[tuple[str, Message]]:
+    mandate = member.mandate
+    if item.cents > 0 and (mandate is None or item.signed not in {None, mandate.signed}):
+        yield "mandate_ended", Message("The mandate has ended or was replaced.")
+    elif item.iban not in {"", iban.compact(member.party.iban)}:
+        yield "account_changed", Message("The member has another bank account now.")
+
+
+def _describe(office: Office, due: Due, reason: Message) -> Message:
+    return Message(
+        "{name}, {amount}: {reason}",
+        name=due.item.member.name,
+        amount=Money(abs(due.cents) * NANO_PER_CENT, office.settings.currency),
+        reason=reason,
+    )
