@@ -27,9 +27,11 @@ from tests.unit.apps.web.billing.test_monthly_run import (
 from tests.unit.apps.web.office_client import clicking, press, words_of
 
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.change_requests import RequestChange
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.actions.payments import BookPayments, WithdrawBankFile
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import batches_of
 from gridpact.community.restore import confirm_restore
@@ -106,14 +108,16 @@ def test_an_outdated_file_is_withdrawn_instead_of_offered(own):
         ]
 
 
-def test_a_payment_before_the_debit_outdates_its_file(own):
+def test_an_early_payment_and_a_pending_request_outdate_a_file(own):
     do(own, ApproveRun(JUNE))
     assert check_files(Office.open(own)) == {}
     path = statement(own.parent, (list_debits(own)[0][1], "0,96"))
     path.write_text(path.read_text().replace("10.12.2026", "03.07.2026"))
     do(own, BookPayments([path]))
-    ((finding,),) = check_files(Office.open(own)).values()
-    assert finding.code == "payment_settled"
+    ben = next(person for person in read_people(own) if person.member.name == "Ben Kern")
+    do(own, RequestChange(ben.id, "bank", {"iban": NEW_IBAN}))
+    (findings,) = check_files(Office.open(own)).values()
+    assert [finding.code for finding in findings] == ["payment_settled", "change_request_pending"]
 
 
 def test_a_file_from_before_a_restore_keeps_its_warning(own, tmp_path):
