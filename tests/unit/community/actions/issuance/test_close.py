@@ -22,7 +22,7 @@ from gridpact.community.actions.members import ImportMembers
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.periods import pdf_files
 from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.periods.mail import _message, letters_of
+from gridpact.community.periods.mail import compose_body, letters_of
 from gridpact.community.settings import example
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
@@ -211,8 +211,8 @@ def test_documents_that_were_issued_without_a_pdf_recover(office, monkeypatch):
     set_town(office, "Graz")
     assert run_close(office) == paths
     assert "Graz" in read_text(paths[1])
-    letter = letters_of(office, PERIOD)[0]._replace(address="ada@a.example")
-    assert "2026-0001" in _message(office, paths[0].parent, letter)["Subject"]
+    letter = letters_of(office, PERIOD)[0]
+    assert "2026-0001" in compose_body(office, letter.name, letter.documents, "")
     assert cancel(office, "2026-0002", unlock(office.folder / KEY), TODAY)[0].exists()
 
 
