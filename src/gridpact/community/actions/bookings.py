@@ -60,7 +60,7 @@ class Question(NamedTuple):
     similar: Entry | None
     """The entry that this one may duplicate."""
     note: Message | None = None
-    """The remedy if the entry names an invoice that is paid directly to its seller."""
+    """The remedy if the entry names an invoice that is paid to its seller, or is a short sum."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -364,5 +364,5 @@ def list_questions(books: Reconciliation, ids: Iterable[int]) -> tuple[Question,
         )
         for entry in map(books.entries.__getitem__, ids)
         if entry.state in PENDING
-        for note in (books.explain_direct(entry.row.text),)
+        for note in (books.explain_direct(entry.row.text) or books.explain_short_sum(entry.row),)
     )

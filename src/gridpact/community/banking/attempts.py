@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable
+    from collections.abc import Container, Iterable, Sequence
     from datetime import date
 
     from gridpact.community.banking.items import BankRow, Batch, BatchItem, Creditor, Payment
@@ -25,6 +25,27 @@ class Attempt:
     """The statement row that returned the payment; None if it was not returned."""
     creditor: Creditor | None = None
     """The creditor of a direct debit, if it is known."""
+
+
+def drop_withdrawn(batches: Sequence[Batch], payments: Iterable[Payment]) -> list[Batch]:
+    """Leave out the withdrawn batches, unless a booking shows that the bank executed them."""
+    booked = {
+        (name, *part)
+        for payment in payments
+        for name in (payment.batch or payment.row.batch_id, payment.row.end_to_end_id)
+        if name
+        for part in payment.parts
+    }
+    return [
+        batch
+        for batch in batches
+        if not batch.is_withdrawn
+        or any(
+            (name, item.reference, item.cents) in booked
+            for item in batch.items
+            for name in (batch.id, item.end_to_end_id)
+        )
+    ]
 
 
 def trace_attempts(
@@ -59,7 +80,8 @@ def _pair(
     ) -> BankRow | None:
         for index, (row, booked_cents) in enumerate(bookings):
             in_time = row.day >= since or row.batch_id == batch_id  # a bank may book a day early
-            fits = booked_cents == cents and row.end_to_end_id not in excluded_ids
+            is_foreign = row.end_to_end_id in excluded_ids or row.batch_id in excluded_ids
+            fits = booked_cents == cents and not is_foreign
             if fits and in_time and (row.reason or not needs_reason):
                 return bookings.pop(index)[0]
         return None
@@ -68,11 +90,16 @@ def _pair(
     is_marked = [item.reference in batch.unexecuted for item, batch in sent]
     order = sorted(enumerate(sent), key=lambda pair: is_marked[pair[0]])
     marked_ids = {item.end_to_end_id for index, (item, _) in order if is_marked[index]} - {""}
+    batch_ids = {batch.id for _, batch in sent}
     # Executions are paired first, so that a refund is not mistaken for the return of a debit.
-    executions = [
-        take(item.cents, batch.day, batch.id, excluded_ids=marked_ids - {item.end_to_end_id})
-        for _, (item, batch) in order
-    ]
+    executions = []
+    for index, (item, batch) in order:
+        others = (marked_ids | batch_ids) - {item.end_to_end_id, batch.id}
+        if is_marked[index]:  # Its own row comes before a transfer by the member.
+            own = [booking for booking in bookings if _is_execution(booking[0], item, batch)]
+            rest = [booking for booking in bookings if not _is_execution(booking[0], item, batch)]
+            bookings[:] = own + rest
+        executions.append(take(item.cents, batch.day, batch.id, excluded_ids=others))
     # A seller's payouts share a reference and may have equal amounts, so the ids tell them apart.
     attempts, ids = {}, {item.end_to_end_id for item, _ in sent} - {""}
     for (index, (item, batch)), row in zip(order, executions, strict=True):

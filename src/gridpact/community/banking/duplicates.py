@@ -155,11 +155,11 @@ class _Search:
                     self._record(index, min(parts), is_covered)
                     self.old = {key: old for key, old in self.old.items() if key not in parts}
             elif batches:
-                key = old_totals.pop(batches[0].id)
-                is_same_day = self.old.pop(key, row).day == row.day
-                # A payment that was left out may follow later as a total of its own.
-                is_named = bool(self.scan(row).batches) and not batches[0].unexecuted
-                self._record(index, key, is_same_day or is_named)
+                total = self.payments[key := old_totals[batches[0].id]].row
+                if not self._are_two_totals(batches[0], total, row):
+                    del old_totals[batches[0].id]
+                    self.old.pop(key, None)
+                    self._record(index, key, self._is_same_total(batches[0], total, row))
         new_parts = self._index_parts(self.new)
         for batch_id, key in old_totals.items():
             batch, total = self.scanner.batches[batch_id], self.payments[key].row
@@ -170,17 +170,41 @@ class _Search:
                 self._record(index, key, is_certain)
                 self.old.pop(key, None)
 
+    def _are_two_totals(self, batch: Batch, old: BankRow, new: BankRow) -> bool:
+        """Return whether two rows that both fit a batch are certainly different money."""
+        names = self.scan(old).batches, self.scan(new).batches
+        if all(names) and names[0].isdisjoint(names[1]):  # The old one is on the wrong batch.
+            return True
+        # A payment that was left out may follow later as a total of its own.
+        is_split = batch is not self.scanner.batches[batch.id] and old.net_cents == new.net_cents
+        has_other_id = bool(old.bank_id and new.bank_id) and old.bank_id != new.bank_id
+        return is_split and has_other_id and abs(old.day - new.day) > DATE_SHIFT_MAX
+
+    def _is_same_total(self, batch: Batch, old: BankRow, new: BankRow) -> bool:
+        """Return whether two rows that both fit a batch are certainly the same money."""
+        is_named = bool(self.scan(new).batches)
+        if not (is_named and self.scan(old).batches) and self.scanner.has_rival(new, batch):
+            return False
+        if batch.is_withdrawn or not batch.unexecuted:
+            return old.day == new.day or is_named
+        return old.day == new.day and len({old.bank_id, new.bank_id} - {""}) < 2
+
     def pair_sums(self) -> None:
         """Match totals that the bank formed itself with the single rows that add up to them."""
         sums = _sum_groups(self.old)
         for index, row in list(self.new.items()):
-            if self.scanner.is_anonymous(row) and (keys := sums.pop((row.day, row.cents), None)):
-                self._record(index, keys[0], is_certain=False)
+            keys = sums.get((row.day, row.cents))
+            if keys and self._may_be_total(row, self.old[keys[0]]):
+                self._record(index, sums.pop((row.day, row.cents))[0], is_certain=False)
         sums = _sum_groups(self.new)
         for key, row in self.old.items():
-            if (row.day, row.cents) in sums and self.scanner.is_anonymous(row):
+            keys = sums.get((row.day, row.cents))
+            if keys and self._may_be_total(row, self.new[keys[0]]):
                 for index in sums.pop((row.day, row.cents)):
                     self.findings[index] = Duplicate(Likeness.POSSIBLE_PART, key)
+
+    def _may_be_total(self, total: BankRow, part: BankRow) -> bool:
+        return self.scanner.is_anonymous(total) and not self.scanner.is_from_other_file(part, total)
 
     def _record(self, index: int, key: int, is_certain: bool) -> None:
         self.findings[index] = Duplicate(Likeness.COVERED if is_certain else Likeness.POSSIBLE, key)
@@ -277,6 +301,11 @@ class _Search:
             named, gap = self.scan(row).batches, abs(row.day - total.day)
             if batch.id not in named and (named or gap > DATE_SHIFT_MAX):
                 return None
+            is_identified = row.end_to_end_id in self.scanner.end_to_end_ids
+            if is_identified and item.end_to_end_id not in {"", row.end_to_end_id}:
+                return None
+            if batch.is_withdrawn:  # Its replacement has the same mandates and amounts.
+                return bool(named) or is_identified, -gap
             return bool(named) or row.mandate_id == item.route, -gap
 
         candidates = []
@@ -289,7 +318,8 @@ class _Search:
             # A lone row without the batch's id may be the member's own transfer.
             if is_proven or is_complete or not gap:
                 del rows[key]
-                yield key, is_proven or (is_complete and (len(candidates) > 1 or not gap))
+                is_likely = is_complete and (len(candidates) > 1 or not gap)
+                yield key, is_proven or (is_likely and not batch.is_withdrawn)
 
 
 _Parts = dict[tuple[str, int], dict[int, "BankRow"]]

@@ -160,6 +160,8 @@ class Batch:
     """The creditor of direct debits; None for payouts, and in batches of versions before 0.3."""
     unexecuted: tuple[str, ...] = field(default=(), compare=False, repr=False)
     """The references of the items that a person has marked as not executed by the bank."""
+    is_withdrawn: bool = field(default=False, compare=False, repr=False)
+    """Whether a person has withdrawn its file. All its items are then in `unexecuted`."""
 
     @property
     def cents(self) -> int:

@@ -9,6 +9,7 @@ from heapq import nsmallest
 from itertools import groupby
 from typing import NamedTuple
 
+from gridpact.community.banking.batch_sums import BatchSums
 from gridpact.community.banking.duplicates import Likeness, find_duplicates
 from gridpact.community.banking.items import BankRow, Batch, OpenItem, Payment, open_items
 from gridpact.community.banking.mentions import Scanner, split_words
@@ -144,18 +145,22 @@ class Matcher:
         `set_offs` are the cents by reference that count as paid although no money has moved.
         """
         self.items = open_items(documents) | {item.reference: item for item in sales_accounts}
-        self.booked_batches: set[str] = set()
         accounts = {*ibans, *((item.member.iban, item.member.id) for item in self.items.values())}
         own_iban = documents[-1].community.iban if documents else ""
         aliases = list_qr_references(documents)
         self.scanner = Scanner(self.items, batches, accounts, own_iban, aliases)
+        self.sums = BatchSums(self.scanner)
         self._by_member: dict[str, list[str]] = defaultdict(list)
         for item in sorted(self.items.values(), key=lambda item: (item.due, item.reference)):
             self._by_member[item.member.id].append(item.reference)
         self._sent: dict[str, list[int]] = defaultdict(list)
+        self._withdrawn_debits: dict[str, list[int]] = defaultdict(list)
         for batch in batches:
             for part in batch.items:
-                self._sent[part.reference].append(part.cents)
+                # A withdrawn debit explains no return until it is booked.
+                is_withdrawn_debit = batch.is_withdrawn and part.cents > 0
+                amounts = self._withdrawn_debits if is_withdrawn_debit else self._sent
+                amounts[part.reference].append(part.cents)
         self._booked: dict[str, list[int]] = defaultdict(list)
         self._rows: dict[str, list[tuple[BankRow, int]]] = defaultdict(list)
         self._credits = {
@@ -172,7 +177,7 @@ class Matcher:
 
     def book(self, payment: Payment) -> None:
         """Add a payment to the paid amounts of the open items that it pays."""
-        self.booked_batches.add(payment.batch)
+        self.sums.book(payment)
         for reference, cents in payment.parts:
             self._booked[reference].append(cents)
             self._rows[reference].append((payment.row, cents))
@@ -180,7 +185,7 @@ class Matcher:
 
     def reverse(self, payment: Payment) -> None:
         """Undo `book`: subtract a payment from the paid amounts of its open items."""
-        self.booked_batches.discard(payment.batch)
+        self.sums.reverse(payment)
         for reference, cents in payment.parts:
             self._booked[reference].remove(cents)
             self._rows[reference].remove((payment.row, cents))
@@ -188,9 +193,8 @@ class Matcher:
 
     def match(self, row: BankRow, rule: Rule) -> Payment | None:
         """Divide a bank row among the open items that it pays, if `rule` accepts the match."""
-        for batch in self.scanner.find_batches(row):
-            if batch.id not in self.booked_batches:
-                return _pay_batch(row, batch)
+        if payment := self.sums.match(row):
+            return payment
         references, members, _ = self.scanner.scan(row)
         if references:
             payment = self._pay_in_full(row, references) or self._pay_in_part(row, references)
@@ -214,9 +218,8 @@ class Matcher:
         Returns:
             None if a batch or several references do not add up to the row's amount.
         """
-        for batch in self.list_open_batches(row):
-            if {*targets} in ({batch.id}, {part.reference for part in batch.items}):
-                return _pay_batch(row, batch)
+        if payment := self.sums.allocate(row, targets):
+            return payment
         if not all(target in self.items for target in targets):
             return None
         if len(targets) > 1:
@@ -281,9 +284,8 @@ class Matcher:
         return returnable_cents
 
     def list_open_batches(self, row: BankRow) -> list[Batch]:
-        """Return the batches that are not booked as a whole and have a row's amount."""
-        batches = self.scanner.list_batches(row.net_cents)
-        return [batch for batch in batches if batch.id not in self.booked_batches]
+        """Return the batches or parts of them that are not booked and have a row's amount."""
+        return self.sums.suggest(row)
 
     def suggest(self, row: BankRow) -> tuple[OpenItem, ...]:
         """Return the open items that a bank row most likely pays, the best match first."""
@@ -371,14 +373,16 @@ class Matcher:
 
     def _find_returned(self, reference: str, cents: int) -> int:
         """Return the largest direct debit that an outgoing amount can be the return of, or 0."""
-        return max((sent for sent in self._sent[reference] if 0 < sent <= -cents), default=0)
+        executed = {*self._withdrawn_debits[reference]}.intersection(self._booked[reference])
+        debits = *self._sent[reference], *executed
+        return max((sent for sent in debits if 0 < sent <= -cents), default=0)
 
     def _is_expected(self, row: BankRow, reference: str, cents: int) -> bool:
         """Return whether a row has an amount that was invoiced, ordered, or paid and returned."""
         item, sent = self.items[reference], self._sent[reference]
         if cents != row.net_cents:  # only a reason code makes it certain that the excess is a fee
             return bool(row.reason) and cents - row.net_cents <= RETURN_FEE_MAX_CENTS
-        expected = item.open_cents, item.owed_cents, *sent
+        expected = item.open_cents, item.owed_cents, *sent, *self._withdrawn_debits[reference]
         return cents in expected or -cents in (*sent, *self._booked[reference])
 
     def _may_be_unsigned_payout(self, reference: str, cents: int) -> bool:
@@ -395,7 +399,3 @@ class Matcher:
         if cents == row.net_cents:
             return cents < self.items[reference].open_cents < 0
         return cents - row.net_cents > RETURN_FEE_MAX_CENTS
-
-
-def _pay_batch(row: BankRow, batch: Batch) -> Payment:
-    return Payment(row, tuple((item.reference, item.cents) for item in batch.items), batch.id)

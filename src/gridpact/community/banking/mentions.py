@@ -25,6 +25,8 @@ _LOOKALIKE = re.compile(
     r"|(?<=\bRF\d\d)\W{1,3}\d"
 )
 """Pattern of dates and creditor references, whose digits could be mistaken for a reference."""
+_OWN_BATCH_ID = re.compile(r"\b(?:DD|CT)-(?=\d*[A-F])[0-9A-F]{20}\b")
+"""Pattern of the ids that the office gives its batches. A restored backup does not know all."""
 
 
 class Mentions(NamedTuple):
@@ -34,6 +36,7 @@ class Mentions(NamedTuple):
     members: frozenset[str]
     """Ids of the members with the row's IBAN; members may share an account."""
     batches: frozenset[str]
+    """Ids of batches, which may be unknown if they are newer than a restored backup."""
 
 
 class _Lexicon:
@@ -79,7 +82,8 @@ class Scanner:
             if len(compact(name)) >= REFERENCE_LENGTH_MIN
         ]
         self.batches = {batch.id: batch for batch in batches}
-        self.end_to_end_ids = {i.end_to_end_id for batch in batches for i in batch.items} - {""}
+        self._files = {item.end_to_end_id: batch.file for batch in batches for item in batch.items}
+        self.end_to_end_ids = self._files.keys() - {""}
         self._spellings = {name for name, _ in names}
         self._references = _Lexicon(names)
         self._ibans = _Lexicon(ibans)
@@ -104,7 +108,8 @@ class Scanner:
             self._cache[text, row.iban] = Mentions(
                 self._find_references(text),
                 self._ibans.find_meanings(accounts),
-                self._batch_ids.find_meanings(compact(text)),
+                self._batch_ids.find_meanings(compact(text))
+                or frozenset(_OWN_BATCH_ID.findall(text)),
             )
         return self._cache[text, row.iban]
 
@@ -118,7 +123,10 @@ class Scanner:
         return self._batches_by_total.get(total_cents, ())
 
     def find_batches(self, row: BankRow) -> list[Batch]:
-        """Return the batches that a row can be the total of: by id, or else by amount and date."""
+        """Return the batches that a row can be the total of: by id, or else by amount and date.
+
+        A withdrawn batch is found only by its id.
+        """
         batches = self.list_batches(row.net_cents)
         if not self.is_anonymous(row):  # A late single payment may have the amount of the rest.
             batches = [batch for batch in batches if batch is self.batches[batch.id]]
@@ -126,7 +134,35 @@ class Scanner:
             return [batch for batch in batches if batch.id in named]
         if row.reason or row.iban not in {"", self._own_iban} or not self.is_anonymous(row):
             return []
-        return [batch for batch in batches if batch.day <= row.day <= batch.day + BATCH_DELAY_MAX]
+        return [
+            batch
+            for batch in batches
+            if not batch.is_withdrawn and batch.day <= row.day <= batch.day + BATCH_DELAY_MAX
+        ]
+
+    def is_from_other_file(self, row: BankRow, total: BankRow) -> bool:
+        """Return whether a row's ids show that it is not in the SEPA file that a total names."""
+        files = self._list_files(row)
+        if not files and row.end_to_end_id in self.end_to_end_ids:
+            files = {self._files[row.end_to_end_id]}
+        named = self._list_files(total)
+        return bool(files and named) and files.isdisjoint(named)
+
+    def _list_files(self, row: BankRow) -> set[str]:
+        return {self.batches[name].file for name in self.scan(row).batches if name in self.batches}
+
+    def has_rival(self, row: BankRow, batch: Batch) -> bool:
+        """Return whether a batch's total may also be money that was withdrawn or marked before."""
+        references = {item.reference for item in batch.items}
+        return any(
+            other.id != batch.id
+            and other.day <= row.day
+            and sum(i.cents for i in other.items if i.reference in other.unexecuted)
+            == row.net_cents
+            and not references.isdisjoint(other.unexecuted)
+            for other in self.batches.values()
+            if other.unexecuted
+        )
 
     def _find_references(self, text: str) -> tuple[str, ...]:
         offsets = [match.start() for match in re.finditer(r"[^\W_]", text)]

@@ -16,8 +16,8 @@ if TYPE_CHECKING:
     from sqlite3 import Connection
 
 BatchState = Literal["pending", "written", "withdrawn"]
-"""A batch is pending until its file is known to exist. A withdrawn batch, which the bank did not
-execute, is kept so that its ids are not used again."""
+"""A batch is pending until its file is known to exist. A withdrawn batch, which the bank should
+not execute, is kept so that its ids are not used again, and are recognised if the bank does."""
 SCHEMA = """
 CREATE TABLE sepa_batches (
     id TEXT PRIMARY KEY,
@@ -58,6 +58,11 @@ CREATE TABLE IF NOT EXISTS sepa_unexecuted (
 
 def select_batches(db: Connection) -> list[Batch]:
     """Return the batches that are not withdrawn, in the order in which they were prepared."""
+    return [batch for batch in select_all_batches(db) if not batch.is_withdrawn]
+
+
+def select_all_batches(db: Connection) -> list[Batch]:
+    """Return the batches, also the withdrawn ones, in the order in which they were prepared."""
     items = defaultdict(list)
     for row in db.execute(
         "SELECT sepa_items.*, signed, iif(cents < 0, route, coalesce(iban, '')) AS account"
@@ -72,12 +77,13 @@ def select_batches(db: Connection) -> list[Batch]:
     if has_table(db, "sepa_unexecuted"):
         for key, reference in db.execute("SELECT * FROM sepa_unexecuted"):
             marks[key] += (reference,)
-    return [
-        Batch(key, date.fromisoformat(day), tuple(items[key]), file, creditors.get(key), marks[key])
-        for key, day, file in db.execute(
-            "SELECT id, day, file FROM sepa_batches WHERE state != 'withdrawn' ORDER BY rowid"
-        )
-    ]
+    batches = []
+    for key, day, file, state in db.execute("SELECT * FROM sepa_batches ORDER BY rowid"):
+        own, is_withdrawn = tuple(items[key]), state == "withdrawn"
+        unexecuted = tuple(item.reference for item in own) if is_withdrawn else marks[key]
+        facts = file, creditors.get(key), unexecuted, is_withdrawn
+        batches.append(Batch(key, date.fromisoformat(day), own, *facts))
+    return batches
 
 
 def select_batch_ids(db: Connection, state: BatchState) -> set[str]:

@@ -7,7 +7,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking import Batch, OpenItem, Payment, open_items, underway
-from gridpact.community.banking.attempts import sum_underway, trace_attempts
+from gridpact.community.banking.attempts import drop_withdrawn, sum_underway, trace_attempts
 from gridpact.community.banking.items import apply_payments
 from gridpact.community.database.bank import (
     SETTLED,
@@ -16,7 +16,7 @@ from gridpact.community.database.bank import (
     select_entries,
     select_refunds,
 )
-from gridpact.community.database.batches import select_batches
+from gridpact.community.database.batches import select_all_batches
 from gridpact.community.database.cache import cache_accounts, cache_query
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_owners
@@ -47,7 +47,7 @@ FOLDER = "payments"
 REMAINDER_MAX_CENTS = 100
 """The largest write-off that counts as a remainder, and not as a bad debt."""
 _read_entries, _read_owners = cache_query(select_entries), cache_query(select_owners)
-_read_batches, _read_postings = cache_query(select_batches), cache_query(select_latest_postings)
+_read_batches, _read_postings = cache_query(select_all_batches), cache_query(select_latest_postings)
 
 
 def entries_of(office: Office) -> dict[int, Entry]:
@@ -68,7 +68,15 @@ def booked_until(office: Office) -> date | None:
 
 
 def batches_of(office: Office) -> list[Batch]:
-    """Return the batches that were sent to the bank."""
+    """Return the batches that were sent to the bank; withdrawn ones only if it executed them."""
+    batches = read_all_batches(office)
+    if any(batch.is_withdrawn for batch in batches):
+        return drop_withdrawn(batches, payments_of(office))
+    return batches
+
+
+def read_all_batches(office: Office) -> list[Batch]:
+    """Return every batch that a statement may have, which includes all withdrawn ones."""
     return _read_batches(office.folder)
 
 
@@ -278,7 +286,8 @@ def dues(office: Office) -> list[Due]:
 def _list_dues(office: Office) -> Iterator[Due]:
     batches = batches_of(office)
     attempts = trace_attempts(batches, payments_of(office))
-    files = {(part, batch.day): batch.file for batch in batches for part in batch.items}
+    # Compared by identity, because a repetition's item equals the first one.
+    files = {id(part): batch.file for batch in batches for part in batch.items}
     held, unconfirmed = to_replace(office), unconfirmed_refunds(office)
     documents = read_latest_documents(office)
     for item in account_items(office):
@@ -286,7 +295,7 @@ def _list_dues(office: Office) -> Iterator[Due]:
         for attempt in attempts.get(reference, ()):
             if not attempt.is_booked:  # even if the item was cancelled or paid otherwise since
                 rest_cents -= attempt.item.cents
-                yield Due(item, attempt.item.cents, attempt.day, files[attempt.item, attempt.day])
+                yield Due(item, attempt.item.cents, attempt.day, files[id(attempt.item)])
         if rest_cents:
             needs_confirmation = rest_cents < 0 and reference in unconfirmed
             due = Due(item, rest_cents, None, "", held.get(reference, ""), needs_confirmation)

@@ -50,7 +50,7 @@ def find_lost_batches(office: Office, rows: Iterable[BankRow], today: date) -> l
     for row in named:
         mentions = scanner.scan(row)
         # An item may carry the id of its file, which is that of the file's first batch.
-        if mentions.batches:
+        if not mentions.batches.isdisjoint(scanner.batches):
             for name in (*mentions.batches, *mentions.references):
                 days[name, row.net_cents] = row.day
     lost = []

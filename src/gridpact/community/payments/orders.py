@@ -99,7 +99,9 @@ def plan_files(
         problems += in_arrears
     if office.settings.payout_after_collection:
         # The repetition of a debit that was not executed is a retry, which nobody waits for.
-        repeated = {reference for batch in batches for reference in batch.unexecuted}
+        repeated = {
+            name for batch in batches if not batch.is_withdrawn for name in batch.unexecuted
+        }
         awaited = [item for item in items if item.reference not in repeated]
         transactions, waiting = _hold_payouts(transactions, awaited, attempts)
         problems += waiting
@@ -117,7 +119,7 @@ def _make_orders(
     with read_database(office.folder) as db:
         versions, withdrawn = select_mandate_versions(db), count_withdrawn_items(db)
         debited = select_debited_mandates(db)
-    sent = Counter(item.reference for batch in batches for item in batch.items)
+    sent = Counter(i.reference for batch in batches if not batch.is_withdrawn for i in batch.items)
     by_member: Attempts = defaultdict(list)
     first_use: dict[str, tuple[str, str]] = {}
     for reference, earlier in attempts.items():

@@ -20,9 +20,9 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.qr_bill import list_qr_references
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import (
-    batches_of,
     entries_of,
     payable_documents,
+    read_all_batches,
     read_owners,
     read_sales_accounts,
     read_set_offs,
@@ -77,7 +77,7 @@ class Reconciliation:
         for item in sales_accounts:
             ibans.add((current.get(self._owners[item.reference], ""), item.member.id))
         payments = [entry.payment for entry in self.entries.values()]
-        batches = [*batches_of(office), *adopted]
+        batches = [*read_all_batches(office), *adopted]
         set_offs = read_set_offs(office).items()
         self.matcher = Matcher(documents, payments, batches, ibans, sales_accounts, set_offs)
 
@@ -105,6 +105,22 @@ class Reconciliation:
             "no invoice, so that they cancel out.",
             number=document.number,
             seller=document.seller.name,
+        )
+
+    def explain_short_sum(self, row: BankRow) -> Message | None:
+        """Return the remedy if a row is the total of a batch less one of its payments."""
+        if (missing := self.matcher.sums.find_missing(row)) is None:
+            return None
+        item = self.matcher.items[missing.reference]
+        return Message(
+            "This sum lacks exactly the payment of {name} for {number}. {remedy}",
+            name=item.member.name,
+            number=item.valid_number,
+            remedy=Message(
+                "If the bank left it out, use --not-executed {number}.", number=item.valid_number
+            ).in_browser(
+                Message("If the bank left it out, choose “Not executed?” on that document's page.")
+            ),
         )
 
     def find_entry(self, label: str) -> Entry | None:

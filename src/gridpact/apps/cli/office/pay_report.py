@@ -72,7 +72,8 @@ class Printer:
             if entry.row.reason and entry.row.cents < 0:
                 yield "  A return is booked after its direct debit. Book that one first."
             for batch in batches:
-                yield f"  suggestion: batch {batch.id} of {batch.day}"
+                state = ", withdrawn" if batch.is_withdrawn else ""
+                yield f"  suggestion: batch {batch.id} of {batch.day}{state}"
             for item in candidates:
                 amount = self.format_cents(item.open_cents)
                 yield f"  suggestion: {self._name(item.reference)}, {amount} open"

@@ -176,14 +176,16 @@ def list_files(finances: Finances) -> list[BankFile]:
     """Return the files, the latest first."""
     batches = batches_of(finances.office)
     stored = {path.name for path in (finances.office.folder / FOLDER).glob("*.xml")}
-    unbooked = {(a.due.item.reference, a.due.sent) for a in finances.open_amounts if a.due.sent}
+    unbooked = {(a.due.item.reference, a.due.sent, a.due.file) for a in finances.open_amounts}
     findings, unexecuted = check_files(finances.office), count_unexecuted(finances.office)
     available = () if is_backup(finances.office.folder) else stored
     files = []
     for name in sorted(stored | {batch.file for batch in batches if batch.file}, reverse=True):
         own = find_batches(name, batches)
         count = sum(
-            (item.reference, batch.day) in unbooked for batch in own for item in batch.items
+            (item.reference, batch.day, batch.file) in unbooked
+            for batch in own
+            for item in batch.items
         )
         state = unexecuted[name], findings.get(name, []), name in available
         files.append(BankFile(name, own, name in stored, count, *state))

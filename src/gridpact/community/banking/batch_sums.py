@@ -1,0 +1,132 @@
+"""The SEPA batches, or the parts of them, that a bank row may be the sum of."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from gridpact.community.banking.items import Payment
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from gridpact.community.banking.items import BankRow, Batch, BatchItem
+    from gridpact.community.banking.mentions import Scanner
+
+
+class BatchSums:
+    """Divides sums by the amounts in their batches, whatever is open on the invoices by now."""
+
+    def __init__(self, scanner: Scanner) -> None:
+        self._scanner = scanner
+        self._totals: set[str] = set()
+        self._payments: dict[str, list[Payment]] = defaultdict(list)
+
+    def book(self, payment: Payment) -> None:
+        """Note a booking, so that no part of a batch is booked twice."""
+        self._totals.add(payment.batch)
+        for reference, _ in payment.parts:
+            self._payments[reference].append(payment)
+
+    def reverse(self, payment: Payment) -> None:
+        """Undo `book`."""
+        self._totals.discard(payment.batch)
+        for reference, _ in payment.parts:
+            self._payments[reference].remove(payment)
+
+    def match(self, row: BankRow) -> Payment | None:
+        """Divide a row that is a batch's total, or that names the batch of its late payments."""
+        for batch in self._scanner.find_batches(row):
+            if batch.id not in self._totals:
+                return _pay_total(row, batch)
+        named = self._scanner.scan(row).batches
+        late = (batch for batch in self._list_late(row) if batch.id in named)
+        return next((self._pay_part(row, batch) for batch in late), None)
+
+    def suggest(self, row: BankRow) -> list[Batch]:
+        """Return the unbooked batches, or parts of them, with a row's amount; the best first."""
+        named = self._list_named(row)
+        batches = [*self._list_totals(row), *self._list_late(row)]
+        if named:  # A row may carry the id of its file, which is that of the file's first batch.
+            batches = [batch for batch in batches if batch.file in {own.file for own in named}]
+        elif not self._scanner.is_anonymous(row):
+            batches = [batch for batch in batches if not batch.is_withdrawn]
+        ids = {batch.id for batch in named}
+        batches.sort(key=lambda batch: (batch.id not in ids, batch.is_withdrawn))
+        first: dict[str, Batch] = {}
+        for batch in batches:
+            first.setdefault(batch.id, batch)
+        return list(first.values())
+
+    def allocate(self, row: BankRow, targets: Sequence[str]) -> Payment | None:
+        """Divide a row on the batch that a person has named by its id or by its references."""
+        totals, named, wanted = self._list_totals(row), self._list_named(row), set(targets)
+        for batch in (*totals, *self._list_late(row)):
+            if wanted == {batch.id}:
+                return _pay_total(row, batch) if batch in totals else self._pay_part(row, batch)
+        # One reference alone may as well be paid by the member's own transfer.
+        is_sum = bool(named) or (len(wanted) > 1 and self._scanner.is_anonymous(row))
+        for batch in self.suggest(row):
+            is_meant = wanted == {item.reference for item in batch.items}
+            if is_meant and batch in totals and (is_sum or not batch.is_withdrawn):
+                return _pay_total(row, batch)
+        withdrawn = [batch for batch in self._scanner.batches.values() if batch.is_withdrawn]
+        for batch in (named or withdrawn) if is_sum else ():
+            items = (item for item in batch.items if item.reference in wanted)
+            part = replace(batch, items=tuple(i for i in items if not self._is_booked(batch, i)))
+            if len(part.items) == len(wanted) and part.cents == row.net_cents:
+                return self._pay_part(row, part)
+        return None
+
+    def find_missing(self, row: BankRow) -> BatchItem | None:
+        """Return the one payment by which a sum falls short of the batch that it names."""
+        missing = []
+        for batch in self._list_named(row) if self._scanner.is_anonymous(row) else ():
+            items = [item for item in batch.items if item.reference not in batch.unexecuted]
+            short_cents = sum(item.cents for item in items) - row.net_cents
+            if batch.id not in self._totals:
+                missing += [item for item in items if item.cents == short_cents]
+        return missing[0] if len(missing) == 1 else None
+
+    def _list_named(self, row: BankRow) -> list[Batch]:
+        batches = self._scanner.batches
+        return [batches[name] for name in sorted(self._scanner.scan(row).batches & batches.keys())]
+
+    def _list_totals(self, row: BankRow) -> list[Batch]:
+        batches = self._scanner.list_batches(row.net_cents)
+        return [batch for batch in batches if batch.id not in self._totals]
+
+    def _list_late(self, row: BankRow) -> Iterator[Batch]:
+        """Yield batches, reduced to the payments marked as not executed that make up a sum."""
+        if row.reason or not self._scanner.is_anonymous(row):
+            return
+        for batch in self._scanner.batches.values():
+            if batch.is_withdrawn or not batch.unexecuted:
+                continue
+            marked = (item for item in batch.items if item.reference in batch.unexecuted)
+            late = replace(batch, items=tuple(i for i in marked if not self._is_booked(batch, i)))
+            if late.cents != row.net_cents:
+                late = replace(late, items=tuple(i for i in late.items if i.cents == row.net_cents))
+            if late.items and late.cents == row.net_cents:  # Two equal ones cannot be told apart.
+                yield late
+
+    def _is_booked(self, batch: Batch, item: BatchItem) -> bool:
+        return any(
+            (item.reference, item.cents) in payment.parts
+            and (
+                (payment.batch or payment.row.batch_id) == batch.id
+                or payment.row.end_to_end_id == item.end_to_end_id != ""
+            )
+            for payment in self._payments[item.reference]
+        )
+
+    def _pay_part(self, row: BankRow, part: Batch) -> Payment:
+        """Only one entry can be a batch's total, so a part is tied to the batch by its row."""
+        if not row.batch_id and part.id in self._scanner.scan(row).batches:
+            row = replace(row, batch_id=part.id)
+        return replace(_pay_total(row, part), batch="")
+
+
+def _pay_total(row: BankRow, batch: Batch) -> Payment:
+    return Payment(row, tuple((item.reference, item.cents) for item in batch.items), batch.id)
