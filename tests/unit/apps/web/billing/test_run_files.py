@@ -25,6 +25,7 @@ from tests.unit.apps.web.billing.test_monthly_run import (
     read_states,
 )
 from tests.unit.apps.web.office_client import clicking, press, words_of
+from tests.unit.community.payments.test_unexecuted import book_row
 
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.change_requests import RequestChange
@@ -177,3 +178,20 @@ def test_a_negative_balance_is_a_warning_only_when_it_is_new(own):
     assert find_levels(JULY, AUGUST_3) == ["note"]
     with clicking(own, today=AUGUST_3) as office:
         assert "nothing unusual" not in words_of(office.get(NEXT_RUN))
+
+
+def test_the_sum_of_a_withdrawn_file_is_matched_and_outdates_the_replacement(own):
+    do(own, ApproveRun(JUNE))
+    books = Office.open(own)
+    (old,) = batches_of(books)
+    do(own, WithdrawBankFile(old.file))
+    Run(books, 7, 6)
+    book_row(books, 28, "Sammler", "1,92")
+    with clicking(own, today=AUGUST_3) as office:
+        page = office.get("/office/payments/entries/E1")
+        assert "Withdrawn" in words_of(page)
+        press(office, page, "Match", target=old.id)
+        for path in (FILES, RUN):
+            page = office.get(path)
+            assert "payment_settled" in list_codes(page)
+            assert words_of(page).count("Withdraw and replace") == 1
