@@ -14,5 +14,5 @@ from gridpact.apps.web.office.readings import watcher
 if __name__ == "__main__":
     lead, read_time = Path(sys.argv[1]), time.time
     time.time = lambda: read_time() + float(lead.read_text())
-    watcher.POLL_S = watcher.FETCH_S = run_watcher.POLL_S = 0.3
+    watcher.POLL_S = run_watcher.POLL_S = 0.3
     app(["serve", *sys.argv[2:]])

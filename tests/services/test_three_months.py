@@ -22,7 +22,6 @@ from tests.support.keyboard_user import list_barriers
 from tests.support.mailbox_cases import OPERATOR, build_mail, set_mailbox, set_table
 from tests.support.operator_messages import ZONE, invent_day, mscons
 from tests.support.sepa_office import NEW_IBAN, configure
-from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
 from tests.unit.community.banking.test_sepa import checked
 
@@ -93,6 +92,9 @@ class Community:
             files.append((f"{point}.edi", mscons(point, values, created, feeds_in=feeds_in)))
         with smtplib.SMTP(HOST, self.smtp_port, "netz.example") as server:
             server.sendmail(OPERATOR, [f"readings@{DOMAIN}"], build_mail(*files, sent=created))
+        with self.imap.watch("readings") as wait_for_change:
+            while len(self.read_mails("readings")) < month:
+                wait_for_change()
 
     def read_mails(self, user):
         with self.imap.sign_in(user) as client:
@@ -103,13 +105,12 @@ class Community:
 
     def wait_for_text(self, user, pattern):
         """Return the first match in a user's e-mails, as soon as there is one."""
-        deadline_s = time.monotonic() + HANG_S
-        while time.monotonic() < deadline_s:
-            for mail in self.read_mails(user):
-                if match := re.search(pattern, mail.get_body().get_content()):
-                    return match[0]
-            time.sleep(0.3)
-        pytest.fail(f"{user} has no e-mail with {pattern}.")
+        with self.imap.watch(user) as wait_for_change:
+            while True:
+                for mail in self.read_mails(user):
+                    if match := re.search(pattern, mail.get_body().get_content()):
+                        return match[0]
+                wait_for_change()
 
 
 class Bank:
@@ -218,8 +219,8 @@ def community(tmp_path_factory):
 def run_month(community, treasurer, bank, month):
     """Do an ordinary month, and return its debits."""
     treasurer.counts.clear()
-    community.set_date(month + 1, 3)
     community.send_readings(month)
+    community.set_date(month + 1, 3)  # The server's next fetch is then due.
     link = community.wait_for_text("treasurer", rf"https://\S+{YEAR}-{month:02}/run")
     treasurer.open_link(link)
     treasurer.click("Approve and send")

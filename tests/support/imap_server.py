@@ -40,6 +40,7 @@ default_internal_group = {group}
 first_valid_uid = 1
 mail_location = maildir:{root}/mail/%u
 mail_fsync = never
+mailbox_idle_check_interval = 1s
 passdb {{
   driver = passwd-file
   args = {root}/passwords
@@ -112,6 +113,25 @@ class ImapServer:
             client.socket().setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             client.authenticate("PLAIN", lambda _: f"\0{user}\0{PASSWORD}".encode())
             yield client
+
+    @contextmanager
+    def watch(self, user):
+        """Yield a function that returns when the server reports news in a user's inbox (IDLE)."""
+        deadline_s = time.monotonic() + HANG_S
+        with self.sign_in(user) as client:
+
+            def wait_for_change():
+                assert time.monotonic() < deadline_s, f"The mail for {user} has not come."
+                assert client.readline()
+
+            client.select()
+            client.send(b"idle IDLE\r\n")
+            try:
+                yield wait_for_change
+            finally:
+                client.send(b"DONE\r\n")
+                while not client.readline().startswith(b"idle "):
+                    assert time.monotonic() < deadline_s + HANG_S
 
     def deliver(self, user, mails, folder="INBOX"):
         with self.sign_in(user) as client:

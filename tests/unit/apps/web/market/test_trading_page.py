@@ -65,7 +65,7 @@ def test_the_demo_shows_homes_curves_and_the_block_of_its_trades(guest, village)
     assert all(f"{home.address}" in text for home in list_households())
     assert "Gate closes at 08:15" in text
     assert f"{cleared.turnover_nano / cleared.traded_wh / 10_000:.1f} ct/kWh · " in text
-    assert f"All {cleared.trades} For 08:15\N{EN DASH}08:30" in text
+    assert f"All {cleared.trades} 08:15\N{EN DASH}08:30" in text
     (block,) = re.findall(r'href="(/network/blocks/\d+)"', guest.get("/").text)
     assert guest.get(block).status_code == 200
     assert f"{cleared.trades} trades" in read_text(guest, "/market/trades")
