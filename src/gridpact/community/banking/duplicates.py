@@ -304,7 +304,7 @@ class _Search:
             is_identified = row.end_to_end_id in self.scanner.end_to_end_ids
             if is_identified and item.end_to_end_id not in {"", row.end_to_end_id}:
                 return None
-            if batch.is_withdrawn:  # Its replacement has the same mandates and amounts.
+            if self.scanner.is_repeated(batch, item):  # The other has the same mandate and amount.
                 return bool(named) or is_identified, -gap
             return bool(named) or row.mandate_id == item.route, -gap
 
@@ -312,14 +312,14 @@ class _Search:
         for item in batch.items:
             rows = parts.get((item.reference, item.cents), {})
             if ranked := [(by, key) for key, row in rows.items() if (by := rank(row, item))]:
-                candidates.append((*max(ranked), rows))
+                candidates.append((*max(ranked), rows, item))
         is_complete = len(candidates) == len(batch.items)
-        for (is_proven, gap), key, rows in candidates:
+        for (is_proven, gap), key, rows, item in candidates:
             # A lone row without the batch's id may be the member's own transfer.
             if is_proven or is_complete or not gap:
                 del rows[key]
                 is_likely = is_complete and (len(candidates) > 1 or not gap)
-                yield key, is_proven or (is_likely and not batch.is_withdrawn)
+                yield key, is_proven or (is_likely and not self.scanner.is_repeated(batch, item))
 
 
 _Parts = dict[tuple[str, int], dict[int, "BankRow"]]

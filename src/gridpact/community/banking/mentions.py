@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from gridpact.community.banking.items import BankRow, Batch, OpenItem
+    from gridpact.community.banking.items import BankRow, Batch, BatchItem, OpenItem
 
 REFERENCE_LENGTH_MIN = 4
 """Minimum length of a reference that is searched for; a short one such as 17 is in many texts."""
@@ -90,7 +90,12 @@ class Scanner:
         self._own_iban = compact(own_iban)
         self._batch_ids = _Lexicon((batch.id, batch.id) for batch in batches)
         self._batches_by_total: dict[int, list[Batch]] = defaultdict(list)
+        self._unexecuted: dict[tuple[str, int], set[str]] = defaultdict(set)
+        """The ids of the batches in which a payment is withdrawn or marked as not executed."""
         for batch in batches:
+            for item in batch.items:
+                if item.reference in batch.unexecuted:
+                    self._unexecuted[item.reference, item.cents].add(batch.id)
             self._batches_by_total[batch.cents].append(batch)
             rest = tuple(item for item in batch.items if item.reference not in batch.unexecuted)
             if batch.unexecuted and rest:
@@ -150,6 +155,11 @@ class Scanner:
 
     def _list_files(self, row: BankRow) -> set[str]:
         return {self.batches[name].file for name in self.scan(row).batches if name in self.batches}
+
+    def is_repeated(self, batch: Batch, item: BatchItem) -> bool:
+        """Return whether a payment was withdrawn, or repeats one that was withdrawn or marked."""
+        others = self._unexecuted.get((item.reference, item.cents), set()) - {batch.id}
+        return batch.is_withdrawn or bool(others)
 
     def has_rival(self, row: BankRow, batch: Batch) -> bool:
         """Return whether a batch's total may also be money that was withdrawn or marked before."""

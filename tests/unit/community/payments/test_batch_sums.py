@@ -162,3 +162,18 @@ def test_a_late_sum_of_a_marked_debit_and_its_repetition_both_count(june, cash_c
     assert (list(check_files(june)), count_unexecuted(june)) == ([retry.file], {})
     book_sums(june, 31, (retry.id, 96))
     assert list_debts(june) == [(BEN, -96, False)]
+
+
+@pytest.mark.parametrize("is_sum_first", [True, False])
+def test_rows_without_ids_that_may_be_a_withdrawn_batch_wait_for_a_person(june, is_sum_first):
+    _, new = replace_file(june)
+    path = june.folder.parent / "rows.csv"
+    rows = "".join(f"17.07.2026;{reference};0,96\n" for reference in (ADA, BEN))
+    path.write_text(f"Buchungsdatum;Text;Betrag\n{rows}", "utf-8")
+    steps = [
+        lambda: book_sums(june, 17, (new.id, 192)),
+        lambda: book(june, [path], unlock(june.folder / KEY), TODAY),
+    ]
+    for step in steps if is_sum_first else reversed(steps):
+        step()
+    assert sum(question.entry.row.cents for question in list_unmatched(june)) == 192
