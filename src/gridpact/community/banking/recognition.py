@@ -58,8 +58,8 @@ def recognize_statement(data: bytes) -> Resemblance:
     least = None
     try:
         for part in list_parts(data):
-            found = _recognize_part(part)
-            least = found if least is None else min(least, found)
+            resemblance = _recognize_part(part)
+            least = resemblance if least is None else min(least, resemblance)
             if not least:
                 break
     except InputError:

@@ -1,4 +1,4 @@
-"""What a community has recorded for its public site: legal details, and the test of its address."""
+"""The records of a community's public site: legal details, and the test of its address."""
 
 from __future__ import annotations
 

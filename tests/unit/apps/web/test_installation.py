@@ -1,4 +1,4 @@
-"""What browsers need to install the app on a home screen."""
+"""The manifest and icons with which browsers install the app on a home screen."""
 
 from __future__ import annotations
 

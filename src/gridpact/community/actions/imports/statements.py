@@ -43,11 +43,11 @@ def classify_file(office: Office, path: Path) -> Resemblance:
     try:
         if path.stat().st_size > SIZE_MAX_MB * 1_000_000:
             return Resemblance.NONE
-        found = recognize_statement(path.read_bytes())
+        resemblance = recognize_statement(path.read_bytes())
     except OSError:  # The reader of tables reports why the file cannot be opened.
         return Resemblance.NONE
-    is_table = found in {Resemblance.UNKNOWN_TABLE, Resemblance.BANK_TABLE}
-    return Resemblance.NONE if is_table and _has_meter_format(office, path) else found
+    is_table = resemblance in {Resemblance.UNKNOWN_TABLE, Resemblance.BANK_TABLE}
+    return Resemblance.NONE if is_table and _has_meter_format(office, path) else resemblance
 
 
 def examine_statement(

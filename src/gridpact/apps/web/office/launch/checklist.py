@@ -52,7 +52,7 @@ class Step(NamedTuple):
     title: Message
     is_done: bool
     detail: Message
-    """What has been achieved, or else what to do."""
+    """The step's result if it is done, and otherwise its instructions."""
     button: Message | None
     path: str
     """The page on which the step is done; empty if the button starts the test of the address."""
