@@ -24,6 +24,7 @@ from gridpact.community.office import LEDGER, Task
 from gridpact.community.periods.issue_log import list_own_documents
 from gridpact.community.readings.copies import erase_copies
 from gridpact.community.trading.connections import remove_bus
+from gridpact.community.views.energy.retained_sales import retain_sales
 from gridpact.community.views.erasure import list_obstacles
 from gridpact.community.views.period_totals import erase_period_totals
 from gridpact.core.errors import Problem
@@ -32,6 +33,7 @@ from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.node.client.submission import erase_closed, runs_by_itself
 from gridpact.node.storage.store import delete_cache
+from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -65,13 +67,15 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     office.finish(key)
     people = read_people(office.folder)
     person = find_person(people, name)
+    ledger = office.folder / LEDGER
     if closure_key(person.id) not in office.entries:
         if obstacles := [
             Problem(person.member.name, text) for text in list_obstacles(office, person)
         ]:
             raise build_stop("erasure_blocked", obstacles)
+        with read_ledger(ledger) as view:
+            retain_sales(office.folder, view, person)
         office.write([Task(Kind.CLOSE_ACCOUNT, CloseAccount(person.id, 0), None, name)], key)
-    ledger = office.folder / LEDGER
     removed = None if runs_by_itself(ledger) else erase_closed(ledger, person.id)
     if removed is None and erasure_key(person.id) not in office.entries:
         office.write([Task(Kind.REQUEST_ERASURE, NameErasure(person.id), None, name)], key)

@@ -22,6 +22,7 @@ from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.periods.issue_log import (
     list_own_documents,
 )
+from gridpact.community.views.energy.retained_sales import list_own_sales
 from gridpact.community.views.period_totals import list_own_totals
 from gridpact.ledger.rules.keys import metering_key
 from gridpact.node.privacy.export import export_participant
@@ -60,6 +61,7 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         "change_requests": list_own_requests(folder, person.id),
         "preferences": preferences and msgspec.structs.asdict(preferences),
         "period_totals": list_own_totals(folder, person.id),
+        "retained_sales": list_own_sales(folder, person.id),
         "circulars": export_deliveries(folder, person.id),
         "manual_rows": [
             row._asdict() for row in read_manual_rows(folder) if row.member == person.id

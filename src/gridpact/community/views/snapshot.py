@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from gridpact.community.bill_items import get_day
 from gridpact.community.database.bank import PENDING, Entry
 from gridpact.community.database.versions import DATABASE as OFFICE_DATABASE
 from gridpact.community.database.versions import REVISION
@@ -32,6 +33,7 @@ from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.periods.issue_log import DOCUMENTS, plans, read_member_bills
 from gridpact.community.readings.amounts import sum_ledger
+from gridpact.community.views.energy.retained_sales import read_retained_sales
 from gridpact.community.views.energy.totals import OfficeTerms
 from gridpact.community.views.proof_comparison import Comparison
 from gridpact.community.views.summary.service import MoneyView
@@ -45,6 +47,7 @@ if TYPE_CHECKING:
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.member_types import Person
     from gridpact.community.payments.balances import Due
+    from gridpact.core.model import BillLine
 
 Marks = tuple[tuple[int, int, int] | None, ...]
 
@@ -72,9 +75,15 @@ class Snapshot:
 
     @cached_property
     def terms(self) -> OfficeTerms:
-        """The settings and VAT statuses from which members' savings are computed."""
+        """The records, besides the ledger, from which members' totals are computed."""
         vat = {person.id: person.member.vat for person in self.members}
-        return OfficeTerms(self.office.settings, vat)
+        lines: dict[str, list[BillLine]] = {}
+        for record in read_retained_sales(self.office.folder):
+            if record.vat:
+                vat.setdefault(record.seller, record.vat)
+            for line in record.lines:
+                lines.setdefault(str(get_day(line)), []).append(line)
+        return OfficeTerms(self.office.settings, vat, lines)
 
     @cached_property
     def money(self) -> MoneyView:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from datetime import date
+from pathlib import Path
 
 import pytest
 from tests.support.community_folder import join
@@ -17,6 +19,7 @@ from tests.support.contract_market import (
 )
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.apps.web.sites import open_site
 from gridpact.community import clock
 from gridpact.community.actions import contract_steps as actions
 from gridpact.community.actions.erasure import forget
@@ -25,6 +28,7 @@ from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.energy.retained_sales import read_retained_sales
 from gridpact.community.views.member_export import export_member
 from gridpact.community.views.member_table import tabulate_members, write_csv
 from gridpact.core.errors import InputError
@@ -80,6 +84,15 @@ def test_a_party_sees_its_contracts_and_is_not_erased_while_they_run(market, mon
     assert not any(member.is_forgotten for member in read_people(market.folder))
 
 
+def read_history(folder, member):
+    """Return a member's totals of November, and the energy in the slots of its second day."""
+    site = open_site(folder)
+    with closing(site.accounts), closing(site.folder.history) as history:
+        slots = history.read_slots(member, date(2026, 11, 2))
+        totals = history.sum_member(member, date(2026, 11, 1), date(2026, 11, 30))
+        return totals, sum(slot.bought_wh + slot.sold_wh for slot in slots)
+
+
 @pytest.mark.parametrize(("erased", "other"), [("Ada", "Rosa"), ("Rosa", "Ada")])
 def test_after_an_erasure_the_audit_passes_and_the_invoice_verifies(
     tmp_path, monkeypatch, erased, other
@@ -96,13 +109,21 @@ def test_after_an_erasure_the_audit_passes_and_the_invoice_verifies(
         forget(office, erased, key)
     (invoice,) = close(office, "2026-11", key, today)
     assert len(export_member(office, person(office, erased))["documents"]) == 1
+    before = read_history(folder, person(office, other).id)
+    assert before[0].bought_wh + before[0].sold_wh == 16_000
+    assert before[0].saved_nano
 
     assert forget(office, erased, key).documents == [invoice]
+    assert read_history(folder, person(office, other).id) == before
     assert list_contracts(office) == []
-    for path in (folder / LEDGER).iterdir():
+    for path in filter(Path.is_file, (folder / LEDGER).rglob("*")):
         assert POINTS[erased].lower().encode() not in path.read_bytes()
     assert call("audit", folder / LEDGER).code == 0
     code = issued_documents(office)[0].document.check_code
     assert call("verify", invoice, "--root", code).code == 0
-    assert len(export_member(office, person(office, other))["documents"]) == 1
+    export = export_member(office, person(office, other))
+    assert len(export["documents"]) == 1
+    assert sum(sale["energy_wh"] for sale in export.get("retained_sales", ())) == before[0].sold_wh
     assert call("community", "backup", folder, tmp_path / "backups").code == 0
+    forget(office, other, key)
+    assert [record.lines for record in read_retained_sales(folder)] == [[]]

@@ -134,7 +134,12 @@ class Builder:
             reports = {member: Report(*row) for member, *row in db.execute(query, (day,))}
             query = "SELECT member, line FROM bill_lines WHERE day = ? ORDER BY rowid"
             for member, data in db.execute(query, (day,)):
-                lines[member].append(line := decode(BillLine, data))
+                lines[member].append(decode(BillLine, data))
+            billed = [line for own in lines.values() for line in own]
+            # Validators erase a buyer later than the office does, so a line can be in both.
+            known = {line.reference for line in billed}
+            retained = self.office.retained_lines.get(day, ()) if self.office else ()
+            for line in billed + [line for line in retained if line.reference not in known]:
                 # A sale by contract is on no bill of its own: the buyer's bill is its record.
                 if seller := parse_contract(line).partition(".")[0]:
                     sale = replace(line, kind=LineKind.SALE, amount_nano=-line.amount_nano)

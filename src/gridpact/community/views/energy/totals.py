@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -27,11 +27,13 @@ _GRID = (LineKind.GRID_IMPORT, LineKind.GRID_EXPORT)
 
 
 class OfficeTerms(NamedTuple):
-    """The office's records on which savings depend."""
+    """The office's records on which totals depend."""
 
     settings: Settings
     vat: Mapping[str, str]
     """VAT status by member."""
+    retained_lines: Mapping[str, Sequence[BillLine]]
+    """The contracts' lines from erased buyers' bills, by day."""
 
 
 def sum_exchanges(lines: Iterable[BillLine]) -> tuple[int, int, int, int]:
