@@ -33,6 +33,7 @@ from gridpact.ledger.rules.genesis import (
 )
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, RULES, RulesInForce, claim_key, party_key
+from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
 from gridpact.markets.sharing.rules import (
@@ -364,9 +365,11 @@ class Office:
 
     def upgrade_rules(self, key: SigningKey) -> None:
         """Raise a ledger of an earlier release to the latest rules, one version per block."""
-        if self.rules_version < RULES_VERSION:
+        is_shared = len(get_seats(self.genesis, self.view).active) > 1
+        latest = GOVERNANCE_SINCE if is_shared else RULES_VERSION  # Later ones need a proposal.
+        if self.rules_version < latest:
             self.finish(key)  # an interrupted upgrade may still be pending
-        for version in range(self.rules_version + 1, RULES_VERSION + 1):
+        for version in range(self.rules_version + 1, latest + 1):
             upgrade = Task(Kind.RAISE_RULES, RaiseRules(version, 0), None, f"rules {version}")
             self._write([upgrade], Author(OFFICE, key.sign))
 

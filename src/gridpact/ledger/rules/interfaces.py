@@ -25,10 +25,12 @@ from gridpact.ledger.rules.transactions import CancelOrder, Claim
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.ledger.settlement.scores import Board, Delivery
 
-RULES_VERSION = 6
+RULES_VERSION = 7
 """Latest version of the rules, which determines the available transactions and mechanisms."""
 SIMULATION_RULES = 5
 """Version that a scenario's chain starts with, unless it needs a later rule."""
+SIMULATION_RULES_MAX = 6
+"""Latest version for a scenario, whose one operator also stands for the office."""
 RELEASED_RULES = 4
 """Version of the rules that chains with a version 3 genesis file keep permanently."""
 KNOWN_RULES = range(RELEASED_RULES, RULES_VERSION + 1)

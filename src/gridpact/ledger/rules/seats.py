@@ -11,6 +11,8 @@ from gridpact.ledger.rules.terms import StateReader
 SEATS = "seats"
 GOVERNANCE_SINCE = 6
 """First version of the rules that has proposals."""
+SEPARATION_SINCE = 7
+"""First version of the rules that separates duties from money."""
 
 
 class Seats(Wire, frozen=True):
@@ -59,4 +61,12 @@ def needs_proposal(rules: Rules, draft: Draft) -> bool:
     return (
         rules_version(rules, draft) >= GOVERNANCE_SINCE
         and len(get_seats(rules.genesis, draft).active) > 1
+    )
+
+
+def separates_duties(rules: Rules, state: StateReader) -> bool:
+    """Return whether duty keys are restricted, and the office's bookings are limited."""
+    return (
+        rules_version(rules, state) >= SEPARATION_SINCE
+        and len(get_seats(rules.genesis, state).active) > 1
     )

@@ -34,7 +34,7 @@ from gridpact.ledger.rules.genesis import (
     Market,
     Validator,
 )
-from gridpact.ledger.rules.interfaces import RULES_VERSION, SIMULATION_RULES
+from gridpact.ledger.rules.interfaces import SIMULATION_RULES, SIMULATION_RULES_MAX
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN, FIXED
@@ -86,7 +86,7 @@ def genesis_of(
         network=network,
         more=extra_roles,
     )
-    rules = RULES_VERSION if checks_carbon else choose_rules(scenario)
+    rules = SIMULATION_RULES_MAX if checks_carbon else choose_rules(scenario)
     genesis = msgspec.structs.replace(genesis, app_version=rules)
     if scenario.voting != FIXED or scenario.participation_permille:
         return _use_members_as_validators(genesis, scenario, keys)
@@ -104,7 +104,7 @@ def choose_rules(scenario: Scenario) -> int:
         # Such a member can have two equal fee lines, which earlier rules correct wrongly.
         scenario.fee_payer is FeePayer.SHARED and any(m.registers for m in scenario.members),
     ]
-    return RULES_VERSION if any(needs_latest) else SIMULATION_RULES
+    return SIMULATION_RULES_MAX if any(needs_latest) else SIMULATION_RULES
 
 
 def market_of(scenario: Scenario) -> Market:
