@@ -6,7 +6,6 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from gridpact.core.codec import Wire
-from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.transactions import Ballot, CastBallot, RaiseRules
 
 
@@ -37,7 +36,7 @@ def ballots(
 
 def raises(make: Callable[..., Any], auditor: str, operator: str) -> list[Any]:
     """Return the rows for rule upgrades; `operator` has the required role, `auditor` does not."""
-    body = RaiseRules(RULES_VERSION, 0)
+    body = RaiseRules(6, 0)
     return [
         make("expired, no role", auditor, body, None, 0),
         make("no role", auditor, body),

@@ -6,6 +6,13 @@ from msgspec.structs import replace
 from tests.support.ledger_harness import Bench, Signed
 
 from gridpact.core.codec import sha256
+from gridpact.ledger.governance.policy import (
+    Deputy,
+    FeeTable,
+    OfficePolicy,
+    PolicyChanges,
+    ProposePolicy,
+)
 from gridpact.ledger.governance.types import (
     NO_CHANGES,
     Admission,
@@ -67,3 +74,27 @@ def adopt(bench: Bench, what: Changes, time_s: int = 0) -> None:
     number = list_proposals(read(bench))[-1].number
     votes = [vote(bench, name, number) for name in others]
     bench.accept(*votes, enact(bench, first, number, what), time_s=time_s)
+
+
+def policy_changes(
+    fees: FeeTable | None = None,
+    limit_nano: int | None = None,
+    deputy: Deputy | None = None,
+    removes_deputy: int = 0,
+) -> PolicyChanges:
+    values = ([] if value is None else [value] for value in (fees, limit_nano, deputy))
+    return PolicyChanges(OfficePolicy(*values), removes_deputy)
+
+
+def propose_policy(bench: Bench, sender: str, time_s: int = 0, **values) -> Signed:
+    body = ProposePolicy(policy_changes(**values), 0, time_s + WEEK_S, "")
+    return bench.write(sender, Kind.PROPOSE_POLICY, body)
+
+
+def adopt_policy(bench: Bench, time_s: int = 0, **values) -> None:
+    """Propose values of the office's policy, let every validator approve them, and enact them."""
+    first, *others = seats(bench).list_active()
+    bench.accept(propose_policy(bench, first, time_s, **values), time_s=time_s)
+    number = list_proposals(read(bench))[-1].number
+    votes = [vote(bench, name, number) for name in others]
+    bench.accept(*votes, enact(bench, first, number, NO_CHANGES), time_s=time_s)

@@ -1,10 +1,23 @@
 """The transactions of governance, with their golden cases."""
 
-from tests.support.governance import changes, seat_of
+from tests.support.governance import changes, policy_changes, seat_of
 from tests.support.ledger_harness import AUDITOR, NEVER, OPERATOR, Bench, genesis_with
 from tests.support.timetables import TERMS
 
 from gridpact.core.model import Role
+from gridpact.ledger.governance.policy import (
+    NO_POLICY,
+    DeclareFees,
+    Deputy,
+    FeeBasis,
+    FeeRate,
+    FeeTable,
+    MemberFee,
+    PolicyProposal,
+    PolicyProposals,
+    ProposePolicy,
+    Takeovers,
+)
 from gridpact.ledger.governance.types import (
     NO_CHANGES,
     Admission,
@@ -33,11 +46,16 @@ EVERYTHING = Changes(
     ["val-3"],
     7,
 )
+METER_FEE = MemberFee("meter", "Meter", FeeBasis.METER_MONTH, [FeeRate("2026-01-01", 1_500_000)])
+FEES = FeeTable([MemberFee("", "", FeeBasis.WHOLE_MONTH, [FeeRate("", 2_000_000)]), METER_FEE])
+WHOLE_POLICY = policy_changes(FEES, 100 * 10**9, Deputy("val-2", KEY))
 GOVERNANCE_BODIES = {
     Kind.PROPOSE: (Propose(APPOINTMENT, 5, 9, "A reason."), None),
     Kind.VOTE: (Vote(1, 1), None),
     Kind.ENACT: (Enact(1, EVERYTHING), None),
     Kind.TAKE_SEAT: (TakeSeat(3), None),
+    Kind.PROPOSE_POLICY: (ProposePolicy(WHOLE_POLICY, 5, 9, "A reason."), None),
+    Kind.DECLARE_FEES: (DeclareFees(FEES), None),
 }
 GOVERNANCE_VALUES = (
     Proposals(
@@ -48,6 +66,9 @@ GOVERNANCE_VALUES = (
         ]
     ),
     Seats([seat_of("val-1")], [seat_of("val-4")], [seat_of("val-3")]),
+    WHOLE_POLICY.values,
+    PolicyProposals([PolicyProposal(1, WHOLE_POLICY, NO_POLICY)]),
+    Takeovers([Deputy("val-2", KEY)]),
 )
 
 
@@ -98,9 +119,34 @@ def _enact_rows(make, _):
     ]
 
 
+def _policy_rows(make, _):
+    def body(expires_s=NEVER + 1, **values):
+        return ProposePolicy(policy_changes(**values), 0, expires_s, "")
+
+    return [
+        make("no seat, expired", OPERATOR, body(NEVER, fees=FEES)),
+        make("expired", "val-1", body(NEVER, fees=FEES)),
+        make("changes nothing", "val-1", body()),
+        make("a repeated fee", "val-1", body(fees=FeeTable([METER_FEE] * 2))),
+        make("a deputy without a seat", "val-1", body(deputy=Deputy(AUDITOR, KEY))),
+        make("", "val-1", body(fees=FEES)),
+    ]
+
+
+def _declaration_rows(make, _):
+    high = MemberFee("", "", FeeBasis.WHOLE_MONTH, [FeeRate("", 10**9)])
+    return [
+        make("not the office", AUDITOR, DeclareFees(FEES)),
+        make("above the maximum", OPERATOR, DeclareFees(FeeTable([high]))),
+        make("a repeated fee", OPERATOR, DeclareFees(FeeTable([METER_FEE] * 2))),
+        make("", OPERATOR, DeclareFees(FEES)),
+    ]
+
+
 ROWS = {
     Kind.PROPOSE: _propose_rows,
     Kind.VOTE: _vote_rows,
     Kind.ENACT: _enact_rows,
     Kind.TAKE_SEAT: lambda make, _: [make("not admitted", AUDITOR, TakeSeat(0))],
 }
+POLICY_ROWS = {Kind.PROPOSE_POLICY: _policy_rows, Kind.DECLARE_FEES: _declaration_rows}

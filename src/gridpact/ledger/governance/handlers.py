@@ -11,7 +11,31 @@ from msgspec.structs import replace
 from gridpact.core.codec import Wire
 from gridpact.core.model import Clock, Party, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.governance.policy import (
+    POLICY,
+    POLICY_PROPOSALS,
+    TAKEOVERS,
+    DeclareFees,
+    OfficePolicy,
+    PolicyChanges,
+    PolicyProposal,
+    PolicyProposals,
+    ProposePolicy,
+    Takeovers,
+    change_policy,
+    find_policy_proposal,
+    get_deputy,
+    get_policy,
+    list_policy_proposals,
+    list_takeovers,
+)
+from gridpact.ledger.governance.policy_checks import (
+    find_policy_obstacle,
+    list_fee_problems,
+    may_declare_fees,
+)
 from gridpact.ledger.governance.types import (
+    NO_CHANGES,
     PROPOSALS,
     ChangeProposal,
     Changes,
@@ -43,7 +67,7 @@ from gridpact.ledger.rules.keys import (
     VotingWeights,
     party_key,
 )
-from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, SEATS, Seats, get_seats
+from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, SEATS, SEPARATION_SINCE, Seats, get_seats
 from gridpact.ledger.rules.terms_changes import store_terms
 from gridpact.ledger.rules.transactions import Claim, Kind, RotateKey
 
@@ -61,23 +85,78 @@ def propose(call: Call, body: Propose, _: None) -> Verdict:
 
     Rejections: NOT_A_VALIDATOR, PROPOSAL_WRONG, TOO_MANY_PROPOSALS, and those of `find_obstacle`.
     """
+    draft = call.draft
+    if (verdict := _check_request(call, body)) != Verdict.ACCEPTED:
+        return verdict
+    if obstacle := find_obstacle(call.rules, draft, read_parties(draft), body.changes):
+        return obstacle.verdict
+    _add_proposal(call, body, [call.sender], Outcome.OPEN)
+    return Verdict.ACCEPTED
+
+
+def propose_policy(call: Call, body: ProposePolicy, _: None) -> Verdict:
+    """Open a proposal on the office's policy, which is voted on and enacted like any other.
+
+    Rejections: as `propose`, with those of `find_policy_obstacle`.
+    """
+    request = Propose(NO_CHANGES, body.effective_s, body.expires_s, body.reason)
+    if (verdict := _check_request(call, request)) != Verdict.ACCEPTED:
+        return verdict
+    if obstacle := find_policy_obstacle(call.rules.genesis, call.draft, body.changes):
+        return obstacle.verdict
+    number = _add_proposal(call, request, [call.sender], Outcome.OPEN)
+    _attach_policy(call.draft, number, body.changes)
+    return Verdict.ACCEPTED
+
+
+def declare_fees(call: Call, body: DeclareFees, _: None) -> Verdict:
+    """Record a new community's first fees, and list them as an enacted proposal without votes.
+
+    Rejections: PROPOSAL_REQUIRED, also for a validator's duty key, and FEES_WRONG.
+    """
+    draft = call.draft
+    if call.roles & Role.VALIDATOR or not may_declare_fees(call.rules.genesis, draft, body.table):
+        return Verdict.PROPOSAL_REQUIRED
+    if any(list_fee_problems(body.table)):
+        return Verdict.FEES_WRONG
+    changes = PolicyChanges(OfficePolicy([body.table], [], []), 0)
+    number = _add_proposal(call, Propose(NO_CHANGES, 0, call.time_s, ""), [], Outcome.ENACTED)
+    _attach_policy(draft, number, changes)
+    # Open proposals on fees stay open, so that the office cannot end them by itself.
+    draft.put(POLICY, change_policy(get_policy(draft), changes))
+    return Verdict.ACCEPTED
+
+
+def _check_request(call: Call, request: Propose) -> Verdict:
     draft, time_s = call.draft, call.time_s
     if call.sender not in get_seats(call.rules.genesis, draft).list_active():
         return _reject_outsider(call)
-    if not max(time_s, body.effective_s) < body.expires_s <= time_s + LIFETIME_MAX_S:
+    if not max(time_s, request.effective_s) < request.expires_s <= time_s + LIFETIME_MAX_S:
         return Verdict.PROPOSAL_WRONG
     earlier = list_proposals(draft)
     if sum(item.proposer == call.sender and item.is_open(time_s) for item in earlier) >= OPEN_MAX:
         return Verdict.TOO_MANY_PROPOSALS
-    if obstacle := find_obstacle(call.rules, draft, read_parties(draft), body.changes):
-        return obstacle.verdict
-    number = earlier[-1].number + 1 if earlier else 1
-    dropped = [item.number for item in earlier if not item.is_open(time_s)][:-RECENT_MAX]
-    kept = [item for item in earlier if item.number not in dropped]
-    replaced = list_replaced_terms(draft, body.changes)
-    proposal = ChangeProposal(number, call.sender, body, [call.sender], [], Outcome.OPEN, replaced)
-    draft.put(PROPOSALS, Proposals([*kept, proposal]))
     return Verdict.ACCEPTED
+
+
+def _add_proposal(call: Call, request: Propose, approvals: list[str], outcome: Outcome) -> int:
+    """Store a proposal, drop the oldest ended ones, and return its number."""
+    draft = call.draft
+    earlier = list_proposals(draft)
+    number = earlier[-1].number + 1 if earlier else 1
+    dropped = [item.number for item in earlier if not item.is_open(call.time_s)][:-RECENT_MAX]
+    kept = [item for item in earlier if item.number not in dropped]
+    replaced = list_replaced_terms(draft, request.changes)
+    proposal = ChangeProposal(number, call.sender, request, approvals, [], outcome, replaced)
+    draft.put(PROPOSALS, Proposals([*kept, proposal]))
+    return number
+
+
+def _attach_policy(draft: Draft, number: int, changes: PolicyChanges) -> None:
+    numbers = {item.number for item in list_proposals(draft)}
+    kept = [item for item in list_policy_proposals(draft) if item.number in numbers]
+    attached = PolicyProposal(number, changes, get_policy(draft))
+    draft.put(POLICY_PROPOSALS, PolicyProposals([*kept, attached]))
 
 
 def vote(call: Call, body: Vote, _: None) -> Verdict:
@@ -113,7 +192,8 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
     """Apply a proposal that the current validators have approved.
 
     Rejections: NOT_A_VALIDATOR, PROPOSAL_CLOSED, PROPOSAL_WRONG, TOO_EARLY, APPROVALS_MISSING,
-    and those of `find_obstacle`, since the state may have changed after the proposal was made.
+    and those of `find_obstacle` or `find_policy_obstacle`, since the state may have changed after
+    the proposal was made.
     """
     draft, changes = call.draft, body.changes
     seats = get_seats(call.rules.genesis, draft)
@@ -128,10 +208,15 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
         return Verdict.TOO_EARLY
     if count_missing_approvals(seats, proposal):
         return Verdict.APPROVALS_MISSING
+    if attached := find_policy_proposal(draft, body.number):
+        return _enact_policy(call, proposal, attached.changes)
     if obstacle := find_obstacle(call.rules, draft, read_parties(draft), changes):
         return obstacle.verdict
     for terms in changes.terms:
         store_terms(draft, terms)
+    deputy = get_deputy(call.rules.genesis, draft)
+    if deputy and any(item.public_key == deputy.public_key for item in changes.keys):
+        draft.put(TAKEOVERS, Takeovers([*list_takeovers(draft), deputy]))
     enter_changes(draft, call.sender, body)
     for key in draft.group("claim"):
         if is_overruled(changes, key, call.rules.kinds[draft.require(key, Claim).kind].body):
@@ -143,6 +228,20 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
     _store(draft, replace(proposal, outcome=Outcome.ENACTED))
     for other in list_proposals(draft) if changes.terms else ():
         if other.is_open(call.time_s) and other.request.changes.terms:
+            _store(draft, replace(other, outcome=Outcome.SUPERSEDED))
+    return Verdict.ACCEPTED
+
+
+def _enact_policy(call: Call, proposal: ChangeProposal, changes: PolicyChanges) -> Verdict:
+    draft = call.draft
+    if obstacle := find_policy_obstacle(call.rules.genesis, draft, changes):
+        return obstacle.verdict
+    draft.put(POLICY, change_policy(get_policy(draft), changes))
+    _store(draft, replace(proposal, outcome=Outcome.ENACTED))
+    # A table replaces all fees, so a rival that was drafted earlier would undo this one.
+    rivals = {item.number for item in list_policy_proposals(draft) if item.changes.values.fees}
+    for other in list_proposals(draft) if changes.values.fees else ():
+        if other.is_open(call.time_s) and other.number in rivals:
             _store(draft, replace(other, outcome=Outcome.SUPERSEDED))
     return Verdict.ACCEPTED
 
@@ -209,5 +308,13 @@ GOVERNANCE_KINDS: dict[int, KindRule] = {
     Kind.VOTE: KindRule(_ANYBODY, vote, since=GOVERNANCE_SINCE),
     Kind.ENACT: KindRule(_ANYBODY, enact, since=GOVERNANCE_SINCE),
     Kind.TAKE_SEAT: KindRule(_ANYBODY, take_seat, since=GOVERNANCE_SINCE),
+    Kind.PROPOSE_POLICY: KindRule(_ANYBODY, propose_policy, since=SEPARATION_SINCE),
+    Kind.DECLARE_FEES: KindRule(Role.OPERATOR, declare_fees, since=SEPARATION_SINCE),
 }
-GOVERNANCE_LEAVES = (Leaf(PROPOSALS, Proposals, Privacy.PUBLIC), Leaf(SEATS, Seats, Privacy.PUBLIC))
+GOVERNANCE_LEAVES = (
+    Leaf(PROPOSALS, Proposals, Privacy.PUBLIC),
+    Leaf(SEATS, Seats, Privacy.PUBLIC),
+    Leaf(POLICY, OfficePolicy, Privacy.PUBLIC),
+    Leaf(POLICY_PROPOSALS, PolicyProposals, Privacy.PUBLIC),
+    Leaf(TAKEOVERS, Takeovers, Privacy.PUBLIC),
+)

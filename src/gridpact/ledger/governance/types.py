@@ -105,7 +105,7 @@ class Outcome(IntEnum):
     REJECTED = 2
     WITHDRAWN = 3
     SUPERSEDED = 4
-    """Another proposal changed the market terms first, and this one would silently undo that."""
+    """Another proposal changed the market terms or the fees first, and this one would undo that."""
 
 
 class ChangeProposal(Wire, frozen=True):

@@ -16,6 +16,7 @@ from gridpact.core.files import sync_folder
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
 from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.governance.policy import DeclareFees, ProposePolicy
 from gridpact.ledger.governance.types import Propose
 from gridpact.ledger.kernel.blocks import header_hash, header_of, proposal_hash, record_hash
 from gridpact.ledger.rules.erasures import ERASURE_LEAF, ErasureRequest
@@ -168,7 +169,9 @@ class ReplicatedLedger(LiveLedger):
             return b""  # otherwise a leader could flood the chain with empty blocks
         candidates = self.checked.candidates(block.items)
         bodies = (item.transaction.body for item in candidates if isinstance(item, Candidate))
-        has_proposal = Propose in map(type, bodies)
+        has_proposal = any(
+            isinstance(body, Propose | ProposePolicy | DeclareFees) for body in bodies
+        )
         # The clock is compared here and not in `process_proposal`, which an audit replays later.
         if not is_plausible(application, block.time_s, starts_timing=has_proposal):
             return b""

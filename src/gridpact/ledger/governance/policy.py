@@ -1,0 +1,208 @@
+"""The office's policy: the members' fees, the limit on other bookings, and the deputy.
+
+The validators decide it by proposal. `Changes` is a released type, so the policy part of a proposal
+is stored beside it, under the proposal's number.
+"""
+
+from __future__ import annotations
+
+from datetime import date
+from enum import IntEnum
+from typing import Annotated, NamedTuple
+
+from msgspec import Meta
+
+from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Wire
+from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.terms import StateReader
+
+POLICY, POLICY_PROPOSALS, TAKEOVERS = "policy", "policy-proposals", "takeovers"
+DEFAULT_LIMIT_NANO = 250 * 100 * NANO_PER_CENT
+"""Limit on a member's other bookings per period, until the validators decide on one."""
+FOUNDING_FEES_MAX_MICRO = 250 * MICRO_PER_CURRENCY
+"""Maximum sum of the fees that the office may record without a proposal."""
+
+_Label = Annotated[str, Meta(max_length=100)]
+
+
+class FeeBasis(IntEnum):
+    """The unit for which a fee is charged."""
+
+    WHOLE_MONTH = 0
+    """Each month in which a member takes part, even for a day."""
+    MEMBER_MONTH = 1
+    METER_MONTH = 2
+    """Each metering point and month. Like MEMBER_MONTH, it is charged by the day."""
+    JOINING = 3
+    ONCE = 4
+
+
+class FeeRate(Wire, frozen=True):
+    """The amount of a fee from a day on."""
+
+    first_day: Annotated[str, Meta(max_length=10)]
+    """ISO date; empty for a WHOLE_MONTH fee that has a single amount without a date."""
+    amount_micro: Natural
+    """Amount without VAT, in millionths of the currency."""
+
+
+class MemberFee(Wire, frozen=True):
+    """A fee that every member pays. It is zero before its first rate."""
+
+    key: _Label
+    """Name in the office's settings. It is empty for the WHOLE_MONTH fee, and so is `text`."""
+    text: _Label
+    basis: FeeBasis
+    rates: Annotated[list[FeeRate], Meta(min_length=1)]
+    """Rates in chronological order."""
+
+
+class FeeTable(Wire, frozen=True):
+    """All fees of a community, past and future, in the order in which invoices list them."""
+
+    fees: list[MemberFee]
+
+
+class Deputy(Wire, frozen=True):
+    """The validator that can read the copy of the office's records, and take the office over."""
+
+    name: Name
+    public_key: PublicKey
+    """Ed25519 key of its passphrase-protected deputy key."""
+
+
+class OfficePolicy(Wire, frozen=True):
+    """Decisions about the office. Each list has one item, or none if nothing is decided."""
+
+    fees: Annotated[list[FeeTable], Meta(max_length=1)]
+    limit_nano: Annotated[list[Natural], Meta(max_length=1)]
+    deputy: Annotated[list[Deputy], Meta(max_length=1)]
+
+
+NO_POLICY = OfficePolicy([], [], [])
+
+
+class PolicyChanges(Wire, frozen=True):
+    """The decisions that a proposal replaces."""
+
+    values: OfficePolicy
+    removes_deputy: Annotated[int, Meta(ge=0, le=1)]
+
+
+class ProposePolicy(Wire, frozen=True):
+    """Opens a proposal on the office's policy. The other fields are those of `Propose`."""
+
+    changes: PolicyChanges
+    effective_s: Natural
+    expires_s: Natural
+    reason: Annotated[str, Meta(max_length=200)]
+
+
+class DeclareFees(Wire, frozen=True):
+    """Records the first fees of a new community without a vote."""
+
+    table: FeeTable
+
+
+class PolicyProposal(Wire, frozen=True):
+    """The policy part of the proposal with this number."""
+
+    number: PositiveQuantity
+    changes: PolicyChanges
+    replaced: OfficePolicy
+    """The policy as it was when the proposal was made."""
+
+
+class PolicyProposals(Wire, frozen=True):
+    """The policy parts of the open and the recent proposals."""
+
+    proposals: list[PolicyProposal]
+
+
+class Takeovers(Wire, frozen=True):
+    """The deputies to which proposals have handed the office, oldest first."""
+
+    deputies: list[Deputy]
+
+
+class FeeBound(NamedTuple):
+    """Upper bounds on a member's fees, without VAT and rounding, in millionths of the currency."""
+
+    recurring_micro: int
+    one_off_micro: int
+    """All one-off fees up to the period's end. A member owes each of them only once."""
+
+
+def get_policy(state: StateReader) -> OfficePolicy:
+    """Return the decisions that have been enacted."""
+    return state.get(POLICY, OfficePolicy) or NO_POLICY
+
+
+def get_fees(state: StateReader) -> FeeTable | None:
+    """Return the agreed fees, or None if none have been recorded yet."""
+    return next(iter(get_policy(state).fees), None)
+
+
+def get_limit_nano(state: StateReader) -> int:
+    """Return the limit on a member's bookings and charges per period that need no approval."""
+    return next(iter(get_policy(state).limit_nano), DEFAULT_LIMIT_NANO)
+
+
+def get_deputy(genesis: Genesis, state: StateReader) -> Deputy | None:
+    """Return the deputy, or None. A validator that is removed stops being the deputy."""
+    names = get_seats(genesis, state).list_connected()
+    return next((deputy for deputy in get_policy(state).deputy if deputy.name in names), None)
+
+
+def list_takeovers(state: StateReader) -> list[Deputy]:
+    """Return the deputies to which proposals have handed the office, oldest first."""
+    stored = state.get(TAKEOVERS, Takeovers)
+    return [] if stored is None else stored.deputies
+
+
+def list_office_validators(genesis: Genesis, state: StateReader) -> list[str]:
+    """Return the validators that run or ran the office: the first founder, then any deputies."""
+    founders = [validator.party for validator in genesis.validators[:1]]
+    return [*founders, *(deputy.name for deputy in list_takeovers(state))]
+
+
+def list_policy_proposals(state: StateReader) -> list[PolicyProposal]:
+    """Return the policy parts of the open and the recent proposals, oldest first."""
+    stored = state.get(POLICY_PROPOSALS, PolicyProposals)
+    return [] if stored is None else stored.proposals
+
+
+def find_policy_proposal(state: StateReader, number: int) -> PolicyProposal | None:
+    """Return the policy part of a proposal, or None if it has none."""
+    return next((item for item in list_policy_proposals(state) if item.number == number), None)
+
+
+def change_policy(policy: OfficePolicy, changes: PolicyChanges) -> OfficePolicy:
+    """Return the policy after a proposal."""
+    new = changes.values
+    deputy = [] if changes.removes_deputy else new.deputy or policy.deputy
+    return OfficePolicy(new.fees or policy.fees, new.limit_nano or policy.limit_nano, deputy)
+
+
+def compute_fee_bound(
+    table: FeeTable | None, first_day: date, last_day: date, points: int
+) -> FeeBound:
+    """Return the most that a member with `points` metering points can owe for some days.
+
+    Each calendar month that the days touch counts in full, at the highest rate of those days.
+    """
+    recurring = one_off = 0
+    first, last = first_day.isoformat(), last_day.isoformat()
+    months = 12 * (last_day.year - first_day.year) + last_day.month - first_day.month + 1
+    for fee in table.fees if table else ():
+        earlier = [rate.amount_micro for rate in fee.rates if rate.first_day <= first]
+        within = [rate.amount_micro for rate in fee.rates if first < rate.first_day <= last]
+        if fee.basis in (FeeBasis.JOINING, FeeBasis.ONCE):
+            # The member may have joined at an earlier rate, and not have been invoiced since.
+            one_off += max([*earlier, *within], default=0)
+        else:
+            units = months * (points if fee.basis == FeeBasis.METER_MONTH else 1)
+            recurring += units * max([*earlier[-1:], *within], default=0)
+    return FeeBound(recurring, one_off)
