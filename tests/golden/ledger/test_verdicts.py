@@ -764,6 +764,10 @@ TABLE: list[tuple[str, list[Row]]] = [
     ),
     ("carbon_report", carbon_reports(row(Kind.CARBON_REPORT))),
     ("unit_limits", lifecycle_cases.list_limit_rows(row(Kind.UNIT_LIMITS), Odd(1))),
+    *(
+        (kind.name.lower(), rows(row(kind), Odd(1)))
+        for kind, rows in governance_cases.POLICY_ROWS.items()
+    ),
 ]
 BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases)
@@ -772,6 +776,7 @@ WORLDS |= dict.fromkeys(("request", "supply_offer"), request_world)
 WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_world)
 WORLDS["participation"] = participation_cases.world
 WORLDS |= dict.fromkeys(("grant_role", "raise_rules", "market_terms"), world_with_one_seat)
+WORLDS |= dict.fromkeys(("propose_policy", "declare_fees"), governance_cases.world)
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""
 

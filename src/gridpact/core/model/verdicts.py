@@ -481,6 +481,12 @@ class Verdict(IntEnum):
     SUPPLY_LIMIT = 306
     """The seller has too many contracts or too long an id, or the contract has too many changes."""
 
+    # 315, 316: the office's policy.
+    FEES_WRONG = 315
+    """A fee lacks its key or text, a key is repeated, or the dates of its rates are impossible."""
+    DEPUTY_WRONG = 316
+    """The deputy is not a validator, or its key is a validator's duty key."""
+
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193
     """A member may set only its own preference; the operator may set anyone's."""

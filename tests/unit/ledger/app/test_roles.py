@@ -171,6 +171,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     **{kind: {Role.MEMBER} for kind in SUPPLY_BODIES},
     # These need a seat instead of a role.
     **{kind: set(Role) for kind in GOVERNANCE_BODIES},
+    Kind.DECLARE_FEES: {Role.OPERATOR},
 }
 """Permitted roles according to docs/reference/transactions.md."""
 ORDER = OrderPayload(Side.BID, 200_000, 1, 200_000, 0)
