@@ -17,6 +17,7 @@ from gridpact.apps.web.api.problems import input_problems, request_problems
 from gridpact.apps.web.proxy import ForeignRequestError
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest
+from gridpact.community.views.office_copy import UNCONFIRMED
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
@@ -109,6 +110,9 @@ def explain_input_error(request: WebRequest, error: InputError) -> Response[Any]
     """
     if request.url.path.startswith(API):
         return Response(input_problems(error), status_code=422)
+    if error.problems[0].code == UNCONFIRMED:  # Its text has no personal values.
+        text = Message("This file is not available yet. Please try again later.")
+        return render_error(request, text, 409, list_problems(error))
     _log.error("cannot read the data of a page", path=_describe_path(request), reason=str(error))
     text = Message("The community's files could not be read. Please tell the office.")
     return render_error(request, text, 500)

@@ -29,6 +29,7 @@ from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters
 from gridpact.community.periods.tax_checks import check_taxes
 from gridpact.community.views.checks import check_drafts
+from gridpact.community.views.office_copy import check_copied, read_status, require_copied
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.client.submission import runs_by_itself
@@ -56,6 +57,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
     period: str
     issue_date: date | None = None
     name = "close"
+    waits_for_copy = True
     finishes_first = True
     outdated = Message("The documents have changed since your preview. Look at the preview again.")
 
@@ -87,7 +89,8 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         advice = Message(
             "Make a backup now: older ones lack invoices that the validators now have."
         )
-        texts = [advice] if runs_by_itself(office.folder / LEDGER) else []
+        lacks_copy = runs_by_itself(office.folder / LEDGER) and read_status(office.folder) is None
+        texts = [advice] if lacks_copy else []
         findings = list_findings("backup_needed", Level.WARNING, texts)
         return Outcome(IssuedFiles(paths, new), summary, findings)
 
@@ -125,6 +128,7 @@ class CancelDocument(Action[None, Cancellation]):
 
     number: str
     name = "cancel"
+    waits_for_copy = True
 
     @property
     def title(self) -> Message:
@@ -183,6 +187,8 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, MailFailure | None]]
     """Whether members who get none of those documents are left for later."""
     only: Collection[str] | None = None
     """The numbers of the documents that may be sent, if not all may."""
+    needs_copy: bool = False
+    """Whether documents that no partner holds stop the action, because nobody could be asked."""
     name = "send"
 
     @property
@@ -233,7 +239,11 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, MailFailure | None]]
             *list_findings("no_mail_address", Level.NOTE, printed),
         ]
         mailed = [letter for letter in letters if letter.documents and letter.address]
-        return Plan(mailed, findings, needs_key=False)
+        folder = office.folder / DOCUMENTS / self.period
+        paths = [folder / f"{item.number}.pdf" for letter in mailed for item in letter.documents]
+        if self.needs_copy:
+            require_copied(office.folder, paths)
+        return Plan(mailed, [*findings, *check_copied(office.folder, paths)], needs_key=False)
 
     def apply(
         self, session: Session, preview: list[Letter]

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import getpass
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from secrets import token_hex
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.backups.copier import secure_records
 from gridpact.community.database.requests import (
     Channel,
     LoggedRequest,
@@ -17,6 +18,7 @@ from gridpact.community.database.requests import (
     select_requests,
 )
 from gridpact.community.findings import Level, build_stop, list_findings, list_stops
+from gridpact.community.views.office_copy import require_current_office
 from gridpact.core.codec import sha256
 from gridpact.core.errors import GridpactError, InputError, Problem, StoreError
 from gridpact.core.text.translation import Message
@@ -116,6 +118,7 @@ def apply_plan(
     folder = session.office.folder
     if plan.needs_key:
         _ = session.key  # A wrong passphrase must not leave a row in the log.
+    require_current_office(folder)
     # The row is written first, so that no change is ever made without it.
     number = insert_request(
         folder,
@@ -148,6 +151,9 @@ def apply_plan(
     else:
         kept = [item for item in outcome.findings if item.code not in outcome.private_codes]
         finish_request(folder, number, outcome.summary, [*plan.findings, *kept])
+    if action.waits_for_copy:
+        findings = secure_records(folder, session.key if plan.needs_key else None)
+        return replace(outcome, findings=[*outcome.findings, *findings])
     return outcome
 
 

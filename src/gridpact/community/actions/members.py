@@ -195,6 +195,7 @@ class EraseMember(Action[Person, Erasure]):
 
     member: str
     name = "forget"
+    waits_for_copy = True
     title = Message("Erasing a member")
 
     def plan(self, office: Office, today: date) -> Plan[Person]:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from nacl.utils import random
 
+from gridpact.community.actions.backups.copier import RECOVERY, secure_records
 from gridpact.community.mail_password import reseal_mail_password
 from gridpact.community.membership.directory import read_people, sealed_anew, write_people
 from gridpact.community.office import KEY, OFFICE, Task, command_line
@@ -29,7 +30,6 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
-RECOVERY = "recovery-key.json"
 NEXT = "next-key.json"  # the new key until it has replaced the old one
 CODE_BYTES = 15  # 24 letters and digits in Base32
 
@@ -54,7 +54,7 @@ def unseal_duty_key(folder: Path, key: SigningKey) -> None:
         sealed.unlink()
 
 
-def new_code(path: Path, passphrase: bytes) -> str:
+def new_code(path: Path, passphrase: bytes | None) -> str:
     """Seal a copy of a key with a new recovery code, and return the code."""
     code = base64.b32encode(random(CODE_BYTES)).decode()
     change_passphrase(path, passphrase, code.encode(), into=path.parent / RECOVERY)
@@ -82,9 +82,13 @@ def replace_key(office: Office, old: SigningKey, passphrase: bytes) -> str:
         (folder / NEXT).unlink(missing_ok=True)
         body = RotateKey(new_key(folder / NEXT, passphrase), 0)
         office.write([Task(Kind.ROTATE_KEY, body, None, "the office's new key")], old)
-    unlock(folder / NEXT, passphrase)  # the one that was given first, after an interruption
+    new = unlock(folder / NEXT, passphrase)  # the one that was given first, after an interruption
     write_people(folder, sealed_anew(read_people(folder), old, public_key(folder / NEXT)))
     for account in (office.settings.mail, office.settings.mailbox):
         reseal_mail_password(folder, account, old, public_key(folder / NEXT))
     (folder / NEXT).replace(folder / KEY)
-    return new_code(folder / KEY, passphrase)
+    code = new_code(folder / KEY, passphrase)
+    secure_records(
+        folder, new
+    )  # Until the partners have this copy, only the old code opens theirs.
+    return code

@@ -243,6 +243,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
     """Write the SEPA files with the direct debits and payouts for the open amounts."""
 
     name = "bank-files"
+    waits_for_copy = True
     title = Message("Create SEPA files")
     outdated = OUTDATED
 

@@ -79,6 +79,8 @@ class Action(ABC, Generic[Preview, Result]):
     """The action's name in the history, which stays the same in later releases."""
     finishes_first: ClassVar[bool] = False
     """Whether the plan depends on transactions that an interrupted command may have left."""
+    waits_for_copy: ClassVar[bool] = False
+    """Whether it ends only once a partner holds a copy of the result, if there are partners."""
     outdated: ClassVar[Message] = Message(
         "The records have changed since the preview, or this step is done already. "
         "Look at the preview again."

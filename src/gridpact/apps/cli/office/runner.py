@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -97,7 +98,29 @@ class Runner:
             _ = self.session.key
         request = execution.Request("command", execution.get_system_user())
         with progress_bar(str(action.title).lower(), quiet=self._quiet) as self.session.progress:
-            return execution.apply_plan(action, plan, self.session, request)
+            outcome = execution.apply_plan(action, plan, self.session, request)
+        if can_ask or self._strict:
+            return self._hold_back(outcome)
+        return outcome
+
+    def _hold_back(self, outcome: Outcome[Result]) -> Outcome[Result]:
+        """Keep a command from printing files that no partner holds, unless a person agrees."""
+        from gridpact.community.actions import execution
+        from gridpact.community.actions.office_copy import ReleaseFiles
+        from gridpact.community.findings import build_stop
+        from gridpact.community.views.office_copy import UNCONFIRMED
+
+        others = [finding for finding in outcome.findings if finding.code != UNCONFIRMED]
+        held = next((item for item in outcome.findings if item.code == UNCONFIRMED), None)
+        if held is None:
+            return outcome
+        if self._strict or not typer.confirm(f"! {held}\nRelease the files anyway?", err=True):
+            self.report(others)
+            text = "is done, but its files are held back"
+            raise build_stop(UNCONFIRMED, [Problem(self._name, text), Problem("", held.message)])
+        request = execution.Request("command", execution.get_system_user())
+        execution.perform(ReleaseFiles(), self.session, request)
+        return replace(outcome, findings=others)
 
     def run(self, action: Action[Preview, Result]) -> Outcome[Result]:
         """Plan and apply an action, and print its findings."""

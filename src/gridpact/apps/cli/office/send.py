@@ -9,7 +9,7 @@ import typer
 
 from gridpact.apps.cli.office.commands import DryRun, Folder
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.runner import PasswordFile, Runner, read_mail_password
+from gridpact.apps.cli.office.runner import PasswordFile, Runner, Strict, read_mail_password
 from gridpact.apps.cli.options import Json
 
 
@@ -22,6 +22,7 @@ def send(
     ] = None,
     password_file: PasswordFile = None,
     dry_run: DryRun = False,
+    strict: Strict = False,
     as_json: Json = False,
 ) -> None:
     """E-mail a period's invoices and credit notes, and list those that must be printed.
@@ -35,7 +36,7 @@ def send(
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)
-    runner, action = Runner(command, folder), SendDocuments(period, again or ())
+    runner, action = Runner(command, folder, strict=strict), SendDocuments(period, again or ())
     runner.session.read_mail_password = lambda: read_mail_password(password_file)
     plan = runner.plan(action)
     runner.report(plan.findings)
@@ -43,6 +44,7 @@ def send(
     if dry_run:
         for letter in mailed:
             typer.echo(f"would go to {letter.name}, {letter.address}: {letter.numbers}")
+        runner.check_strict(plan)
         output.print(dry_run=True, sent=[], findings=runner.encode_findings())
         return
     outcome = runner.apply(action, plan)

@@ -30,6 +30,7 @@ def status(folder: Folder) -> None:
     from gridpact.community.views.mailbox import check_mailbox, read_state
     from gridpact.community.views.members import holds_own_key, read_people
     from gridpact.community.views.money import open_lines
+    from gridpact.community.views.office_copy import describe_copy
     from gridpact.community.views.readings import (
         check_plants,
         days_with_readings,
@@ -67,7 +68,7 @@ def status(folder: Folder) -> None:
         typer.echo(f"mailbox last read: {f'{fetched:%Y-%m-%d %H:%M}' if fetched else 'never'}")
     for finding in (*check_mailbox(folder, mailbox), *check_points(folder, members)):
         typer.echo(f"! {finding}")
-    for line in describe_held(folder, list_held(folder)):
+    for line in (*describe_copy(folder), *describe_held(folder, list_held(folder))):
         typer.echo(line)
     if own := [person.member.name for person in members if holds_own_key(office, person)]:
         typer.echo(f"members with a key of their own: {', '.join(own)}")

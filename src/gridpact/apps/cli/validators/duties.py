@@ -8,6 +8,8 @@ from pathlib import Path
 
 from gridpact.apps.cli.office.commands import open_key, unlock_office_key
 from gridpact.apps.cli.output import progress_bar
+from gridpact.community.actions.backups.copier import follow_records
+from gridpact.community.actions.node_key import NodeKey
 from gridpact.community.actions.office_key import unseal_duty_key
 from gridpact.community.agents import office_agents
 from gridpact.community.office import LEDGER, SETTINGS, Office, node_command
@@ -58,13 +60,17 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
         command = node_command(folder, office.genesis)
         text = f"this rehearsal has a stepped clock; advance it with `{command}`"
         raise InputError([Problem(str(folder), text)])
-    service = build_service(folder, unlock_office_key(folder, None) if has_office else None)
+    key = unlock_office_key(folder, None) if has_office else None
     log_as_json()
     if is_validator:
-        with service.in_background():
+        if key is not None:
+            unseal_duty_key(folder, key)
+        node_key = NodeKey(folder, key)  # Any validator may become the office while it runs.
+        service = NodeService(folder, node_key.list_agents)
+        with service.in_background(), follow_records(folder, node_key.refresh):
             asyncio.run(serve_home(folder, service.list_overdue, metrics))
     else:
-        asyncio.run(run_until_signal(service.run_forever()))
+        asyncio.run(run_until_signal(build_service(folder, key).run_forever()))
 
 
 def advance_rehearsal(folder: Path, until: datetime, passphrase_file: Path | None) -> list[str]:

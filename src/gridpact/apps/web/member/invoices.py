@@ -39,6 +39,7 @@ from gridpact.community.views.documents import (
     repair_bics,
 )
 from gridpact.community.views.meters import list_meters
+from gridpact.community.views.office_copy import require_copied
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
@@ -128,6 +129,7 @@ def send_document(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
         if document.number == number and (is_office or owner == member):
             path = context.folder.path / DOCUMENTS / period / f"{number}.pdf"
             if path.is_file():
+                require_copied(context.folder.path, [path])
                 return download(path.read_bytes(), path.name, "application/pdf", inline=True)
     raise NotFoundException  # also for others' invoices, so that numbers cannot be probed
 

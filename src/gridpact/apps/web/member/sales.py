@@ -28,6 +28,7 @@ from gridpact.community.views.books.sales import (
 )
 from gridpact.community.views.documents import DOCUMENTS
 from gridpact.community.views.money import read_direct_items
+from gridpact.community.views.office_copy import require_copied
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -79,6 +80,7 @@ def download_invoice(request: WebRequest, name: FromPath[str]) -> Response[bytes
     for period, _, document in group_by_seller(office).get(seller, ()):
         path = office.folder / DOCUMENTS / period / f"{document.number}.pdf"
         if path.name == name and path.is_file():
+            require_copied(office.folder, [path])
             return download(path.read_bytes(), name, "application/pdf", inline=True)
     raise NotFoundException  # also for others' invoices, so that numbers cannot be probed
 

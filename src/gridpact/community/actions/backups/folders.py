@@ -25,6 +25,7 @@ from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, write_durably, written_aside
 from gridpact.core.text.translation import Message
 from gridpact.node.duty_key import DUTY_KEY, SEALED_DUTY_KEY
+from gridpact.node.office_copy.store import FOLDER as COPY
 from gridpact.node.signer.keyfile import public_key
 from gridpact.node.storage.backup import copy_database, copy_ledger
 from gridpact.node.storage.predecessors import PREDECESSORS, locate_predecessor
@@ -54,6 +55,7 @@ _NODE_FILES = (
     "*.log",
     FAILURES,
     "retired-*",
+    f"{COPY}/*",
 )
 """Patterns of a node's runtime files, which a backup excludes.
 

@@ -29,6 +29,7 @@ from gridpact.community.periods.run_log import Run, read_runs, save_run
 from gridpact.community.restore import is_restored, require_confirmed_restore
 from gridpact.community.views.bank_files import check_files
 from gridpact.community.views.monthly_run import BANK_CODES, check_balance, check_bank_records
+from gridpact.community.views.office_copy import require_copied
 from gridpact.community.views.periods import State
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
@@ -155,6 +156,7 @@ class FetchBankFile(Action[Path, Path]):
         if (path := find_bank_file(office, self.batch)) is None:
             text = Message("This file was withdrawn, or is missing. Look under Payments.")
             raise build_stop("file_unknown", [Problem("", text)])
+        require_copied(office.folder, [path])
         findings = check_files(office).get(path.name, [])
         return Plan(path, findings, hash_file_findings(findings), needs_key=False)
 

@@ -24,6 +24,7 @@ from gridpact.community.periods.issue_log import plans
 from gridpact.community.periods.run_log import Run, Step, save_run
 from gridpact.community.restore import is_restored
 from gridpact.community.views.monthly_run import check_bank_records
+from gridpact.community.views.office_copy import UNCONFIRMED
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -82,7 +83,9 @@ def take_steps(
             is_done, own = False, _list_errors(error)
         findings += own
         undone += [] if is_done else [step]
-        is_deferred = any(finding.code == DEFERRED for finding in own)
+        is_deferred = any(
+            step == "send" and finding.code in {DEFERRED, UNCONFIRMED} for finding in own
+        )
         if not is_deferred or run.failures + 1 >= MAIL_ATTEMPTS_MAX:
             run = save_run(folder, _finish(run, step, is_done=is_done))
     if run.pending:
@@ -123,7 +126,8 @@ def _issue(session: Session, run: Run, closing: Plan[list[ClosedBill]] | None) -
         is_begun = any(item.number in run.numbers for item in _list_documents(office, run))
         codes = {finding.code for finding in _list_errors(error)}
         # Numbers that are taken must reach the ledger, so only an untouched approval can lapse.
-        if "not_approved" in codes or (isinstance(error, InputError) and not is_begun):
+        is_final = isinstance(error, InputError) and "approval_waiting" not in codes
+        if "not_approved" in codes or (is_final and not is_begun):
             save_run(office.folder, replace(run, pending=(), confirmed=(), is_withdrawn=True))
         else:
             save_run(office.folder, _postpone(run, session.now))
@@ -138,7 +142,7 @@ def _send(session: Session, run: Run) -> _Result:
     if not office.settings.mail.server or is_demo(office.folder):
         text = Message("No e-mails were sent, because no mail server is set up.")
         return False, [Finding("no_mail_server", Level.NOTE, text)]
-    action = SendDocuments(run.period, only=run.numbers)
+    action = SendDocuments(run.period, only=run.numbers, needs_copy=True)
     plan = make_plan(action, session)
     findings = [*plan.findings, *apply_plan(action, plan, session, _identify(run, "send")).findings]
     return not findings, findings

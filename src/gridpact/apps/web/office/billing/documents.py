@@ -24,6 +24,7 @@ from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.views.documents import DOCUMENTS, by_hand, letters_of
+from gridpact.community.views.office_copy import require_copied
 from gridpact.community.views.periods import State
 
 if TYPE_CHECKING:
@@ -109,6 +110,7 @@ def download_print_file(
 def _list_files(folder: Path, period: str, documents: Iterable[Document]) -> list[Path]:
     paths = (folder / DOCUMENTS / period / f"{document.number}.pdf" for document in documents)
     if existing := [path for path in paths if path.exists()]:
+        require_copied(folder, existing)
         return existing
     raise NotFoundException
 

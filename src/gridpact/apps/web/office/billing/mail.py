@@ -76,7 +76,7 @@ def send_documents(
 ) -> Redirect:
     """E-mail a period's unsent documents, or send one document again."""
     get_context(request).community.read().office.settings.days_of(name)  # rejects an invalid name
-    action = SendDocuments(name, [again] if again else [], only_again=bool(again))
+    action = SendDocuments(name, [again] if again else [], only_again=bool(again), needs_copy=True)
     nothing = JobResult(Message("There is nothing to send by e-mail."))
     back = _read_back(request, name)
     return start(request, action, back, "", lambda sent: report(sent) if sent.result else nothing)

@@ -29,6 +29,7 @@ from gridpact.community.views.checks import check_batches
 from gridpact.community.views.finances import Finances
 from gridpact.community.views.money import FOLDER, UNKNOWN_REASON, batches_of, find_batches
 from gridpact.community.views.monthly_run import is_backup, read_runs, require_confirmed_restore
+from gridpact.community.views.office_copy import require_copied
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -139,6 +140,7 @@ def download_file(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
     require_confirmed_restore(office)
     for path in (office.folder / FOLDER).glob("*.xml"):
         if path.name == name:
+            require_copied(office.folder, [path])
             return download(path.read_bytes(), name, "application/xml")
     raise NotFoundException
 

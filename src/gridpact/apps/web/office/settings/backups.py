@@ -30,10 +30,12 @@ from gridpact.community.actions.backups import schedule as schedules
 from gridpact.community.actions.backups.archives import check_archive, check_backup, stream_archive
 from gridpact.community.actions.backups.folders import list_backups
 from gridpact.community.actions.backups.schedule import Schedule
+from gridpact.community.actions.office_copy import ReleaseFiles, hash_files
 from gridpact.community.actions.settings import ReviewRestore
 from gridpact.community.demo_guard import require_real
 from gridpact.community.office import SETTINGS
 from gridpact.community.settings import read_settings
+from gridpact.community.views import office_copy
 from gridpact.community.views.restore import ENDED_ACCESS, LOST_DECISIONS, read_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
@@ -131,6 +133,13 @@ def review_restore(request: WebRequest) -> Response[Any]:
     return redirect(request, BACKUPS, perform(request, ReviewRestore()).summary)
 
 
+@post("/settings/backups/release", sync_to_thread=True)
+def release_files(request: WebRequest) -> Response[Any]:
+    """Let the listed invoices and SEPA files go, although no partner holds them."""
+    seen = get_form(request).values.get("seen") or "none"
+    return redirect(request, BACKUPS, perform(request, ReleaseFiles(), seen).summary)
+
+
 def run_due_backup(site: Site) -> None:
     """Make the scheduled backup if it is due. A failure appears on the office's to-do list."""
     folder = site.folder.path
@@ -215,10 +224,18 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
     restore, is_same_disk = read_restore(folder), False
     with suppress(OSError):
         is_same_disk = target is not None and target.stat().st_dev == folder.stat().st_dev
+    copy = office_copy.read_status(folder)
+    held_back = office_copy.list_held_back(folder) if copy and copy.state != "replaced" else []
     return render_tab(
         request,
         "backups",
         form,
+        copy=copy,
+        copy_state=copy and office_copy.describe_state(folder, copy),
+        copy_time=copy and copy.head and copy.head.head.made.astimezone(zone),
+        deputy=copy and office_copy.describe_deputy(copy),
+        held_back=[path.name for path in held_back],
+        held_back_digest=hash_files(held_back),
         schedule=schedule,
         last=None if last is None else last.made.astimezone(zone),
         failure=schedules.read_failure(folder),

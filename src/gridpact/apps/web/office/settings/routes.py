@@ -28,7 +28,7 @@ def build_part(_: Community) -> Part:
         *(mailbox.show_mailbox, mailbox.save_mailbox, mailbox.fetch_now),
         *(backups.show_backups, backups.save_schedule, backups.back_up_now),
         *(backups.download_backup, backups.check_stored_backup, backups.check_uploaded_backup),
-        backups.review_restore,
+        *(backups.review_restore, backups.release_files),
         *(news.show_news, news.save_news, news.delete_news),
         *(unlock.show_unlock, unlock.unlock_server),
     ]

@@ -1,0 +1,166 @@
+"""`community copy`, `deputy` and `takeover`: the partners' copy of the office's records."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import Passphrase, ask, ask_twice, tell_code
+from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.output import print_json, progress_bar
+from gridpact.core.errors import InputError, Problem
+
+Home = Annotated[Path, typer.Argument(help="Folder of your validator.")]
+Recover = Annotated[
+    bool, typer.Option("--recover", help="Open the copy with the office's recovery code.")
+]
+KeyPassphrase = Annotated[
+    Path | None,
+    typer.Option(help="File with the key's passphrase. Default: GRIDPACT_PASSPHRASE, or a prompt."),
+]
+
+
+def copy(
+    command: typer.Context,
+    folder: Annotated[Path, typer.Argument(help="Folder of the office or of another validator.")],
+    release: Annotated[
+        bool,
+        typer.Option("--release", help="Let invoices and SEPA files go that no partner holds."),
+    ] = False,
+    replace: Annotated[
+        bool,
+        typer.Option("--replace", help="Discard the partners' copy for this folder's records."),
+    ] = False,
+    extract: Annotated[
+        Path | None,
+        typer.Option(metavar="FOLDER", help="Decrypt the copy into a new folder, as a test."),
+    ] = None,
+    recover: Recover = False,
+    passphrase_file: Passphrase = None,
+    as_json: Json = False,
+) -> None:
+    """Show whether the validators hold a current, encrypted copy of the office's records.
+
+    Example: `gridpact community copy sonnfeld`
+    """
+    from gridpact.community.actions.backups import takeover
+    from gridpact.community.actions.office_copy import ReleaseFiles, ReplaceCopy
+    from gridpact.community.views.office_copy import describe_copy, list_held_back, read_status
+    from gridpact.node.candidacy import require_started
+    from gridpact.node.signer.keyfile import unlock_with
+
+    if release + replace + (extract is not None) > 1:
+        raise InputError([Problem("copy", "give only one of --release, --replace and --extract")])
+    if recover and extract is None:
+        raise InputError([Problem("--recover", "applies only together with --extract")])
+    require_started(folder)
+    if read_status(folder) is None:
+        text = "belongs to no community whose validators exchange a copy of the office's records"
+        raise InputError([Problem(str(folder), text)])
+    lines = []
+    if release or replace:
+        runner = Runner(command, folder, passphrase_file, quiet=as_json)
+        outcome = runner.run(ReleaseFiles()) if release else runner.run(ReplaceCopy())
+        lines.append(str(outcome.summary))
+    elif extract is not None:
+        head = takeover.read_own_copy(folder)
+        if recover:
+            key = takeover.open_with_code(folder, head, _ask_code())
+        else:
+            path = takeover.find_reader_file(folder, head)
+            key = unlock_with(path, passphrase_file=passphrase_file, prompt=ask)
+        takeover.extract_copy(folder, key, extract)
+        lines.append(f"{extract}: has personal data in clear text; delete it when you are done")
+    if as_json and (status := read_status(folder)):
+        print_json(
+            {
+                "state": status.state,
+                "serial": status.head and status.head.head.serial,
+                "holders": status.holders,
+                "deputy": status.deputy,
+                "open_to_deputy": status.is_open_to_deputy,
+                "held_back": [str(path) for path in list_held_back(folder)],
+            }
+        )
+    else:
+        typer.echo("\n".join([*lines, *describe_copy(folder)]))
+
+
+def deputy(folder: Home, passphrase_file: KeyPassphrase = None) -> None:
+    """Create the key with which your validator can read the copy and take over the office.
+
+    A proposal then names the deputy. If the key exists, the command prints it again.
+
+    Example: `gridpact community deputy node`
+    """
+    import shlex
+
+    from gridpact.community.actions.backups import takeover
+
+    takeover.require_validator(folder)
+    if not (folder / takeover.DEPUTY_KEY).exists():
+        takeover.create_deputy_key(folder, _choose_passphrase(passphrase_file))
+    nomination = takeover.format_nomination(folder)
+    typer.echo(f"{folder / takeover.DEPUTY_KEY}: keep a copy of it and its passphrase elsewhere")
+    typer.echo(
+        f"propose it: gridpact proposal new {shlex.quote(str(folder))} --deputy {nomination}"
+    )
+
+
+def takeover(
+    folder: Home,
+    recover: Recover = False,
+    accept_older: Annotated[
+        bool,
+        typer.Option("--accept-older", help="Continue even if a partner may have a newer copy."),
+    ] = False,
+    passphrase_file: KeyPassphrase = None,
+) -> None:
+    """Make your running validator the office, with the newest copy of the office's records.
+
+    The deputy does this once a proposal has handed the office over. The office itself does it on a
+    new computer, with --recover.
+
+    Example: `gridpact community takeover node`
+    """
+    from gridpact.community.actions.backups import takeover as steps
+    from gridpact.community.views.office_copy import format_time
+    from gridpact.core.text.amounts import counted
+    from gridpact.node.signer.keyfile import find_passphrase, is_sealed, unlock
+
+    with progress_bar("asking the partners"):
+        head = steps.wait_for_newest(folder, accepts_older=accept_older)
+    reader = steps.open_with_code(folder, head, _ask_code()) if recover else None
+    renews_key = reader is not None and steps.is_office_key(folder, reader)
+    if renews_key:
+        passphrase = _choose_passphrase(passphrase_file)
+    elif is_sealed(path := steps.require_key_file(folder)):
+        passphrase = find_passphrase(str(path), passphrase_file, ask) or b""
+    else:
+        passphrase = None
+    reader = reader or unlock(steps.find_reader_file(folder, head), passphrase)
+    with progress_bar("taking over"):
+        result = steps.take_over(folder, reader, passphrase, renews_key=renews_key)
+    typer.echo(f"{folder} is the office, with the records of {format_time(result.copy)}")
+    typer.echo(f"{counted(result.renewed_keys, 'key')} of members replaced")
+    for finding in result.findings:
+        typer.echo(f"! {finding}")
+    if result.retired is not None:
+        typer.echo(f"! {result.retired} has the earlier records; erasure skips it, so delete it")
+    tell_code(folder, result.code)
+    typer.echo("Restart the node with this key's passphrase, unless GRIDPACT_PASSPHRASE gives it")
+    typer.echo("that one already. Until then, the members' agents do not trade.")
+
+
+def _ask_code() -> str:
+    return ask("Recovery code: ")
+
+
+def _choose_passphrase(file: Path | None) -> bytes:
+    from gridpact.node.signer.keyfile import find_passphrase
+
+    passphrase = find_passphrase("", file, None)
+    return ask_twice("New passphrase: ").encode() if passphrase is None else passphrase

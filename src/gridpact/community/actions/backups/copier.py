@@ -1,0 +1,245 @@
+"""Making the partners' copy from the office's records, and waiting for its confirmation."""
+
+from __future__ import annotations
+
+import shutil
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from threading import Event, Thread
+
+from nacl.exceptions import CryptoError
+
+from gridpact.community.actions.backups.records import OFFICE_ONLY, stamp_records
+from gridpact.community.actions.types import compute_digest
+from gridpact.community.database.versions import DATABASE
+from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.office import LEDGER, OFFICE, SETTINGS
+from gridpact.community.restore import MARK
+from gridpact.community.views.office_copy import (
+    check_copied,
+    describe_state,
+    identify_file,
+    list_outgoing,
+    open_store,
+    read_status,
+)
+from gridpact.core.errors import StoreError
+from gridpact.core.log import get_logger
+from gridpact.ledger.governance.policy import get_deputy
+from gridpact.node.office_copy.encryption import CopyWriter, Reference, seal_box
+from gridpact.node.office_copy.heads import ANCESTORS_MAX, Head, SignedHead, encode_for_signing
+from gridpact.node.office_copy.status import keeps_copies, read_revision
+from gridpact.node.office_copy.store import SEALED, CopyStore, Sealing
+from gridpact.node.rpc import door_path
+from gridpact.node.rpc.server import is_listening
+from gridpact.node.signer.keyfile import SigningKey
+from gridpact.node.storage.backup import copy_database
+from gridpact.operations.view import read_ledger
+
+RECOVERY = "recovery-key.json"
+UNCONFIRMED_MAX = ANCESTORS_MAX // 2
+"""Copies that are made without a confirmation. It keeps a partner able to check their descent."""
+ATTEMPTS = 5
+POLL_S, SCAN_S = 1.0, 20.0
+"""Intervals of the node's look at the top of the folder, and at every file and the ledger."""
+CONFIRMATION_S = 60.0
+
+_log = get_logger(__name__)
+
+
+def update_copy(folder: Path, key: SigningKey, *, is_decided: bool = False) -> bool:
+    """Make a new copy if the records have changed; return False if that has to be repeated later.
+
+    Nothing is made in a folder whose records may be older than the partners' copy.
+
+    Args:
+        is_decided: whether a person has chosen these records in place of any others.
+    Raises:
+        StoreError: the disk failed, or the records are damaged.
+    """
+    store = open_store(folder)
+    try:
+        with store.lock():
+            return _update(folder, store, key, is_decided=is_decided)
+    except OSError as error:
+        raise StoreError(f"{store.folder}: {error.strerror}; no copy was made") from error
+
+
+def _update(folder: Path, store: CopyStore, key: SigningKey, *, is_decided: bool) -> bool:
+    with read_ledger(folder / LEDGER) as view:
+        office, deputy = view.party(OFFICE), get_deputy(view.genesis, view)
+        is_needed, height = keeps_copies(folder, view.genesis, view), view.store.height()
+    if not is_needed or office is None or office.public_key != key.public:
+        return False
+    last, sealing, status = store.read_head(), store.read_sealing(), read_status(folder)
+    is_foreign = last is not None and (sealing is None or last.position not in sealing.heads)
+    if (folder / MARK).exists() or (is_foreign and not is_decided):
+        return False
+    readers = [key.public] if deputy is None else [*dict.fromkeys([key.public, deputy.public_key])]
+    recovery = (folder / RECOVERY).read_bytes() if (folder / RECOVERY).is_file() else b""
+    serial, serials = 1 if last is None else last.head.serial + 1, {}
+    is_confirmed = status is not None and bool(status.holders)
+    epoch, ancestors, now_s = height if is_decided else 0, [], int(time.time())
+    pending_since_s = now_s
+
+    def compute_fingerprint(stamps: dict[str, str]) -> str:
+        return compute_digest([sorted(stamps.items()), readers, recovery, office.nonce])
+
+    if last is not None and sealing is not None and not is_decided:
+        if sealing.heads[0] == last.position:
+            with suppress(FileNotFoundError):
+                is_same = sealing.fingerprint == compute_fingerprint(stamp_records(folder))
+                if is_same and _is_complete(store, last):
+                    return True
+        # Partners accept no copy of a former key, so waiting for them would never end.
+        is_ahead = serial - (status.confirmed_serial if status else 0) > UNCONFIRMED_MAX
+        if is_ahead and last.head.office_key == key.public and _is_complete(store, last):
+            return False
+        epoch, ancestors = last.head.epoch, [last.position.id, *last.head.ancestors]
+        serials = sealing.first_serials
+        pending_since_s = now_s if is_confirmed else sealing.pending_since_s
+    snapshot = _write_records(folder, store, CopyWriter(store, key, last and last.head))
+    if snapshot is None:
+        return False
+    root, stamps, outgoing, revision = snapshot
+    head = Head(
+        *(store.chain, epoch, serial, ancestors[:ANCESTORS_MAX], now_s, office.nonce, key.public),
+        *(root.id, list(_seal_for(readers, root.key)), recovery),
+    )
+    signed = SignedHead(head, key.sign(encode_for_signing(head)))
+    heads = [signed.position] if last is None else [signed.position, last.position]
+    serials = {name: min(serials.get(name, serial), serial) for name in outgoing}
+    fingerprint = compute_fingerprint(stamps)
+    store.write_state(SEALED, Sealing(heads, fingerprint, revision, serials, pending_since_s))
+    store.commit(signed)
+    return True
+
+
+def _is_complete(store: CopyStore, signed: SignedHead) -> bool:
+    return not any(store.list_missing(signed.head.root))
+
+
+def _seal_for(readers: list[bytes], root_key: bytes) -> Iterator[tuple[bytes, bytes]]:
+    for reader in readers:
+        with suppress(CryptoError):  # A deputy's unusable key must not end all copies.
+            yield reader, seal_box(root_key, reader)
+
+
+def _write_records(
+    folder: Path, store: CopyStore, writer: CopyWriter
+) -> tuple[Reference, dict[str, str], list[str], str] | None:
+    """Store the records as they were at one moment; return None if they keep changing.
+
+    That needs no lock, since every command copes with the state that a crash at any moment leaves.
+
+    Returns:
+        The root, the files' stamps, the invoices and SEPA files, and the database's revision.
+    """
+    for _ in range(ATTEMPTS):
+        with suppress(FileNotFoundError):
+            stamps = stamp_records(folder)
+            outgoing = [
+                identify_file(folder, path)
+                for path in list_outgoing(folder)
+                if path.relative_to(folder).as_posix() in stamps
+            ]
+            revision = read_revision(folder)
+            for name, stamp in stamps.items():
+                if not writer.has_file(name, stamp):
+                    with _take_snapshot(folder / name, store) as path, path.open("rb") as file:
+                        writer.add_file(name, stamp, file, is_office_only=name in OFFICE_ONLY)
+            if _select_coupled(stamp_records(folder)) == _select_coupled(stamps):
+                return writer.write_index(stamps), stamps, outgoing, revision
+    return None
+
+
+def _select_coupled(stamps: dict[str, str]) -> dict[str, str]:
+    """Leave out the web app's databases, which change at any time and depend on no other file."""
+    return {
+        name: stamp
+        for name, stamp in stamps.items()
+        if name == DATABASE or not name.endswith(".sqlite")
+    }
+
+
+@contextmanager
+def _take_snapshot(path: Path, store: CopyStore) -> Iterator[Path]:
+    """Yield a file that can be read; for a database, a temporary and consistent copy."""
+    # Anybody can send the inbox a file with this suffix.
+    if path.suffix != ".sqlite" or path.is_relative_to(store.folder.parent / "inbox"):
+        yield path
+        return
+    scratch = store.folder / "scratch"
+    shutil.rmtree(scratch, ignore_errors=True)
+    scratch.mkdir()
+    try:
+        copy_database(path, scratch / path.name)
+        yield scratch / path.name
+    finally:
+        shutil.rmtree(scratch)
+
+
+def secure_records(folder: Path, key: SigningKey | None) -> list[Finding]:
+    """Wait until a partner holds the present records; return a finding if none does.
+
+    Args:
+        key: the office's key. Without it, the node has to make the copy.
+    """
+    if read_status(folder) is None:
+        return []
+    store, deadline = open_store(folder), time.monotonic() + CONFIRMATION_S
+    serial, errors = 0, list[str]()
+    while (status := read_status(folder)) and status.state not in {"diverged", "replaced"}:
+        if key is not None and not serial:
+            try:
+                if update_copy(folder, key) and (signed := store.read_head()):
+                    serial = signed.head.serial
+                    continue
+            except StoreError as error:  # The action itself has succeeded.
+                errors.append(str(error))
+        is_held = (
+            status.state == "current" if key is None else 0 < serial <= status.confirmed_serial
+        )
+        if is_held and not check_copied(folder):
+            return []
+        can_arrive = store.read_peers().linked and is_listening(door_path(folder))
+        if errors or not can_arrive or (folder / MARK).exists() or time.monotonic() > deadline:
+            break
+        time.sleep(0.1)
+    if status is not None and status.state == "current":  # only as far as the database shows
+        status = status._replace(state="behind")
+    texts = [*errors, status and describe_state(folder, status)]
+    return [*list_findings("copy_behind", Level.WARNING, texts), *check_copied(folder)]
+
+
+@contextmanager
+def follow_records(folder: Path, find_key: Callable[[], SigningKey | None]) -> Iterator[None]:
+    """Keep the copy up to date in a thread, whenever the folder has an office with a usable key."""
+    stop = Event()
+
+    def follow() -> None:
+        seen, scanned_s, last_error = None, 0.0, ""
+        while not stop.wait(POLL_S):
+            try:
+                if not (folder / SETTINGS).is_file() or (key := find_key()) is None:
+                    continue
+                stamps = stamp_records(folder, is_deep=False), key.public
+                if stamps != seen or time.monotonic() - scanned_s > SCAN_S:
+                    seen, scanned_s = stamps, time.monotonic()
+                    if not update_copy(folder, key):
+                        scanned_s -= SCAN_S - 3 * POLL_S
+                    last_error = ""
+            except Exception as error:  # noqa: BLE001 - an unattended node tries again
+                if str(error) != last_error:
+                    last_error = str(error)
+                    _log.warning("office's copy not made", reason=last_error)
+
+    thread = Thread(target=follow, name="copier", daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()

@@ -1,0 +1,153 @@
+"""The partners' copy as the office sees it: its state, and the files that it does not cover yet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+from gridpact.community.findings import Finding, Level, build_stop
+from gridpact.community.office import LEDGER, command_line
+from gridpact.community.payments.balances import FOLDER as PAYMENTS
+from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.core.errors import Problem
+from gridpact.core.text.translation import Message
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.node.client.submission import runs_by_itself
+from gridpact.node.office_copy.heads import Head
+from gridpact.node.office_copy.status import CopyStatus, read_copy_status
+from gridpact.node.office_copy.store import CopyStore
+from gridpact.operations.view import read_ledger
+
+UNCONFIRMED = "copy_unconfirmed"
+RELEASED = "released.json"
+"""File of the store with the files that a person has let go without a copy."""
+
+
+def open_store(folder: Path) -> CopyStore:
+    """Return the store of a validator's folder."""
+    with read_ledger(folder / LEDGER) as view:
+        return CopyStore(folder, genesis_hash(view.genesis))
+
+
+def read_status(folder: Path) -> CopyStatus | None:
+    """Return the state of the copy, or None if there are no partners to hold one."""
+    if not runs_by_itself(folder / LEDGER):
+        return None
+    with read_ledger(folder / LEDGER) as view:
+        return read_copy_status(folder, view.genesis, view)
+
+
+def list_outgoing(folder: Path) -> list[Path]:
+    """Return all invoices and SEPA files."""
+    return [*folder.glob(f"{DOCUMENTS}/*/*.pdf"), *folder.glob(f"{PAYMENTS}/*.xml")]
+
+
+def identify_file(folder: Path, path: Path) -> str:
+    """Return a text that differs for a later file of the same name."""
+    status = path.stat()
+    return f"{path.relative_to(folder).as_posix()} {status.st_size} {status.st_mtime_ns}"
+
+
+def list_held_back(folder: Path, paths: Iterable[Path] | None = None) -> list[Path]:
+    """Return the invoices and SEPA files that no partner holds and no person has released.
+
+    Args:
+        paths: the files to examine; by default all.
+    """
+    if (status := read_status(folder)) is None:
+        return []
+    store = open_store(folder)
+    sealing, released = store.read_sealing(), store.read_state(RELEASED, set[str]) or set()
+    serials = {} if sealing is None or status.state == "diverged" else sealing.first_serials
+    return sorted(
+        path
+        for path in (list_outgoing(folder) if paths is None else paths)
+        if (name := identify_file(folder, path)) not in released
+        and not 0 < serials.get(name, 0) <= status.confirmed_serial
+    )
+
+
+def check_copied(folder: Path, paths: Iterable[Path] | None = None) -> list[Finding]:
+    """Ask for a person's confirmation if files are held back; see `list_held_back`."""
+    if not (count := len(list_held_back(folder, paths))):
+        return []
+    text = Message(
+        "No partner has confirmed a copy of {count} invoice or SEPA file yet. It would be lost "
+        "with this computer, so hold it back. {remedy}",
+        "No partner has confirmed a copy of {count} invoices or SEPA files yet. They would be lost "
+        "with this computer, so hold them back. {remedy}",
+        count=count,
+        remedy=Message(
+            "`{command}` shows the reason.", command=command_line("copy", folder)
+        ).in_browser(Message("The office sees the reason under Settings, Backups.")),
+    )
+    return [Finding(UNCONFIRMED, Level.CONFIRM, text)]
+
+
+def require_copied(folder: Path, paths: Iterable[Path]) -> None:
+    """Raise InputError unless these invoices or SEPA files may leave the office."""
+    require_current_office(folder)
+    if findings := check_copied(folder, paths):
+        raise build_stop(UNCONFIRMED, [Problem("", findings[0].message)])
+
+
+def require_current_office(folder: Path) -> None:
+    """Raise InputError if the office has moved on to another folder."""
+    if (status := read_status(folder)) is not None and status.state == "replaced":
+        raise build_stop("office_replaced", [Problem("", describe_state(folder, status))])
+
+
+def describe_state(folder: Path, status: CopyStatus) -> Message:
+    """Return the state of the copy in a sentence, with the remedy if it is not current."""
+    if status.state == "replaced":
+        return Message(
+            "The ledger has another key for the office, so this folder changes and sends nothing "
+            "any more. If the office was handed over, delete the old records here."
+        )
+    if status.state == "diverged":
+        return Message(
+            "The partners hold other records than this folder, probably newer ones. Continue with "
+            "theirs: `{takeover}`. Or discard theirs: `{replace}`.",
+            takeover=command_line("takeover", folder),
+            replace=command_line("copy", folder, "--replace"),
+        )
+    if status.state == "current":
+        if not status.is_office:
+            return Message("This validator holds a current copy of the office's records.")
+        return Message("The partners' copy is current at {names}.", names=", ".join(status.holders))
+    if not status.is_office:
+        return Message(
+            "This validator has no current copy of the office's records. Check that its node and "
+            "the office's node run."
+        )
+    return Message(
+        "No partner has confirmed the latest records. Check that the office's node runs with the "
+        "current passphrase, and that it reaches the partners."
+    )
+
+
+def describe_deputy(status: CopyStatus) -> Message:
+    """Return who can open the copy."""
+    if not status.deputy:
+        return Message("No deputy is named, so only the office's recovery code opens the copy.")
+    if status.is_open_to_deputy:
+        return Message("The deputy {name} can read the copy.", name=status.deputy)
+    return Message("The deputy {name} cannot read the copy yet.", name=status.deputy)
+
+
+def describe_copy(folder: Path) -> list[str]:
+    """Return the lines that commands print about the copy; none without partners."""
+    if (status := read_status(folder)) is None:
+        return []
+    lines = [f"{'' if status.state == 'current' else '! '}{describe_state(folder, status)}"]
+    if status.head is not None:
+        lines.append(f"Copy {status.head.head.serial} is from {format_time(status.head.head)}.")
+    lines.append(f"{'' if status.is_open_to_deputy else '! '}{describe_deputy(status)}")
+    if status.is_office and status.state != "replaced":
+        lines += [f"! held back: {path}" for path in list_held_back(folder)[:10]]
+    return lines
+
+
+def format_time(head: Head) -> str:
+    """Return the time at which a copy was made, in this computer's time zone."""
+    return f"{head.made.astimezone():%Y-%m-%d %H:%M}"

@@ -1,0 +1,190 @@
+"""A validator's store for the copy: its head, its encrypted parts, and what the peers hold.
+
+The head is replaced only when all its parts are durable, and superseded parts are deleted after
+that, so a crash leaves either the old copy or the new one.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Collection, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TypeVar
+
+import msgspec
+
+from gridpact.core.codec import CodecError, Hash, Wire, decode, encode, sha256
+from gridpact.core.errors import StoreError
+from gridpact.core.files import (
+    LOCK,
+    OWNER_ONLY,
+    PARTIAL,
+    beside,
+    sync_folder,
+    take_lock,
+    write_atomically,
+    write_durably,
+)
+from gridpact.node.office_copy.heads import Position, SignedHead
+
+FOLDER, HEAD, PARTS = "office-copy", "head", "parts"
+PEERS, SEALED = "peers.json", "sealed.json"
+CHUNK_BYTES = 2**16
+"""Size of the pieces into which files are cut. Only the pieces that change are sent again."""
+LEAF_BYTES_MAX = CHUNK_BYTES + 256
+PART_BYTES_MAX = 2**19
+LOCK_WAIT_S = 60.0
+
+_State = TypeVar("_State")
+
+
+class Part(Wire, frozen=True):
+    """A node of a copy's tree: the root, a page of the index, or a piece of a file."""
+
+    children: list[Hash]
+    """The parts below it, in clear text so that a partner can fetch them without a key."""
+    stream: bytes
+    """The encrypted content."""
+
+
+class PeerCopies(msgspec.Struct, frozen=True):
+    """The running validator's knowledge of its peers' copies, for commands and pages."""
+
+    held: dict[str, Position] = {}
+    """The copy that each peer has last confirmed to hold durably."""
+    linked: list[str] = []
+    """The connected peers that take part in the exchange, with or without a copy."""
+    is_fetching: bool = False
+    behind_since_s: int = 0
+    """Wall clock time since which the own copy has lacked a transaction of the office, or 0."""
+
+
+class Sealing(msgspec.Struct, frozen=True):
+    """The office's note about the last copy that it made. No other validator has one."""
+
+    heads: list[Position]
+    """That copy and its predecessor, since the note is written before the head."""
+    fingerprint: str
+    """A hash of the state of the records, and of everything else that a head depends on."""
+    revision: str
+    """The revision of the office's database."""
+    first_serials: dict[str, int]
+    """The number of the first copy with each invoice and SEPA file."""
+    pending_since_s: int
+    """Wall clock time of the oldest change that no partner had confirmed when this was written."""
+
+
+class CopyStore:
+    """The copy in a validator's folder."""
+
+    def __init__(self, home: Path, chain: bytes) -> None:
+        self.folder, self.chain = home / FOLDER, chain
+
+    def read_head(self) -> SignedHead | None:
+        """Return the head; None without one, and if it is damaged or is from before a move."""
+        try:
+            signed = decode(SignedHead, (self.folder / HEAD).read_bytes())
+        except (FileNotFoundError, CodecError):
+            return None
+        return signed if signed.is_valid(self.chain) else None
+
+    def read_peers(self) -> PeerCopies:
+        """Return what the peers hold."""
+        return self.read_state(PEERS, PeerCopies) or PeerCopies()
+
+    def read_sealing(self) -> Sealing | None:
+        """Return the office's note, or None if this folder has never made a copy."""
+        return self.read_state(SEALED, Sealing)
+
+    def read_state(self, name: str, state_type: type[_State]) -> _State | None:
+        """Read a JSON file of the store; None if it is missing or damaged."""
+        try:
+            return msgspec.json.decode((self.folder / name).read_bytes(), type=state_type)
+        except (FileNotFoundError, msgspec.MsgspecError):
+            return None
+
+    def write_state(self, name: str, state: object) -> None:
+        """Replace a JSON file of the store."""
+        self._create()
+        write_atomically(self.folder / name, msgspec.json.encode(state), OWNER_ONLY)
+
+    def list_stored(self) -> set[str]:
+        """Return the file names of all parts, which are their hashes in hexadecimal."""
+        folder = self.folder / PARTS
+        return set(os.listdir(folder)) if folder.is_dir() else set()  # noqa: PTH208 - faster
+
+    def read_part(self, part_id: bytes) -> bytes | None:
+        """Return an encoded part, or None. A damaged one is deleted, so that it is replaced."""
+        path = self.folder / PARTS / part_id.hex()
+        try:
+            data = path.read_bytes()
+        except FileNotFoundError:
+            return None
+        if sha256(data) != part_id:
+            path.unlink(missing_ok=True)
+            return None
+        return data
+
+    def write_part(self, data: bytes) -> bytes:
+        """Store an encoded part, and return its id."""
+        self._create()
+        part_id = sha256(data)
+        path = self.folder / PARTS / part_id.hex()
+        temporary = beside(path, PARTIAL)
+        write_durably(temporary, data, OWNER_ONLY)
+        temporary.replace(path)
+        return part_id
+
+    def list_levels(self, root: bytes, count_max: int = 2**62) -> list[list[bytes]]:
+        """Return the ids of a copy's root, pages and pieces, as far as stored parts name them.
+
+        Raises:
+            CodecError: a part is malformed, or a level has more than `count_max` parts.
+        """
+        levels = [[root]]
+        for _ in range(2):
+            children: list[bytes] = []
+            for data in filter(None, map(self.read_part, levels[-1])):
+                children += decode(Part, data).children
+                if len(children) > count_max:
+                    raise CodecError(f"the copy has more than {count_max} parts")
+            levels.append(children)
+        return levels
+
+    def list_missing(self, root: bytes, count_max: int = 2**62) -> list[list[bytes]]:
+        """Return the parts of `list_levels` that are not stored."""
+        levels, stored = self.list_levels(root, count_max), self.list_stored()
+        return [[part for part in level if part.hex() not in stored] for level in levels]
+
+    def commit(self, signed: SignedHead) -> None:
+        """Make a complete copy the current one, and delete all others. Needs the lock."""
+        sync_folder(self.folder / PARTS)
+        write_atomically(self.folder / HEAD, encode(signed), OWNER_ONLY)
+        self.sweep([signed.head.root])
+
+    def sweep(self, roots: Collection[bytes]) -> None:
+        """Delete the parts that belong to none of these copies. Needs the lock."""
+        kept = {part.hex() for root in roots for level in self.list_levels(root) for part in level}
+        for name in self.list_stored() - kept:
+            (self.folder / PARTS / name).unlink(missing_ok=True)
+        sync_folder(self.folder / PARTS)
+
+    @contextmanager
+    def lock(self) -> Iterator[None]:
+        """Exclude other writers of the head; raise StoreError if one does not finish in time."""
+        self._create()
+        deadline = time.monotonic() + LOCK_WAIT_S
+        with (self.folder / LOCK).open("ab") as file:
+            while not take_lock(file.fileno()):
+                if time.monotonic() > deadline:
+                    raise StoreError(f"{self.folder}: another program is writing the copy")
+                time.sleep(0.05)
+            yield
+
+    def _create(self) -> None:
+        if not (self.folder / PARTS).is_dir():
+            self.folder.mkdir(mode=0o700, exist_ok=True)
+            (self.folder / PARTS).mkdir(exist_ok=True)
+            sync_folder(self.folder.parent)
