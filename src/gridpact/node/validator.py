@@ -11,6 +11,7 @@ from pathlib import Path
 from gridpact.core.log import get_logger
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.monitoring import read_ledger_gauges, read_peer_gauges
+from gridpact.node.office_copy.exchange import CopyExchange, open_exchange
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.privacy.eraser import Eraser
@@ -38,7 +39,8 @@ class Validator(ABC):
         self._local_api = LocalApi(engine, self.status, waited_for, self._report_peers)
         self._metrics = Metrics(self.status, self._counts, self.health)
         self._metrics.gauges = self._read_gauges
-        self._erasing: asyncio.Task[None] | None = None
+        self._tasks: list[asyncio.Task[None]] = []
+        self._copies: CopyExchange | None = None
 
     @abstractmethod
     async def close(self) -> None:
@@ -53,6 +55,13 @@ class Validator(ABC):
 
     @abstractmethod
     def _get_peers(self) -> tuple[LinkCounts, StatusExchange]: ...
+
+    @abstractmethod
+    def _send_frame(self, peer: str, channel: int, data: bytes) -> None: ...
+
+    def _receive_copy(self, channel: int, peer: str, data: bytes) -> None:
+        if self._copies is not None:
+            self._copies.receive(peer, channel, data)
 
     def _read_gauges(self) -> Counts:
         (links, statuses), height = self._get_peers(), self._engine.application.height
@@ -108,14 +117,17 @@ class Validator(ABC):
 
     async def _start_serving(self, home: Path, metrics_host: str, metrics_port: int) -> None:
         await self._local_api.start(door_path(home))
-        self._erasing = asyncio.create_task(Eraser(self._name, self._engine, self.purge_log).run())
+        self._copies = open_exchange(home, self._engine, self._get_peers, self._send_frame)
+        workers = Eraser(self._name, self._engine, self.purge_log), self._copies
+        self._tasks = [asyncio.create_task(worker.run()) for worker in workers if worker]
         if metrics_port:
             self._metrics.start(metrics_host, metrics_port)
 
     async def _stop_serving(self) -> None:
-        if self._erasing is not None:
-            self._erasing.cancel()
-            await asyncio.wait({self._erasing})
+        self._copies = None
+        for task in self._tasks:
+            task.cancel()
+            await asyncio.wait({task})
         self._metrics.close()
         await self._local_api.close()
 

@@ -47,6 +47,7 @@ from gridpact.community.actions.bookings import book as book_statements
 from gridpact.community.actions.contracts import SignContractStep
 from gridpact.community.actions.eda import SendEdaRequest
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
+from gridpact.community.actions.office_copy import ReleaseFiles, ReplaceCopy
 from gridpact.community.actions.settings_file import edit_settings, read_settings_text
 from gridpact.community.actions.types import Action
 from gridpact.community.agents import read_instructions
@@ -617,6 +618,7 @@ def test_all_front_ends_give_equal_findings_and_records(
     monkeypatch.setattr("gridpact.community.actions.imports.inbox.is_complete", lambda *_: True)
     others = set().union(*(kinds for name, kinds in OF_ONE_MODE.items() if name != mode))
     others |= front_end_steps.RUN_ACTIONS  # The next test requires exactly these.
+    others |= {ReleaseFiles, ReplaceCopy}  # These need partners; see test_partner_copy.py.
     earlier, results = len(select_requests(original)), []
     for channel in ("python", "command", "web"):
         folder, mail_server.taken = copytree(original, tmp_path / channel / "c"), []

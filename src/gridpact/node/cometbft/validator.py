@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from functools import partial
 from pathlib import Path
 
 from gridpact.core.files import read_text
@@ -20,6 +21,7 @@ from gridpact.node.cometbft.reconnection import Reconnection
 from gridpact.node.cometbft.server import AbciServer
 from gridpact.node.cometbft.state_sync import StateSync
 from gridpact.node.monitoring import has_quorum
+from gridpact.node.office_copy.exchange import CHANNELS as COPY_CHANNELS
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.replica import folders as replica_folders
@@ -106,6 +108,7 @@ class CometbftValidator(Validator):
         self._reconnection = Reconnection(rpc, self._seats.list_linked, self.process.restart)
         self._statuses.on_news = self._reconnection.update
         super().__init__(self._settings.name, self.engine)
+        self.link.handlers |= {n: partial(self._receive_copy, n) for n in COPY_CHANNELS}
 
     @classmethod
     async def start(cls, home: Path, *, passphrase_file: Path | None = None) -> CometbftValidator:
@@ -208,6 +211,9 @@ class CometbftValidator(Validator):
 
     def _get_peers(self) -> tuple[LinkCounts, StatusExchange]:
         return self.link.mesh.counts, self._statuses
+
+    def _send_frame(self, peer: str, channel: int, data: bytes) -> None:
+        self.link.mesh.send(peer, channel, data)
 
     def _counts(self) -> Counts:
         return {**verdict_counts(self.engine.transactions), **link_counts(self.link.mesh.counts)}

@@ -13,6 +13,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.ledger.rules.voting import FIXED
 from gridpact.node.monitoring import has_quorum
+from gridpact.node.office_copy.exchange import CHANNELS as COPY_CHANNELS
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.privacy.eraser import ERASED
@@ -83,7 +84,7 @@ class ReplicaValidator(Validator):
         self._network = NetworkThread(
             partial(make_network, home, self.settings, genesis, self.roster),
             self._on_output,
-            lambda peer, _channel, data: self.engine.on_message(peer, data),
+            self._on_frame,
             self._on_failure,
         )
         self.engine = ReplicaEngine(
@@ -204,6 +205,15 @@ class ReplicaValidator(Validator):
         if self._network.links is not None:
             counts.update(link_counts(self._network.links))
         return counts
+
+    def _on_frame(self, peer: str, channel: int, data: bytes) -> None:
+        if channel in COPY_CHANNELS:
+            self._receive_copy(channel, peer, data)
+        else:
+            self.engine.on_message(peer, data)
+
+    def _send_frame(self, peer: str, channel: int, data: bytes) -> None:
+        self._network.send(peer, channel, data)
 
     def _send_message(self, peer: str, message: Wire) -> None:
         self._network.send(peer, APPLICATION_CHANNEL, encode_message(message))

@@ -32,6 +32,7 @@ from gridpact.apps.cli.office.meters import meter
 from gridpact.apps.cli.office.money import money, supplier
 from gridpact.apps.cli.office.monthly_run import run
 from gridpact.apps.cli.office.move import move
+from gridpact.apps.cli.office.office_copy import copy, deputy, takeover
 from gridpact.apps.cli.office.opening import opening
 from gridpact.apps.cli.office.pay import pay
 from gridpact.apps.cli.office.readings import import_
@@ -95,6 +96,9 @@ community.command()(invite)
 community.command()(backup)
 community.command()(confirm_restore)
 community.command()(rebuild)
+community.command()(copy)
+community.command()(deputy)
+community.command()(takeover)
 community.command()(key)
 community.command()(advance)
 community.command()(terms)
