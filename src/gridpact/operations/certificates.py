@@ -35,7 +35,7 @@ from gridpact.ledger.certificates.transactions import (
     RetireCertificates,
     RetirePayload,
 )
-from gridpact.ledger.days.trading import TradedDay, traded_key
+from gridpact.ledger.days.trading import has_estimated_output
 from gridpact.ledger.days.types import CommunityDay, day_key
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
@@ -71,7 +71,7 @@ def issue_certificates(context: Context) -> Iterator[Request]:
             measured = {
                 name: (owner, device)
                 for name, (owner, device) in of_zone.items()
-                if not _has_estimated_output(view, market, owner, day)
+                if not has_estimated_output(view, market.market, owner, day)
             }
             final = cast("FinalSlots", view.value(final_slots_key(day)))
             terms = cast("TermsHistory", view.value(terms_key(market.market))).on(day)
@@ -192,15 +192,6 @@ def _list_uncertified_days(
             if measured and any(any(register.certified_wh) for register in measured.registers):
                 return
         yield day
-
-
-def _has_estimated_output(view: LedgerView, market: Market, owner: str, day: str) -> bool:
-    """Return whether any of a member's export is estimated, so that its day is not certified.
-
-    The ledger certifies a device's day as a whole, and a retired certificate cannot be taken back.
-    """
-    traded = view.get(traded_key(owner, market.market, day), TradedDay)
-    return traded is not None and any(slot.estimated and slot.export_wh for slot in traded.slots)
 
 
 def _add_days(day: str, days: int) -> str:

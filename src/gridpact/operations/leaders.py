@@ -13,9 +13,11 @@ from gridpact.consensus.engines import ENGINES
 from gridpact.core.model import Phase
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import VOTING, VotingWeights
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.timetable import DayPlan
 from gridpact.node.engine.identity import COMETBFT
 from gridpact.node.replica.settings import NODE, read_settings
+from gridpact.operations.duty import Context
 from gridpact.operations.view import LedgerView
 
 
@@ -23,6 +25,15 @@ def has_solving_leader(folder: Path) -> bool:
     """Return whether a node's folder belongs to an engine whose leader runs the solver."""
     is_replica = (folder / NODE).is_file() and not (folder / COMETBFT).is_dir()
     return is_replica and ENGINES[read_settings(folder).engine].leader_solves
+
+
+def distrusts_results(context: Context) -> bool:
+    """Return whether a stored solver result may be another validator's, and poor on purpose.
+
+    The ledger keeps the best valid result, but cannot tell whether a better one exists.
+    """
+    view = context.view
+    return not context.plans and len(get_seats(view.genesis, view).active) > 1
 
 
 def list_leaders(view: LedgerView, market: Market, start_s: int) -> list[str]:

@@ -10,7 +10,7 @@ from pathlib import Path
 from gridpact.core.model import Metering, SlotTariff
 from gridpact.energy.tables.calendar import day_bounds, parse_zone
 from gridpact.ledger.rules.schedule import DAY_MAX_S, DAY_MIN_S, find_next_day
-from gridpact.ledger.rules.terms import get_terms
+from gridpact.ledger.rules.terms import get_terms_on
 from gridpact.ledger.rules.timetable import find_next_tariff
 from gridpact.ledger.rules.transactions import Kind, SetDayTariff
 from gridpact.operations.duty import Context, Request, Step, Wake
@@ -35,8 +35,9 @@ def set_tariffs(context: Context) -> Iterator[Step]:
     """Set the tariff of the first day that lacks one, once that day is due to open."""
     view, market = context.view, context.market
     upcoming = find_next_tariff(view, market.market)
-    terms = upcoming and get_terms(view, market.market, upcoming[0])
     day = find_next_day(view, market.market)
+    # By date, as the ledger checks it: after a short day, this one starts before its terms do.
+    terms = day and get_terms_on(view, market.market, day)
     if not upcoming or not terms or day is None:
         return
     start_s, due_s = upcoming

@@ -14,10 +14,10 @@ from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.units import MICRO_PER_CENT, SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.app.markets import MECHANISMS
+from gridpact.ledger.days.derived_readings import waits_for_files
 from gridpact.ledger.rules.tariffs import leaves_room
 from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, Timetable
 from gridpact.ledger.rules.terms_changes import build_default_timetable, list_terms_problems
-from gridpact.operations.metering import waits_for_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

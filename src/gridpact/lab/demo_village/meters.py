@@ -13,13 +13,14 @@ from gridpact.core.codec import sha256
 from gridpact.core.model import Phase, Quality, Role
 from gridpact.energy.tables.calendar import day_bounds
 from gridpact.lab.demo_village.village import ZONE, match_households, measure_wh
+from gridpact.ledger.days.derived_readings import list_meter_days
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint
 from gridpact.ledger.rules.keys import UNBILLED
 from gridpact.ledger.rules.transactions import BatchPayload, SlotReading
 from gridpact.node.client.submitter import Author
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.duty import Assignment, Wake
-from gridpact.operations.metering import list_meters
+from gridpact.operations.metering import build_report, list_meters
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -27,9 +28,9 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.office import Office
+    from gridpact.ledger.days.derived_readings import MeterDay
     from gridpact.ledger.rules.genesis import Market
     from gridpact.operations.duty import Context, Request, Step
-    from gridpact.operations.metering import MeterDay
     from gridpact.operations.view import LedgerView
 
 DEVICE_WAIT_S = 600
@@ -77,7 +78,7 @@ class SimulatedMeters:
     def _report(self, owner: str, context: Context) -> Iterator[Request]:
         for plan in context.list_plans():
             if plan.list_waiting(Phase.METERED):
-                for meter in list_meters(context.view, plan, [owner]):
+                for meter in list_meter_days(context.view, plan, [owner]):
                     # While the terms bill files, a device's readings are stored as unbilled.
                     starts = [s for s in meter.list_gaps() if not meter.list_readings(UNBILLED, s)]
                     yield from self._send(meter, starts, Quality.MEASURED)
@@ -105,7 +106,7 @@ class SimulatedMeters:
         if household := self._households.get(meter.owner):
             energies_wh = measure_wh(household, starts[0], starts[-1] + length_s)
         readings = [SlotReading(quality, *wh) for wh in zip(*energies_wh, strict=True)]
-        yield meter.report(starts[0], BatchPayload(1, readings), "report", None)
+        yield build_report(meter, starts[0], BatchPayload(1, readings), "report", None)
 
 
 def measure_days(office: Office, days: Sequence[date]) -> dict[tuple[str, date], MarkedEnergy]:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 from gridpact.core.codec import Int64, Name, Natural, Wire
 from gridpact.core.model import FeePayer
 from gridpact.core.model.certificates import Flag
+from gridpact.ledger.rules.terms import StateReader
 
 
 class BillableEnergy(NamedTuple):
@@ -99,3 +100,12 @@ def traded_key(owner: str, market: str, day: str) -> str:
 def day_prices_key(market: str, day: str) -> str:
     """Return the state key of a day's `DayPrices`."""
     return f"day-prices/{market}/{day}"
+
+
+def has_estimated_output(state: StateReader, market: str, owner: str, day: str) -> bool:
+    """Return whether any of a member's export is estimated, so that its day is not certified.
+
+    The ledger certifies a device's day as a whole, and a retired certificate cannot be taken back.
+    """
+    traded = state.get(traded_key(owner, market, day), TradedDay)
+    return traded is not None and any(slot.estimated and slot.export_wh for slot in traded.slots)

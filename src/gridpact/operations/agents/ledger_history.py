@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta, tzinfo
 
 from gridpact.core.model import Quality
+from gridpact.ledger.days.day_files import read_day_file, sum_points
 from gridpact.ledger.days.trading import TradedDay, traded_key
 from gridpact.ledger.days.types import DayEnergy, energy_key
 from gridpact.operations.agents.forecast import HISTORY_DAYS
 from gridpact.operations.agents.history import SlotEnergy
-from gridpact.operations.day_files import read_day_file, sum_points
 from gridpact.operations.duty import Context
 
 

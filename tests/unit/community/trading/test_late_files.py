@@ -55,7 +55,7 @@ def test_a_day_waits_for_its_files_and_gets_its_certificates(tmp_path):
 
 def test_files_that_never_come_are_overdue_and_then_estimated(tmp_path, monkeypatch):
     monkeypatch.setattr("gridpact.operations.metering.FILES_OVERDUE_S", 4 * 86_400)
-    monkeypatch.setattr("gridpact.operations.metering.FILES_WAIT_S", 5 * 86_400)
+    monkeypatch.setattr("gridpact.ledger.days.derived_readings.FILES_WAIT_S", 5 * 86_400)
     folder = start(tmp_path, "auction", "--term", "wait=files")
     advance(folder, at(34, 23))
     assert [item.responsible for item in read_overdue_work(folder)] == ["office"]

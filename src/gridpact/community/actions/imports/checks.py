@@ -7,8 +7,8 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import MARKET, Office, command_line
 from gridpact.community.readings.settlement import awaits_files
 from gridpact.core.text.translation import Message
+from gridpact.ledger.days.derived_readings import waits_for_files
 from gridpact.ledger.days.trading import day_prices_key
-from gridpact.operations.metering import waits_for_files
 
 
 def check_import(office: Office, plan: Import) -> list[Finding]:

@@ -6,19 +6,21 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import cast
 
-from gridpact.core.model import Phase, SlotState
+from gridpact.core.model import Phase, SlotState, Verdict
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.timetable import DayPlan
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.blocks.book import book_from
-from gridpact.markets.blocks.terms import PlacedOrders, ProposalBody, best_key
+from gridpact.markets.blocks.clearing import clear_day
+from gridpact.markets.blocks.terms import BestProposal, PlacedOrders, ProposalBody, best_key
 from gridpact.markets.requests.suggested_price import band_of
 from gridpact.operations.duty import Context, Job, Overdue, Request, Step
+from gridpact.operations.leaders import distrusts_results
 
 
 def propose_blocks(context: Context) -> Iterator[Step]:
-    """Solve each closed day that has block orders and no proposal yet.
+    """Solve each closed day that has block orders and no trusted proposal yet.
 
     Without a proposal, the day clears its single-slot quotes and rejects all blocks.
     """
@@ -26,17 +28,19 @@ def propose_blocks(context: Context) -> Iterator[Step]:
     plans = context.list_plans()
     for plan in plans:
         starts = plan.list_waiting(Phase.CLEARED)
-        if not starts or view.value(best_key(market, starts[0])) is not None:
+        stored = view.get(best_key(market, starts[0]), BestProposal) if starts else None
+        if not starts or (stored is not None and not distrusts_results(context)):
             continue
         placed = _read_orders(context, starts)
-        is_real = not context.plans
         # A simulation also reports the welfare of a day without blocks.
-        if any(orders.blocks for orders in placed.values()) or not is_real:
+        if any(orders.blocks for orders in placed.values()) or context.plans:
             slots = [cast("SlotState", view.value(slot_key(market, at_s))) for at_s in starts]
             bands = [band_of(slot.tariff) for slot in slots]
-            what = f"select the blocks of {plan.day.day}"
-            compute = partial(_solve, context, starts[0], placed, bands, what, is_real=is_real)
-            yield Job(what, compute, plan.compute_gate_s(starts[0]))
+            # The second job has one name for all stored proposals, so that none restarts it.
+            verb = "select" if stored is None else "try to improve"
+            what = f"{verb} the blocks of {plan.day.day}"
+            compute = partial(_solve, context, starts[0], placed, bands, what, stored)
+            yield Job(what, compute, plan.compute_gate_s(starts[0]) if stored is None else None)
     cleared = [plan for plan in plans if plan.day.count(Phase.CLEARED)]
     if cleared and not context.party:
         yield from _report_unsolved(context, cleared[-1])
@@ -70,8 +74,7 @@ def _solve(
     placed: Mapping[tuple[str, int], PlacedOrders],
     bands: Sequence[range],
     what: str,
-    *,
-    is_real: bool,
+    stored: BestProposal | None,
 ) -> Iterator[Request]:
     # Imported here, so that listing the overdue work does not load the solver.
     from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
@@ -79,7 +82,11 @@ def _solve(
     book = book_from(placed, bands)
     choice = choose_blocks(book.day)
     context.on_solved((book, choice))
+    if stored is not None:
+        cleared = clear_day(book.day, choice.accepted)
+        if isinstance(cleared, Verdict) or cleared.gain_nano <= stored.gain_nano:
+            return
     # Only a real market's ledger distinguishes the rejection of all blocks from a missing result.
-    if choice.accepted or is_real:
+    if choice.accepted or not context.plans:
         body = ProposalBody(context.market.market, start_s, choice.accepted)
         yield Request(Kind.BLOCK_PROPOSAL, body, what=what)

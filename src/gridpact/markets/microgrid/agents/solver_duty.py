@@ -18,18 +18,20 @@ from gridpact.markets.microgrid.bargaining import clearing_key, tariffs_of_windo
 from gridpact.markets.microgrid.demand_steps import with_steps
 from gridpact.markets.microgrid.rules import BargainRules
 from gridpact.operations.duty import Context, Job, Overdue, Request, Step, Wake
-from gridpact.operations.leaders import compute_turn_s
+from gridpact.operations.leaders import compute_turn_s, distrusts_results
 from gridpact.operations.view import LedgerView
 
 
 def propose_clearings(context: Context) -> Iterator[Step]:
-    """As the operator, solve each closed slot that has bids and no clearing yet.
+    """As the operator, solve each closed slot that has bids and no trusted clearing yet.
 
     Without a clearing, the deposits are released and the slot's energy is shared by meter.
     """
     for plan, start_s in _list_closed(context):
         is_solved = context.view.value(clearing_key(context.market.market, start_s)) is not None
-        if not is_solved and (job := _plan_job(context, start_s, plan.compute_gate_s(start_s))):
+        if is_solved and not distrusts_results(context):
+            continue
+        if job := plan_leader_job(context, start_s, plan.compute_gate_s(start_s)):
             yield job
     if not context.party:
         yield from _report_unsolved(context, "operator")

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import date, timedelta
-from itertools import pairwise
+from itertools import pairwise, starmap
 
 from gridpact.core.model import Quality
-from gridpact.ledger.days.intervals import slot_wh
+from gridpact.core.units import ceil_divide, floor_divide
+from gridpact.ledger.days.intervals import locate_slot, slot_wh
 from gridpact.ledger.days.types import (
     DayEnergy,
     DayMarks,
@@ -19,8 +20,8 @@ from gridpact.ledger.days.types import (
     membership_key,
     midnight_s,
 )
+from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.transactions import SlotReading
-from gridpact.operations.view import LedgerView
 
 REFERENCE_DAYS = (7, 14, 1, 2, 3, 4, 5, 6)
 """Ages in days of the readings that can substitute for missing ones, in order of preference."""
@@ -42,7 +43,7 @@ class DayFile:
         return not self.missing and not any(point.provisional for point in self.points)
 
 
-def read_day_file(view: LedgerView, market: str, member: str, day: str) -> DayFile | None:
+def read_day_file(view: StateReader, market: str, member: str, day: str) -> DayFile | None:
     """Return a member's imported readings of a day, or None if its metering points are unknown."""
     energy = view.get(energy_key(member, market, day), DayEnergy)
     membership = view.get(membership_key(member, market), Membership)
@@ -65,7 +66,7 @@ def read_day_file(view: LedgerView, market: str, member: str, day: str) -> DayFi
 
 
 def find_reference_points(
-    view: LedgerView, market: str, member: str, day: str, names: list[str]
+    view: StateReader, market: str, member: str, day: str, names: list[str]
 ) -> list[MarkedPoint]:
     """Return substitute readings from an earlier day, for each named metering point with any."""
     references: dict[str, MarkedPoint] = {}
@@ -77,30 +78,38 @@ def find_reference_points(
     return [references[name] for name in names if name in references]
 
 
-def sum_points(points: list[MarkedPoint], day: range, starts: range) -> list[SlotReading]:
+def sum_points(
+    points: list[MarkedPoint], day: range, starts: range, *, is_first: bool = False
+) -> list[SlotReading]:
     """Sum metering points' readings per slot; any quality mark makes the slot an estimate.
 
     Args:
-        day: the Unix seconds of the local day.
+        day: the Unix seconds of the day.
         starts: the starts of the slots, of which the last ends with the day.
+        is_first: whether this is the market's first day, which may start after midnight.
     """
-    length_s = len(day)
-    marked_s = []
-    for point in points:
+    marks = [{*point.estimated, *point.substitute, *point.provisional} for point in points]
+
+    def sum_register(energies_wh: list[int], slot: range) -> int:
+        return slot_wh(energies_wh, *locate_slot(len(energies_wh), day, slot, is_first=is_first))
+
+    def is_marked(point: MarkedPoint, marked: set[int], slot: range) -> bool:
         intervals = max(len(point.taken_wh), len(point.given_wh))
-        marked_s += [
-            (index * length_s // intervals, (index + 1) * length_s // intervals)
-            for index in {*point.estimated, *point.substitute, *point.provisional}
-        ]
+        length_s, from_s, until_s = locate_slot(intervals, day, slot, is_first=is_first)
+        first = floor_divide(from_s * intervals, length_s)
+        return not marked.isdisjoint(range(first, ceil_divide(until_s * intervals, length_s)))
+
     readings = []
-    for start_s, end_s in pairwise([*starts, day.stop]):
-        from_s, until_s = start_s - day.start, end_s - day.start
-        is_marked = any(first_s < until_s and from_s < last_s for first_s, last_s in marked_s)
+    for slot in starmap(range, pairwise([*starts, day.stop])):
+        is_estimate = any(
+            marked and is_marked(point, marked, slot)
+            for point, marked in zip(points, marks, strict=True)
+        )
         readings.append(
             SlotReading(
-                Quality.ESTIMATED if is_marked else Quality.MEASURED,
-                sum(slot_wh(point.taken_wh, length_s, from_s, until_s) for point in points),
-                sum(slot_wh(point.given_wh, length_s, from_s, until_s) for point in points),
+                Quality.ESTIMATED if is_estimate else Quality.MEASURED,
+                sum(sum_register(point.taken_wh, slot) for point in points),
+                sum(sum_register(point.given_wh, slot) for point in points),
             )
         )
     return readings
