@@ -20,6 +20,7 @@ from gridpact.ledger.kernel import (
 )
 from gridpact.ledger.kernel.envelope import Transaction, open_payload
 from gridpact.ledger.kernel.versions import version_problem
+from gridpact.ledger.rules.duty_keys import Submission, check_duty_key
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import (
     KNOWN_RULES,
@@ -34,6 +35,7 @@ from gridpact.ledger.succession.handlers import check_open
 
 _ACCEPTED = Verdict.ACCEPTED
 """Alias that avoids the slow enum attribute lookup on the hot path."""
+_MEMBER, _METER = int(Role.MEMBER), int(Role.METER)
 
 
 class Candidate(msgspec.Struct, frozen=True, gc=False):
@@ -153,6 +155,11 @@ class Executor:
                 return Verdict.MALFORMED_PAYLOAD
         if (required := int(rule.roles)) and not required & int(roles):
             return Verdict.ROLE_MISSING
+        if required != _MEMBER and roles != _METER:  # Orders and readings are the hot path.
+            sent = Submission(self.rules, draft, envelope.sender, time_s)
+            verdict = check_duty_key(sent, envelope.kind, transaction.body, payload)
+            if verdict != _ACCEPTED:
+                return verdict
         call = Call(
             self.rules,
             draft,

@@ -10,6 +10,7 @@ from gridpact.core.codec import CodecError, decode
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel import AmountOverflowError, Draft, Event
+from gridpact.ledger.rules.duty_keys import Submission, check_duty_key
 from gridpact.ledger.rules.interfaces import Claimed, Rules
 from gridpact.ledger.rules.transactions import Claim
 
@@ -50,6 +51,10 @@ def _apply(claimed: Claimed, key: str, claim: Claim) -> Verdict:
         payload = None if rule.payload is None else decode(rule.payload, claim.payload)
     except CodecError as error:
         raise InvariantError(f"{key} was deferred, but cannot be decoded: {error}") from error
+    # The rules may have been raised, or a second validator seated, since the claim was accepted.
+    sent = Submission(claimed.rules, claimed.draft, claimed.sender, None)
+    if (verdict := check_duty_key(sent, claim.kind, body, payload)) != Verdict.ACCEPTED:
+        return verdict
     try:
         return rule.effect(claimed, body, payload)
     except AmountOverflowError:

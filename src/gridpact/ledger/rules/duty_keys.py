@@ -1,0 +1,193 @@
+"""The transactions that a duty key may send on a ledger that separates duties from money.
+
+A duty key is the key of a party with a validator's seat. It lies unencrypted on a computer that
+runs unattended, so it may send only what follows from the ledger or is checked against it. The
+restriction follows the seat and not the roles. It therefore holds from the block that raises the
+rules, and no role that a proposal grants can lift it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from gridpact.core.codec import Wire
+from gridpact.core.model import Party, Phase, Role, Verdict
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.archive.types import has_day_ended
+from gridpact.ledger.certificates.devices import devices_by_owner
+from gridpact.ledger.certificates.transactions import IssueCertificates, IssuePayload
+from gridpact.ledger.certificates.zones import certified_market
+from gridpact.ledger.days.derived_readings import compute_estimates_due_s, list_meter_days
+from gridpact.ledger.days.trading import has_estimated_output
+from gridpact.ledger.days.types import midnight_s
+from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.rules.interfaces import Rules
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.schedule import DAY_MAX_S
+from gridpact.ledger.rules.seats import get_seats, separates_duties
+from gridpact.ledger.rules.terms import StateReader, get_terms_on, is_date
+from gridpact.ledger.rules.timetable import DayPlan, find_plan, schedule_key
+from gridpact.ledger.rules.transactions import (
+    AllotMemberCarbon,
+    AllotSlotCarbon,
+    BatchPayload,
+    Kind,
+    MovePhase,
+    ReportBatch,
+    SetDayTariff,
+)
+
+DRIFT_MAX_S = DAY_MAX_S - SECONDS_PER_DAY
+"""Largest distance of a day's end from the time of day at which its terms started."""
+
+
+class Submission(NamedTuple):
+    """A transaction that is being executed, or a deferred one at its barrier."""
+
+    rules: Rules
+    draft: Draft
+    sender: str
+    time_s: int | None
+    """Header time of the block; None at a barrier."""
+
+    def find_plan(self, market: str, start_s: int) -> DayPlan | None:
+        """Return the unfinished day that has a slot with this start, or None."""
+        known = self.rules.markets.get(market)
+        return None if known is None else find_plan(self.draft, known, start_s)
+
+    def has_timetable(self, market: str) -> bool:
+        """Return whether a market's phases follow a timetable."""
+        return self.draft.entry(schedule_key(market)) is not None
+
+
+def check_duty_key(sent: Submission, kind: int, body: Wire, payload: Wire | None) -> Verdict:
+    """Check that a transaction is not one that its sender's duty key must not send.
+
+    Rejections: DUTY_KEY_FORBIDDEN, NOT_DERIVED.
+    """
+    if not is_restricted(sent.rules, sent.draft, sent.sender):
+        return Verdict.ACCEPTED
+    # Only the office can make a validator a member, which then acts for its own account.
+    if sent.rules.kinds[kind].roles == Role.MEMBER:
+        return Verdict.ACCEPTED
+    if kind not in DUTY_KINDS:
+        return Verdict.DUTY_KEY_FORBIDDEN
+    is_derived = DUTY_KINDS[kind]
+    if is_derived is None or is_derived(sent, body, payload):
+        return Verdict.ACCEPTED
+    return Verdict.NOT_DERIVED
+
+
+def is_restricted(rules: Rules, state: StateReader, party: str) -> bool:
+    """Return whether a party signs with a duty key on a ledger that separates duties."""
+    if not separates_duties(rules, state):
+        return False
+    # A removed validator has lost its roles, but may have left deferred transactions behind.
+    seats = get_seats(rules.genesis, state)
+    return any(seat.name == party for seat in (*seats.active, *seats.joining, *seats.former))
+
+
+def _is_timed_phase(sent: Submission, body: MovePhase, _: None) -> bool:
+    """Return whether the timetable, or else a quorum of validators, decides on the phase."""
+    roles = sent.draft.require(party_key(sent.sender), Party).roles
+    return sent.has_timetable(body.market) or not roles & Role.OPERATOR
+
+
+def _is_day_of_terms(sent: Submission, body: SetDayTariff, _: None) -> bool:
+    """Return whether the day has terms, which fix its prices, and ends near midnight."""
+    day = body.tariff.billing_day
+    terms = get_terms_on(sent.draft, body.market, day)
+    if terms is None or not (sent.has_timetable(body.market) and is_date(day)):
+        return False
+    # The ledger knows no time zone, so it cannot tell on which days the clocks change.
+    due_start_s = terms.start_s + midnight_s(day) - midnight_s(terms.first_day)
+    length_s = (body.slots - 1) * sent.rules.markets[body.market].slot_length_s + body.last_length_s
+    start_drift_s = body.first_start_s - due_start_s
+    end_drift_s = start_drift_s + length_s - SECONDS_PER_DAY
+    # Days that drifted further under earlier rules must be able to return.
+    return abs(end_drift_s) <= DRIFT_MAX_S or abs(end_drift_s) < abs(start_drift_s)
+
+
+def _is_derived_batch(sent: Submission, body: ReportBatch, payload: BatchPayload) -> bool:
+    """Return whether the batch is the office's complete file, or estimates that are due."""
+    draft, plan = sent.draft, sent.find_plan(body.market, body.first_start_s)
+    if plan is None or sent.time_s is None or plan.day.count(Phase.DELIVERED) < plan.day.slots:
+        return False
+    meters = list_meter_days(draft, plan, [body.owner])
+    meter = next((meter for meter in meters if meter.meter == body.meter), None)
+    if meter is None:
+        return False
+    if (file := meter.find_billed_file()) is not None:
+        return (body.first_start_s, payload) == (plan.day.start_s, meter.build_file_batch(file))
+    owners = map(owner_of, draft.group("metering"))
+    is_due = sent.time_s >= compute_estimates_due_s(draft, plan, owners, sent.time_s)
+    return is_due and (body.first_start_s, payload) in meter.list_estimates()
+
+
+def _is_due_carbon(sent: Submission, body: AllotMemberCarbon | AllotSlotCarbon, _: object) -> bool:
+    """Return whether the deadline has passed for the readings, which an allocation closes."""
+    plan = sent.find_plan(body.market, body.first_start_s)
+    if plan is None or plan.day.count(Phase.SETTLED) < plan.day.slots:
+        return False
+    return sent.time_s is None or sent.time_s >= plan.readings_deadline_s
+
+
+def _is_due_slot_carbon(sent: Submission, body: AllotSlotCarbon, _: None) -> bool:
+    """Return whether the totals are due, lie within one day, and use the market's factor."""
+    plan = sent.find_plan(body.market, body.first_start_s)
+    if plan is None or plan.market.carbon is None or not _is_due_carbon(sent, body, None):
+        return False
+    factor_mg_per_kwh = plan.market.carbon.supplier_mg_per_kwh
+    return plan.starts.index(body.first_start_s) + len(body.slots) <= plan.day.slots and all(
+        slot.import_mg_per_kwh == factor_mg_per_kwh for slot in body.slots
+    )
+
+
+def _is_measured_output(sent: Submission, body: IssueCertificates, payload: IssuePayload) -> bool:
+    """Return whether no estimate would get certificates, which can carry premiums."""
+    draft, market = sent.draft, certified_market(sent.rules, sent.draft)
+    # An ended day no longer shows which output was estimated. An empty list means all devices.
+    if market is None or not payload.devices or has_day_ended(draft, market, body.day):
+        return False
+    named = set(payload.devices)
+    return not any(
+        has_estimated_output(draft, market, owner, body.day)
+        for owner, devices in devices_by_owner(draft).items()
+        if not named.isdisjoint(devices)
+    )
+
+
+DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
+    # The timetable.
+    Kind.PHASE: _is_timed_phase,
+    Kind.BARRIER: None,
+    Kind.DAY_TARIFF: _is_day_of_terms,
+    Kind.READING_BATCH: _is_derived_batch,
+    # Solver results, which every replica verifies.
+    Kind.CLEARING: None,
+    Kind.BLOCK_PROPOSAL: None,
+    # Carbon and certificates.
+    Kind.MEMBER_CARBON: _is_due_carbon,
+    Kind.SLOT_CARBON: _is_due_slot_carbon,
+    Kind.ISSUE_CERTIFICATES: _is_measured_output,
+    Kind.EXPIRE_CERTIFICATES: None,
+    # Votes and approvals, of which one changes nothing.
+    Kind.PROPOSE: None,
+    Kind.VOTE: None,
+    Kind.ENACT: None,
+    Kind.REQUEST_KEY: None,
+    215: None,  # PROPOSE_POLICY
+    221: None,  # DECIDE_APPROVAL
+    235: None,  # ROTATE_SEAT_KEY
+    # A validator's statements about itself and its work.
+    Kind.TAKE_SEAT: None,
+    Kind.ROTATE_KEY: None,
+    Kind.CONFIRM_ERASURE: None,
+    Kind.PARTICIPATION: None,
+    Kind.CARBON_REPORT: None,
+}
+"""The kinds that a duty key may send, each with the condition that its handler does not check.
+
+A kind that is not listed is rejected. The sender still needs the kind's role.
+"""
