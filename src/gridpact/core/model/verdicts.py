@@ -487,6 +487,12 @@ class Verdict(IntEnum):
     DEPUTY_WRONG = 316
     """The deputy is not a validator, or its key is a validator's duty key."""
 
+    # 310 and 311: duty keys.
+    DUTY_KEY_FORBIDDEN = 310
+    """A validator's duty key cannot send this kind; the office's key can."""
+    NOT_DERIVED = 311
+    """A duty key sent values that do not follow from the ledger, or sent them too early."""
+
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193
     """A member may set only its own preference; the operator may set anyone's."""
