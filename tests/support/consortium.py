@@ -1,6 +1,6 @@
 """A trading community with four seats, whose ledger the embedded engine runs to save time."""
 
-from tests.support.trading_community import init
+from tests.support.trading_community import init, run
 
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.node.duty_key import DUTY_KEY
@@ -16,3 +16,10 @@ def found_consortium(parent):
 def key_of(folder, number):
     """Return the key file of a fellow validator."""
     return locate_local_validators(folder) / f"validator-{number}" / DUTY_KEY
+
+
+def approve_by_fellows(folder, number):
+    """Give a proposal of the office's validator the two further approvals that enact it."""
+    for fellow in (2, 3):
+        out = run("proposal", "approve", folder, number, "--key", key_of(folder, fellow))
+    return out

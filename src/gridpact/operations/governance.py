@@ -6,7 +6,16 @@ from collections.abc import Iterator
 
 from gridpact.core.model import Party
 from gridpact.ledger.app.transaction_types import rules_of
-from gridpact.ledger.governance.types import NO_CHANGES, Changes, Enact, TakeSeat, list_proposals
+from gridpact.ledger.governance.policy import find_policy_proposal
+from gridpact.ledger.governance.policy_checks import find_policy_obstacle
+from gridpact.ledger.governance.types import (
+    NO_CHANGES,
+    ChangeProposal,
+    Changes,
+    Enact,
+    TakeSeat,
+    list_proposals,
+)
 from gridpact.ledger.governance.validation import (
     Obstacle,
     change_parties,
@@ -32,6 +41,13 @@ def check_changes(view: LedgerView, changes: Changes) -> Obstacle | None:
     return find_obstacle(rules_of(view.genesis), view, parties, changes)
 
 
+def check_proposal(view: LedgerView, proposal: ChangeProposal) -> Obstacle | None:
+    """Return the reason why the ledger would not enact an approved proposal now, or None."""
+    if attached := find_policy_proposal(view, proposal.number):
+        return find_policy_obstacle(view.genesis, view, attached.changes)
+    return check_changes(view, proposal.request.changes)
+
+
 def list_market_runners(view: LedgerView, changes: Changes = NO_CHANGES) -> list[str]:
     """Return the validators that have all roles to run the market, after valid changes."""
     parties = {key.partition("/")[2]: party for key, party in view.scan("party/", Party).items()}
@@ -54,7 +70,7 @@ def enact_proposals(context: Context) -> Iterator[Step]:
             continue
         if context.now_s < request.effective_s:
             yield Wake(request.effective_s)
-        elif check_changes(view, request.changes) is None:
+        elif check_proposal(view, proposal) is None:
             what = f"enact proposal {proposal.number}"
             yield Request(Kind.ENACT, Enact(proposal.number, request.changes), None, what)
             return  # it may change what the next one needs

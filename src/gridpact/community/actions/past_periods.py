@@ -10,9 +10,10 @@ from gridpact.community.actions.bookings import list_unmatched
 from gridpact.community.actions.corrections import corrections
 from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
-from gridpact.community.database.period_facts import PRICES, PeriodFacts, save_period_facts
+from gridpact.community.database.period_facts import FEES, PRICES, PeriodFacts, save_period_facts
 from gridpact.community.database.year_lock import read_locked_year, save_locked_year
 from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.governance.fee_checks import require_agreed_fees
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.differences import (
@@ -70,6 +71,8 @@ class CorrectPeriod(Action[PeriodCorrection, list[Difference]]):
         require_confirmed_restore(office)
         require_issued(office)
         office.settings.days_of(self.period)  # This rejects an invalid name.
+        if FEES in self.facts:
+            require_agreed_fees(office, self.period)
         facts = get_mode(office).read_facts()
         chosen = self._choose(office, list_differences(facts, self.period))
         tasks, findings = self._plan_prices(office) if PRICES in self.facts else ([], [])

@@ -16,6 +16,7 @@ from gridpact.community.actions.settings_file import (
 )
 from gridpact.community.actions.types import Action, DirectAction, Outcome, Plan, Session
 from gridpact.community.findings import Finding, Level
+from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.mail_password import store_mail_password
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
@@ -59,6 +60,8 @@ class SaveSettings(Action[list[str], int]):
         summary = Message("Changed: {fields}.", fields=", ".join(keys))
         has_new_vat = any(key.partition(".")[0] == "vat" for key in keys)
         findings = get_mode(office).check_prices() if has_new_vat else []
+        if any(key.startswith(("fees.", "prices.fee_per_month")) for key in keys):
+            findings = [*findings, *check_fees(office)]
         return Outcome(days, summary if keys else Message("Nothing has changed."), findings)
 
 

@@ -13,7 +13,8 @@ from gridpact.core.model import Verdict
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.days.member_keys import RequestKey, key_requests
 from gridpact.ledger.governance.handlers import OPEN_MAX
-from gridpact.ledger.governance.types import Vote, list_proposals
+from gridpact.ledger.governance.policy import ProposePolicy, find_policy_proposal
+from gridpact.ledger.governance.types import ChangeProposal, Propose, Vote, list_proposals
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Kind
@@ -53,17 +54,19 @@ def submit_proposal(folder: Path, key: SigningKey, draft: ProposalDraft) -> Prop
         now_s = read_market_time_s(view)
         for other in list_proposals(view):
             # A command that is repeated after a timeout must not split the votes.
-            times = other.request.effective_s, request.effective_s
-            if (
-                other.is_open(now_s)
-                and other.request.changes == request.changes
-                and times[0] == times[1]
-            ):
+            earlier = _get_request(view, other)
+            is_same = (earlier.changes, earlier.effective_s) == (
+                request.changes,
+                request.effective_s,
+            )
+            if is_same and other.is_open(now_s):
                 text = f"proposal {other.number} has the same changes; approve that one"
                 raise InputError([Problem("proposal", text)])
-    _send(folder, author, Kind.PROPOSE, request)
+    kind = Kind.PROPOSE if isinstance(request, Propose) else Kind.PROPOSE_POLICY
+    _send(folder, author, kind, request)
     with read_ledger(folder / LEDGER) as view:
-        number = max(item.number for item in list_proposals(view) if item.request == request)
+        proposals = list_proposals(view)
+        number = max(item.number for item in proposals if _get_request(view, item) == request)
     return _conclude(folder, author, number)
 
 
@@ -93,6 +96,16 @@ def enact_due_proposals(folder: Path, key: SigningKey) -> None:
         author = _open_author(folder, view, key)
     while _enact_next(folder, author):
         pass
+
+
+def _get_request(view: StoreView, proposal: ChangeProposal) -> Propose | ProposePolicy:
+    """Return the body of the transaction that opened a proposal."""
+    request = proposal.request
+    if attached := find_policy_proposal(view, proposal.number):
+        return ProposePolicy(
+            attached.changes, request.effective_s, request.expires_s, request.reason
+        )
+    return request
 
 
 def _open_author(folder: Path, view: StoreView, key: SigningKey) -> Author:

@@ -9,17 +9,21 @@ from typing import TYPE_CHECKING, Any, get_args, get_type_hints
 
 import msgspec
 
+from gridpact.community.governance.policy_drafts import PolicyDraft, require_policy
 from gridpact.community.membership.keys import parse_public_key
+from gridpact.community.office import OFFICE
 from gridpact.community.trading.terms_update import find_changeable_day, revise_terms
 from gridpact.community.trading.validators import check_names
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.model import Role
+from gridpact.core.text.translation import Message, verbatim
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.governance.handlers import LIFETIME_MAX_S
-from gridpact.ledger.governance.types import Changes, KeyChange, Propose, RoleChange
+from gridpact.ledger.governance.policy import ProposePolicy, get_deputy
+from gridpact.ledger.governance.types import NO_CHANGES, Changes, KeyChange, Propose, RoleChange
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, get_terms
@@ -43,6 +47,7 @@ _ENVELOPE_BYTES = 256
 """Bytes of a transaction that are reserved for its sender, nonce and signature."""
 _PRICE_MAX_CENTS = 100_000
 """Highest price in a proposal, in cents per kWh. The office's tax profile may set a lower one."""
+_NO_POLICY = PolicyDraft()
 
 
 def find_zone(view: StoreView) -> tzinfo:
@@ -64,13 +69,16 @@ class ProposalDraft:
     admit: Sequence[Candidate] = ()
     remove: Sequence[str] = ()
     rules: int = 0
+    hands_over: bool = False
+    """Whether the office gets the deputy's key."""
+    policy: PolicyDraft = _NO_POLICY
     start: datetime | None = None
     """The first day of new terms, or the time before which other changes do not take effect."""
     expiry: datetime | None = None
     reason: str = ""
     max_price_cents: float = _PRICE_MAX_CENTS
 
-    def build(self, view: StoreView) -> Propose:
+    def build(self, view: StoreView) -> Propose | ProposePolicy:
         """Return the body of the transaction that opens this proposal.
 
         Raises:
@@ -80,22 +88,45 @@ class ProposalDraft:
         if len(self.reason) > REASON_MAX or not self.reason.isprintable():
             text = f"give one line of at most {REASON_MAX} characters"
             raise InputError([Problem("--reason", text)])
+        request: Propose | ProposePolicy
+        if self.policy != _NO_POLICY:
+            times = self._choose_times(view, NO_CHANGES)
+            request = ProposePolicy(self.policy.build(view), *times, self.reason)
+        else:
+            changes = self._build_changes(view)
+            request = Propose(changes, *self._choose_times(view, changes), self.reason)
+        if len(encode(request)) + _ENVELOPE_BYTES > view.genesis.limits.envelope_bytes:
+            raise InputError([Problem("proposal", "is too large; split it into several proposals")])
+        return request
+
+    def _build_changes(self, view: StoreView) -> Changes:
         roles = [_parse_role(view, *pair, granted=1) for pair in self.grant]
         roles += [_parse_role(view, *pair, granted=0) for pair in self.revoke]
+        keys = [_parse_key(*pair) for pair in self.keys]
         changes = Changes(
             self._revise_terms(view) if self.terms else [],
             roles,
-            [_parse_key(*pair) for pair in self.keys],
+            [*keys, self._hand_over(view)] if self.hands_over else keys,
             [candidate.to_admission() for candidate in self.admit],
             list(self.remove),
             self.rules,
         )
         if obstacle := check_changes(view, changes):
             raise InputError([Problem("proposal", obstacle.text)])
-        request = Propose(changes, *self._choose_times(view, changes), self.reason)
-        if len(encode(request)) + _ENVELOPE_BYTES > view.genesis.limits.envelope_bytes:
-            raise InputError([Problem("proposal", "is too large; split it into several proposals")])
-        return request
+        return changes
+
+    def _hand_over(self, view: StoreView) -> KeyChange:
+        require_policy(view)
+        deputy, office = get_deputy(view.genesis, view), view.party(OFFICE)
+        if deputy is None:
+            text = Message("No deputy is named, so nobody can take the office over.")
+        elif office is not None and office.public_key == deputy.public_key:
+            text = Message("{name} has the office already.", name=deputy.name)
+        elif deputy.name in self.remove or any(name == OFFICE for name, _ in self.keys):
+            text = verbatim("cannot be combined with the deputy's removal or another office key")
+        else:
+            return KeyChange(OFFICE, deputy.public_key)
+        raise InputError([Problem("--hand-over", text)])
 
     def _check_support(self, engine: str) -> None:
         problems = list(check_names([candidate.name for candidate in self.admit]))
@@ -119,8 +150,11 @@ class ProposalDraft:
             )
             problems.append(Problem("--rules", text))
         others = (self.grant, self.revoke, self.keys, self.admit, self.remove, self.rules)
-        if self.terms and any(others):
-            text = "cannot be combined with other changes; make a separate proposal for those"
+        has_others = any(others) or self.hands_over
+        text = "cannot be combined with other changes; make a separate proposal for those"
+        if self.policy != _NO_POLICY and (has_others or self.terms):
+            problems.append(Problem("--fees, --limit and --deputy", text))
+        elif self.terms and has_others:
             problems.append(Problem("--term", text))
         if problems:
             raise InputError(problems)

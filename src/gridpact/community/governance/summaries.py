@@ -11,9 +11,13 @@ from typing import TYPE_CHECKING, Literal
 from msgspec.structs import asdict
 
 from gridpact.community.governance.drafts import ROLES, find_zone
+from gridpact.community.governance.policy_texts import describe_policy_changes, make_printable
+from gridpact.community.office import OFFICE
 from gridpact.community.trading.terms import format_terms
-from gridpact.core.text.translation import Message
+from gridpact.consensus.engines import VALIDATORS
+from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import midnight_s
+from gridpact.ledger.governance.policy import find_policy_proposal, get_deputy, list_takeovers
 from gridpact.ledger.governance.types import (
     ChangeProposal,
     Changes,
@@ -21,10 +25,12 @@ from gridpact.ledger.governance.types import (
     list_proposals,
     list_replaced_terms,
 )
-from gridpact.ledger.governance.validation import count_missing_approvals
+from gridpact.ledger.governance.validation import change_seats, count_missing_approvals
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, TermsHistory
-from gridpact.operations.governance import check_changes, list_market_runners
+from gridpact.node.cometbft.config import COMETBFT
+from gridpact.node.devnet import find_engine
+from gridpact.operations.governance import check_proposal, list_market_runners
 from gridpact.operations.overdue import read_market_time_s
 
 if TYPE_CHECKING:
@@ -71,6 +77,8 @@ class ProposalSummary:
     expires: datetime
     ends_standby: bool = False
     """Whether an open proposal would leave no second validator that can run the market."""
+    fault_warning: Message | None = None
+    """A warning if the validators that remain after a removal tolerate no fault."""
 
     @property
     def is_open(self) -> bool:
@@ -92,7 +100,7 @@ def _summarize(view: StoreView, proposal: ChangeProposal, now_s: int) -> Proposa
     if is_open:
         replaced = list_replaced_terms(view, request.changes)
         missing = count_missing_approvals(seats, proposal)
-        obstacle = check_changes(view, request.changes)
+        obstacle = check_proposal(view, proposal)
         state = "blocked" if obstacle else "open" if missing else "approved"
         active = seats.list_active()
         undecided = [name for name in active if not any(name in names for names in votes)]
@@ -101,9 +109,8 @@ def _summarize(view: StoreView, proposal: ChangeProposal, now_s: int) -> Proposa
         proposal.number,
         proposal.proposer,
         state,
-        [*_describe_terms(request.changes, replaced, zone), *_describe(request.changes)],
-        # Another validator wrote this text, and a terminal would obey its control characters.
-        "".join(sign if sign.isprintable() else " " for sign in request.reason),
+        [*_describe_terms(request.changes, replaced, zone), *_describe(view, proposal)],
+        make_printable(request.reason),
         *votes,
         undecided,
         missing,
@@ -111,7 +118,38 @@ def _summarize(view: StoreView, proposal: ChangeProposal, now_s: int) -> Proposa
         datetime.fromtimestamp(request.effective_s, zone) if request.effective_s else None,
         datetime.fromtimestamp(request.expires_s, zone),
         is_open and not obstacle and _ends_standby(view, request.changes),
+        # The deciding approval enacts a proposal, and its voter must see the warning too.
+        _warn_of_faults(view, request.changes, is_open=is_open)
+        if is_open or state == "enacted"
+        else None,
     )
+
+
+def _warn_of_faults(view: StoreView, changes: Changes, *, is_open: bool) -> Message | None:
+    """Warn if a removal leaves too few voters. A newcomer has no vote until it has caught up."""
+    seats = get_seats(view.genesis, view)
+    after = change_seats(seats, changes) if is_open else seats
+    count, was_voter = len(after.active), not is_open or after.active != seats.active
+    if not (changes.remove and was_voter and 0 < count < VALIDATORS):
+        return None
+    # Of three validators, PBFT needs two, but CometBFT needs more than two thirds.
+    if count == VALIDATORS - 1 and find_engine(view.store) != COMETBFT:
+        text = Message(
+            "Only 3 validators remain. The ledger survives the failure of one, but not a dishonest "
+            "one, and every proposal needs all three."
+        )
+    else:
+        text = Message(
+            "Only {count} validator remains. The ledger stops if it fails.",
+            "Only {count} validators remain. The ledger stops if one of them fails.",
+            count=count,
+        )
+    if after.joining:
+        names = ", ".join(seat.name for seat in after.joining)
+        remedy = Message("A newcomer counts only once it has caught up: {names}.", names=names)
+    else:
+        remedy = Message("Admit validators until there are at least four.")
+    return join_messages(" ", text, remedy)
 
 
 def _ends_standby(view: StoreView, changes: Changes) -> bool:
@@ -120,7 +158,12 @@ def _ends_standby(view: StoreView, changes: Changes) -> bool:
     return len(list_market_runners(view, changes)) <= 1 < len(list_market_runners(view))
 
 
-def _describe(changes: Changes) -> Iterator[Message]:
+def _describe(view: StoreView, proposal: ChangeProposal) -> Iterator[Message]:
+    changes = proposal.request.changes
+    if attached := find_policy_proposal(view, proposal.number):
+        if not proposal.approvals and proposal.outcome == Outcome.ENACTED:
+            yield Message("The office has recorded its first fees, which needs no vote")
+        yield from describe_policy_changes(attached, view.genesis.currency)
     for admission in changes.admit:
         seat = admission.seat
         yield Message(
@@ -137,8 +180,17 @@ def _describe(changes: Changes) -> Iterator[Message]:
             yield Message("Give {name} the role {role}", name=name, role=role)
         else:
             yield Message("Take the role {role} from {name}", name=name, role=role)
+    deputies = [*list_takeovers(view), *filter(None, [get_deputy(view.genesis, view)])]
+    holders = {deputy.public_key: deputy.name for deputy in deputies}
     for item in changes.keys:
-        yield Message("Give {name} the new key {key}", name=item.party, key=item.public_key.hex())
+        key = item.public_key.hex()
+        if item.party == OFFICE and item.public_key in holders:
+            yield Message(
+                "Hand the office to the deputy {name}; the office's present key stops working",
+                name=holders[item.public_key],
+            )
+        else:
+            yield Message("Give {name} the new key {key}", name=item.party, key=key)
     if changes.rules:
         yield Message("Upgrade the rules to version {version}", version=changes.rules)
 

@@ -7,6 +7,7 @@ import shlex
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.governance.seats import list_awaiting_vote
 from gridpact.community.membership.keys import describe_pending_keys
 from gridpact.community.office import LEDGER, MARKET, OFFICE, node_command
@@ -50,6 +51,7 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
     elif runs_by_itself(office.folder / LEDGER):
         yield from _describe_network(office)
     yield from describe_pending_keys(office, people)
+    yield from (f"! {finding}" for finding in check_fees(office))
     for item in list_awaiting_vote(office.folder):
         command = shlex.join(["gridpact", "proposal", "list", str(office.folder)])
         yield (

@@ -13,6 +13,7 @@ from gridpact.community.database.manual_rows import ManualRow, read_manual_rows
 from gridpact.community.database.period_facts import FeeSchedule, PeriodFacts, read_period_facts
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.membership.directory import read_people
+from gridpact.community.periods.agreed_fees import get_billed_fees
 from gridpact.community.periods.fee_rows import infer_schedule, list_fee_differences
 from gridpact.community.periods.issue_log import list_unreplaced, plans
 from gridpact.community.periods.series import BilledLine, Series, classify_vat
@@ -44,6 +45,8 @@ class BillingFacts:
         self.stored = read_period_facts(office.folder)
         self.changed: dict[str, PeriodFacts] = {}
         """Facts that replace the stored ones in a plan, or are inferred because none are stored."""
+        self.fees = get_billed_fees(office)
+        """The fees of the periods that are not invoiced yet."""
 
     @cached_property
     def people(self) -> dict[str, Person]:
@@ -120,7 +123,7 @@ class BillingFacts:
         label = Translator(settings.language).render(self._fee_label)
         return PeriodFacts(
             self._first_day if first_day < self._first_day <= last_day else first_day,
-            FeeSchedule(label, settings.prices.fee_per_month, settings.fees),
+            FeeSchedule(label, *self.fees),
             {"": settings.vat} | self._statuses,
         )
 

@@ -9,6 +9,7 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.types import round_to_cents
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods import differences
+from gridpact.community.periods.agreed_fees import get_configured_fees
 from gridpact.community.periods.ended_prices import (
     MissedAmount,
     compare_ended_days,
@@ -97,7 +98,10 @@ def list_periods_with_ended_prices(office: Office) -> list[str]:
 def list_differences(office: Office, period: str) -> list[differences.Difference]:
     """Return the settings that differ from those with which a period was settled or invoiced."""
     office.settings.days_of(period)  # This rejects an invalid name.
-    return differences.list_differences(get_mode(office).read_facts(), period)
+    facts = get_mode(office).read_facts()
+    # An edit is listed before the validators have agreed to it; its correction says what to do.
+    facts.fees = get_configured_fees(office.settings)
+    return differences.list_differences(facts, period)
 
 
 def iterate_adjustments(facts: BillingFacts, party: str = "") -> Iterator[tuple[Series, Row]]:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.terms import split_by_price
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.periods.agreed_fees import get_billed_fees
 from gridpact.community.settings import get_status_on
 from gridpact.community.tariffs.fees import charge_fees
 from gridpact.community.tariffs.prices import get_fee_micro, get_price
@@ -70,7 +71,7 @@ def list_member_prices(snapshot: Snapshot, person: Person, today: date) -> list[
                 line.steps.append((day, price))
     one_off = [
         PriceLine(Item(fee.text, "once"), [(fee.day, prices.sell(fee.price_micro, fee.day))])
-        for fee in charge_fees(person.member, snapshot.office.settings.fees, [date.max], ())
+        for fee in charge_fees(person.member, prices.fees.others, [date.max], ())
         if fee.one_off_fee and fee.price_micro and fee.day >= today
     ]
     return [*sorted(lines.values(), key=lambda line: line.item.per != "kwh"), *one_off]
@@ -80,6 +81,7 @@ class _MemberPrices:
     def __init__(self, snapshot: Snapshot, person: Person) -> None:
         self._people, self._person, self._member = snapshot.people, person, person.member
         self._settings, self._mode = snapshot.office.settings, get_mode(snapshot.office)
+        self.fees = get_billed_fees(snapshot.office)
         self._contracts = [
             contract
             for contract in list_contracts(snapshot.office)
@@ -92,8 +94,8 @@ class _MemberPrices:
         timed = settings.time_of_day.values()
         for dated in (
             *(common.shared, common.delivered, common.retail, common.feed_in),
-            *(common.fee_per_month, settings.vat, *settings.tariffs.values()),
-            *(fee.amount for fee in settings.fees.values()),
+            *(self.fees.per_month, settings.vat, *settings.tariffs.values()),
+            *(fee.amount for fee in self.fees.others.values()),
             *(steps for price in timed for steps in (price.shared, price.delivered)),
             *(status.rates for status in settings.general_profile.vat.values()),
         ):
@@ -119,9 +121,9 @@ class _MemberPrices:
             yield from self._list_shared_prices(holdings, day)
         else:
             yield from self._list_market_limits(holdings, day)
-        if micro := get_fee_micro(self._settings.prices.fee_per_month, day):
+        if micro := get_fee_micro(self.fees.per_month, day):
             yield ("fee",), Item(self._mode.fee_label, "member-month"), self.sell(micro, day)
-        for key, fee in self._settings.fees.items():
+        for key, fee in self.fees.others.items():
             micro = get_fee_micro(fee.amount, day)
             if micro and fee.per in {"member-month", "meter-month"}:
                 yield ("fee", key), Item(fee.text, fee.per), self.sell(micro, day)

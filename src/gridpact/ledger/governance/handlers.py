@@ -122,7 +122,6 @@ def declare_fees(call: Call, body: DeclareFees, _: None) -> Verdict:
     changes = PolicyChanges(OfficePolicy([body.table], [], []), 0)
     number = _add_proposal(call, Propose(NO_CHANGES, 0, call.time_s, ""), [], Outcome.ENACTED)
     _attach_policy(draft, number, changes)
-    # Open proposals on fees stay open, so that the office cannot end them by itself.
     draft.put(POLICY, change_policy(get_policy(draft), changes))
     return Verdict.ACCEPTED
 
@@ -215,7 +214,10 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
     for terms in changes.terms:
         store_terms(draft, terms)
     deputy = get_deputy(call.rules.genesis, draft)
-    if deputy and any(item.public_key == deputy.public_key for item in changes.keys):
+    office_keys = [
+        item.public_key for item in changes.keys if item.party not in seats.list_connected()
+    ]
+    if deputy and deputy.public_key in office_keys:
         draft.put(TAKEOVERS, Takeovers([*list_takeovers(draft), deputy]))
     enter_changes(draft, call.sender, body)
     for key in draft.group("claim"):

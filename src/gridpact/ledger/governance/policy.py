@@ -44,7 +44,7 @@ class FeeRate(Wire, frozen=True):
 
     first_day: Annotated[str, Meta(max_length=10)]
     """ISO date; empty for a WHOLE_MONTH fee that has a single amount without a date."""
-    amount_micro: Natural
+    amount_micro: Annotated[int, Meta(ge=0, le=10**15)]
     """Amount without VAT, in millionths of the currency."""
 
 

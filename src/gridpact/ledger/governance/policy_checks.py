@@ -13,6 +13,7 @@ from gridpact.ledger.governance.policy import (
     change_policy,
     get_fees,
     get_policy,
+    list_policy_proposals,
 )
 from gridpact.ledger.governance.validation import Obstacle
 from gridpact.ledger.rules.genesis import Genesis
@@ -74,12 +75,14 @@ def list_fee_problems(table: FeeTable) -> Iterator[str]:
 def may_declare_fees(genesis: Genesis, state: StateReader, table: FeeTable) -> bool:
     """Return whether the office may record these fees without a proposal.
 
-    It may do so once, in a community that was founded with this rule. The maximum keeps the
-    exception from giving the office's key much more than the default limit does.
+    It may do so once, in a community that was founded with this rule, unless the validators have
+    been asked about fees. The maximum keeps the exception from giving the office's key much more
+    than the default limit does.
     """
     total_micro = sum(max(rate.amount_micro for rate in fee.rates) for fee in table.fees)
     return (
         genesis.app_version >= SEPARATION_SINCE
         and get_fees(state) is None
+        and not any(item.changes.values.fees for item in list_policy_proposals(state))
         and total_micro <= FOUNDING_FEES_MAX_MICRO
     )

@@ -23,6 +23,8 @@ _CHAIN_NAMESPACES = frozenset(
         "policy",
         "policy-proposals",
         "takeovers",
+        "bookings",
+        "approvals",
         "erasure",
         "endorsement",
         "participation",

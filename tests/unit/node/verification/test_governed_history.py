@@ -1,12 +1,14 @@
 """Audits of ledgers whose rules, validators and keys have changed."""
 
 from msgspec.structs import replace
-from tests.support.governance import admission, adopt, changes, take_seat
+from tests.support.governance import admission, adopt, adopt_policy, changes, take_seat
+from tests.support.governance_cases import FEES, KEY
 from tests.support.ledger_harness import AUDITOR, OPERATOR, decided_by, engine_of
 from tests.support.lifecycle_cases import apply, pass_barrier
 from tests.unit.node.written_ledger import SEED, WrittenBench
 
 from gridpact.core.model import Role, Verdict
+from gridpact.ledger.governance.policy import Deputy
 from gridpact.ledger.governance.types import KeyChange, RoleChange
 from gridpact.ledger.rules.transactions import Kind, RaiseRules
 from gridpact.node import SimulatedKeys, audit_ledger
@@ -32,6 +34,8 @@ def test_a_chain_that_was_raised_and_governed_passes_in_every_form(tmp_path):
             changes(remove=["d"]),
         ):
             adopt(bench, what)
+        adopt(bench, changes(rules=7))
+        adopt_policy(bench, fees=FEES, limit_nano=5, deputy=Deputy("b", KEY))
         bench.use_key(OPERATOR, "new")
         bench.accept(take_seat(bench, "e"))
         pass_barrier(bench)

@@ -1,4 +1,4 @@
-"""`proposal`: change terms, roles, rules and validators with the validators' joint approval."""
+"""`proposal`: change terms, fees, roles, rules and validators by joint approval."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from gridpact.node.signer.keyfile import SigningKey
 
 proposal = typer.Typer(
-    name="proposal", help="Propose, list and approve changes of terms, roles, rules and validators."
+    name="proposal", help="Propose, list and approve changes of terms, fees, roles and validators."
 )
 _TIMES = ["%Y-%m-%d", "%Y-%m-%dT%H:%M"]
 Folder = Annotated[Path, typer.Argument(help="Folder of a validator or a community.")]
@@ -47,6 +47,24 @@ def new(
         Texts, typer.Option(metavar="PARTY=KEY", help="A party's new public key, in hexadecimal.")
     ] = None,
     rules: Annotated[int, typer.Option(min=0, help="The next version of the rules.")] = 0,
+    fees: Annotated[
+        bool, typer.Option("--fees", help="The members' fees as community.toml has them now.")
+    ] = False,
+    limit: Annotated[
+        str | None,
+        typer.Option(
+            metavar="AMOUNT",
+            help="Sum of a member's other bookings in 30 days that needs no second validator.",
+        ),
+    ] = None,
+    deputy: Annotated[
+        str | None,
+        typer.Option(metavar="NAME=KEY", help="The office's deputy, with its public deputy key."),
+    ] = None,
+    no_deputy: Annotated[bool, typer.Option("--no-deputy", help="Remove the deputy.")] = False,
+    hand_over: Annotated[
+        bool, typer.Option("--hand-over", help="Hand the office to the deputy.")
+    ] = False,
     start: Annotated[
         datetime | None,
         typer.Option(
@@ -78,9 +96,16 @@ def new(
     """
     from gridpact.apps.cli.office.market_options import parse_assignments
     from gridpact.community.actions.voting import submit_proposal
-    from gridpact.community.views.proposals import ProposalDraft
+    from gridpact.community.views.proposals import PolicyDraft, ProposalDraft
     from gridpact.node.candidacy import read_candidate
 
+    deputies = _split_pairs("--deputy", None if deputy is None else [deputy], "coop=3f9a...")
+    policy = PolicyDraft(
+        fees_of=folder if fees else None,
+        limit=limit,
+        deputy=next(iter(deputies), None),
+        removes_deputy=no_deputy,
+    )
     draft = ProposalDraft(
         terms=parse_assignments(term or []),
         grant=_split_pairs("--grant", grant, "coop=operator"),
@@ -89,6 +114,8 @@ def new(
         admit=[read_candidate(path) for path in admit or ()],
         remove=remove or (),
         rules=rules,
+        hands_over=hand_over,
+        policy=policy,
         start=start,
         expiry=expires,
         reason=reason,
@@ -98,18 +125,25 @@ def new(
 
 @proposal.command("list")
 def list_(folder: Folder, as_json: Json = False) -> None:
-    """Show the open and the recent proposals with their votes.
+    """Show the open and the recent proposals with their votes, and the office's policy.
 
     Example: `gridpact proposal list sonnfeld`
     """
-    from gridpact.community.views.proposals import summarize_proposals
+    from gridpact.community.views.proposals import summarize_policy, summarize_proposals
     from gridpact.node.candidacy import require_started
     from gridpact.node.replica.folders import LEDGER
     from gridpact.operations.view import read_ledger
 
     require_started(folder)
     with read_ledger(folder / LEDGER) as view:
-        print_proposals(summarize_proposals(view), as_json=as_json)
+        summaries, policy = summarize_proposals(view), summarize_policy(view)
+    if as_json:
+        proposals = [_to_json(summary) for summary in summaries]
+        print_json({"proposals": proposals, "policy": policy and policy.to_json()})
+        return
+    print_proposals(summaries)
+    if policy:
+        typer.echo("\n  ".join(["the office's policy:", *map(str, policy.describe())]))
 
 
 @proposal.command()
@@ -161,6 +195,8 @@ def print_proposals(summaries: list[ProposalSummary], *, as_json: bool = False) 
         lines = [f"{name}: {text}" for name, text in facts.items() if text]
         for line in (*item.changes, *lines):
             typer.echo(f"  {line}")
+        if item.fault_warning:
+            typer.echo(f"  ! {item.fault_warning}")
         if item.ends_standby:
             typer.echo("  ! it leaves no standby, so the market stops if one node fails")
             typer.echo(f"    appoint one in this or another proposal: {STANDBY_OPTIONS}")
@@ -171,6 +207,7 @@ def _to_json(item: ProposalSummary) -> dict[str, object]:
         "changes": [str(change) for change in item.changes],
         "effective": item.effective and item.effective.isoformat(),
         "expires": item.expires.isoformat(),
+        "fault_warning": item.fault_warning and str(item.fault_warning),
     }
 
 

@@ -64,7 +64,7 @@ _CATEGORIES = (
             "REPORT_OFFICIAL EXPIRE_CERTIFICATES CERTIFICATE_PREMIUM"
         ),
     ),
-    (Message("Proposals"), "PROPOSE VOTE ENACT TAKE_SEAT"),
+    (Message("Proposals"), "PROPOSE VOTE ENACT TAKE_SEAT PROPOSE_POLICY DECLARE_FEES"),
     (Message("Other transactions"), ""),
 )
 _CATEGORY_OF = {

@@ -18,13 +18,17 @@ from gridpact.apps.web.forms import Form, build_form, get_form
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.actions.voting import cast_vote, submit_proposal
+from gridpact.community.office import SETTINGS
 from gridpact.community.views.market import format_terms
 from gridpact.community.views.proposals import (
     REASON_MAX,
     ROLES,
+    PolicyDraft,
     ProposalDraft,
     ProposalSummary,
     find_own_seat,
+    list_unagreed_fees,
+    summarize_policy,
     summarize_proposals,
 )
 from gridpact.consensus.engines import ENGINES
@@ -33,9 +37,10 @@ from gridpact.core.model import Party
 from gridpact.core.model import Role as PartyRole
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.governance.policy import list_office_validators
 from gridpact.ledger.rules.interfaces import RULES_VERSION, rules_version
 from gridpact.ledger.rules.keys import party_key
-from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.seats import get_seats, separates_duties
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.candidacy import Candidate, read_candidate
 from gridpact.node.devnet import find_engine
@@ -47,6 +52,8 @@ PATH = "/network/proposals"
 _GUARDS = [only(Role.OPERATOR)]
 _PRICES = ("retail", "feed_in", "network_fee")
 _UPLOAD_BYTES_MAX = 2**16
+_FIELDS = {"--from": "start", "--limit": "limit", "--deputy": "key"}
+"""The form's field for each option that a problem can name."""
 
 
 def find_voter(request: WebRequest, view: StoreView) -> str | None:
@@ -98,7 +105,7 @@ def _propose(request: WebRequest, form: Form, candidate: bytes) -> Response[Any]
     try:
         key = _open_key(request)
         with folder.read_ledger() as view:
-            draft = _read_draft(form, view, candidate)
+            draft = _read_draft(form, folder.path, view, candidate)
         if form.is_valid:
             summary = submit_proposal(folder.path, key, draft)
             return redirect(request, PATH, _confirm(summary, Message("The proposal is open.")))
@@ -107,8 +114,8 @@ def _propose(request: WebRequest, form: Form, candidate: bytes) -> Response[Any]
     return _render_form(request, form)
 
 
-def _read_draft(form: Form, view: StoreView, candidate: bytes) -> ProposalDraft:
-    kind = form.read_choice("kind", _list_kinds(view))
+def _read_draft(form: Form, folder: Path, view: StoreView, candidate: bytes) -> ProposalDraft:
+    kind = form.read_choice("kind", _list_kinds(folder, view))
     day = form.read_date("start", required=kind == "terms")
     choices: dict[str, Any] = {}
     if kind == "terms":
@@ -125,9 +132,25 @@ def _read_draft(form: Form, view: StoreView, candidate: bytes) -> ProposalDraft:
         choices[form.read_choice("change", ("grant", "revoke"))] = [pair]
     elif kind == "rules":
         choices["rules"] = rules_version(rules_of(view.genesis), view) + 1
+    elif kind == "fees":
+        choices["policy"] = PolicyDraft(fees_of=folder)
+    elif kind == "limit":
+        choices["policy"] = PolicyDraft(limit=form.read_text("limit", required=True))
+    elif kind == "deputy":
+        choices = _read_deputy(form)
     reason = form.read_text("reason", max_length=REASON_MAX)
     start = datetime.combine(day, time()) if day else None
     return ProposalDraft(**(choices if form.is_valid else {}), start=start, reason=reason)
+
+
+def _read_deputy(form: Form) -> dict[str, Any]:
+    step = form.read_choice("step", ("name", "remove", "hand-over"))
+    if step == "name":
+        deputy = form.read_text("deputy", required=True), form.read_text("key", required=True)
+        return {"policy": PolicyDraft(deputy=deputy)}
+    return (
+        {"policy": PolicyDraft(removes_deputy=True)} if step == "remove" else {"hands_over": True}
+    )
 
 
 def _list_inherited_roles(view: StoreView, leaving: str, successor: str) -> list[tuple[str, str]]:
@@ -147,11 +170,15 @@ def _read_candidate(form: Form, content: bytes) -> list[Candidate]:
             return []
 
 
-def _list_kinds(view: StoreView) -> list[str]:
+def _list_kinds(folder: Path, view: StoreView) -> list[str]:
     """Return the kinds of proposal that this ledger and this software allow."""
     changes_seats = ENGINES[find_engine(view.store)].changes_seats
+    has_policy = separates_duties(rules_of(view.genesis), view)
     possible = {
         "terms": view.value(terms_key(view.genesis.markets[0].market)) is not None,
+        "fees": has_policy and (folder / SETTINGS).is_file(),
+        "limit": has_policy,
+        "deputy": has_policy,
         "admit": changes_seats,
         "remove": changes_seats,
         "role": True,
@@ -161,10 +188,12 @@ def _list_kinds(view: StoreView) -> list[str]:
 
 
 def _render_form(request: WebRequest, form: Form) -> Response[Any]:
-    with get_context(request).folder.read_ledger() as view:
+    context = get_context(request)
+    with context.folder.read_ledger() as view:
         if find_voter(request, view) is None:
             raise NotFoundException
-        kinds, seats = _list_kinds(view), get_seats(view.genesis, view)
+        kinds, seats = _list_kinds(context.folder.path, view), get_seats(view.genesis, view)
+        policy, hosts = summarize_policy(view), list_office_validators(view.genesis, view)[-1:]
         history = view.get(terms_key(view.genesis.markets[0].market), TermsHistory)
         personal, former = PartyRole.MEMBER | PartyRole.METER, {seat.name for seat in seats.former}
         parties = [
@@ -172,12 +201,16 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
             for name, party in view.scan_by_name(party_key(""), Party).items()
             if name not in former and party.roles and not party.roles & personal
         ]
-    kind = form.values.get("kind", "")
+    kind = form.values["kind"] if form.values.get("kind") in kinds else kinds[0]
+    office = context.community.read().office if kind == "fees" else None
     return render(
         request,
         "network/new_proposal.html",
         form=form,
-        kind=kind if kind in kinds else kinds[0],
+        kind=kind,
+        policy=policy,
+        fee_changes=list_unagreed_fees(office) if office else [],
+        deputies=[(name, name) for name in seats.list_connected() if name not in hosts],
         kinds=kinds,
         prices=format_terms(history.terms[-1]) if history else {},
         validators=[(name, name) for name in seats.list_connected()],
@@ -190,7 +223,8 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
 def _render_list(request: WebRequest, form: Form) -> Response[Any]:
     with get_context(request).folder.read_ledger() as view:
         proposals, voter = summarize_proposals(view)[::-1], find_voter(request, view)
-    return render(request, "network/proposals.html", form=form, proposals=proposals, voter=voter)
+        values = {"proposals": proposals, "voter": voter, "policy": summarize_policy(view)}
+    return render(request, "network/proposals.html", form=form, **values)
 
 
 def _open_key(request: WebRequest) -> SigningKey:
@@ -206,8 +240,8 @@ def _report(form: Form, error: InputError | StoreError) -> None:
         form.problems.append(text)
         return
     for problem in error.problems:
-        if problem.where == "--from":
-            form.reject("start", Problem("", problem.message_source))
+        if problem.where in _FIELDS:
+            form.reject(_FIELDS[problem.where], Problem("", problem.message_source))
         else:  # The other places are command options or paths, which mean nothing on a page.
             is_named = "=" in problem.where or problem.where.startswith("proposal ")
             form.problems.append(problem if is_named else Problem("", problem.message_source))

@@ -17,6 +17,7 @@ from gridpact.community.actions.issuance.totals import require_explained_totals
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.findings import build_stop
+from gridpact.community.governance.fee_checks import plan_fee_declaration, require_recorded_fees
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.ledger_days import settled_day, unsettled_days
 from gridpact.community.membership.directory import read_people
@@ -95,6 +96,8 @@ def close(
     else:
         bills = drafts(office, period, today, issue_date)
     facts = plan_facts(office, period).changed if bills else {}
+    if bills:
+        office.write(plan_fee_declaration(office), key)
     paths = issue_bills(office, period, bills, key, progress, facts)
     # A day with outdated results must not become final. Drafting new bills has ruled that out.
     if bills or not find_stale_days(office, read_people(office.folder)):
@@ -158,6 +161,7 @@ def drafts(
     if bills or not is_closed:  # stale days must not keep missing files from being written
         require_current(office, period)
     if any(bill.documents for bill in bills):
+        require_recorded_fees(office)
         _require_chronological(office, issue_date, today)
         require_open_year(office.folder, issue_date)
         announce_accounts(office, bills)

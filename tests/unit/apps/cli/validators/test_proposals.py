@@ -1,22 +1,29 @@
 """`gridpact proposal` on a community's folder."""
 
 import json
+import time
 
 import pytest
-from tests.support.consortium import found_consortium, key_of
-from tests.support.governance import changes
+from tests.support.consortium import approve_by_fellows, found_consortium, key_of
+from tests.support.governance import changes, enact, propose
+from tests.support.ledger_harness import decided_by, engine_of
 from tests.support.trading_community import day, init, run
 from tests.unit.apps.cli.small_run import call
+from tests.unit.node.written_ledger import SEED, WrittenBench
 
 from gridpact.community.governance.drafts import ProposalDraft
+from gridpact.community.governance.summaries import summarize_proposals
 from gridpact.community.office import Office
 from gridpact.core.model import Party, Role
-from gridpact.ledger.governance.types import Propose
+from gridpact.ledger.governance.types import Propose, Vote
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.node import SimulatedKeys
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written
-from gridpact.node.signer.keyfile import unlock_with
+from gridpact.node.signer.keyfile import SigningKey, unlock_with
 from gridpact.operations.view import read_ledger
+
+DEPUTY_KEY = SigningKey(b"d" * 32).public.hex()
 
 
 def vote(folder, word, number, validator):
@@ -104,6 +111,48 @@ def test_another_validators_text_cannot_control_the_terminal(tmp_path):
     assert "  reason:  [2J proposal 9\n" in run("proposal", "list", folder)
 
 
+def test_the_validators_name_a_deputy_and_hand_it_the_office(tmp_path):
+    folder = found_consortium(tmp_path)
+    run("proposal", "new", folder, "--deputy", f"validator-2={DEPUTY_KEY}", "--limit", "99,50")
+    approve_by_fellows(folder, 1)
+    assert json.loads(run("proposal", "list", folder, "--json"))["policy"] == {
+        "fees": None,
+        "limit_cents": 9950,
+        "deputy": {"name": "validator-2", "public_key": DEPUTY_KEY},
+    }
+    run("proposal", "new", folder, "--hand-over")
+    assert "Hand the office to the deputy validator-2" in approve_by_fellows(folder, 2)
+    with read_ledger(folder / "ledger") as view:
+        assert view.party("office").public_key.hex() == DEPUTY_KEY
+    assert "has the office already" in call("proposal", "new", folder, "--hand-over").err
+
+
+@pytest.mark.parametrize(
+    ("engine", "seats", "removed", "warning"),
+    [
+        ("pbft", "abcde", "e", ""),
+        ("pbft", "abcd", "d", "not a dishonest one"),
+        ("pbft", "abcd", "cd", "The ledger stops"),
+        ("cometbft", "abcd", "d", "The ledger stops"),
+    ],
+)
+def test_a_removal_warns_if_the_rest_tolerates_no_fault(tmp_path, engine, seats, removed, warning):
+    bench = WrittenBench(tmp_path / "ledger", decided_by(seats, SimulatedKeys(SEED)))
+    bench.application.engine = engine_of(bench.genesis, engine)
+    removal, now_s = changes(remove=list(removed)), int(time.time())
+    votes = [bench.write(name, Kind.VOTE, Vote(1, 1)) for name in seats[1:]]
+    for step in ("open", "enacted"):
+        if step == "open":
+            bench.accept(propose(bench, "a", removal, 0, now_s + 3600), time_s=now_s)
+        else:
+            bench.accept(*votes, enact(bench, "a", 1, removal), time_s=now_s)
+        with read_ledger(tmp_path / "ledger") as view:
+            [summary] = summarize_proposals(view)
+        assert (summary.state, bool(summary.fault_warning)) == (step, bool(warning))
+        assert warning in str(summary.fault_warning)
+    bench.store.close()
+
+
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
     return found_consortium(tmp_path_factory.mktemp("consortium"))
@@ -127,9 +176,17 @@ def folder(tmp_path_factory):
         ("--grant office=auditor --from 2020-01-01", "has passed"),
         ("--grant office=auditor --expires 2030-01-01", "must expire after"),
         ("--replace-key office=12", "64 hexadecimal digits"),
+        ("--limit 1.250", "is not an amount"),
+        ("--limit -5", "is not an amount"),
+        ("--limit 5 --rules 7", "make a separate proposal for those"),
+        ("--deputy validator-2=12", "64 hexadecimal digits"),
+        (f"--deputy operator={DEPUTY_KEY}", "runs the office"),
+        (f"--deputy nobody={DEPUTY_KEY}", "is not one of the validators"),
+        ("--no-deputy", "No deputy is named"),
+        ("--hand-over", "No deputy is named"),
         ("--remove validator-4", "only pbft and cometbft can"),
-        ("--rules 7", "rules up to version 6, not 7"),
-        ("--rules 6", "only rules 7 can follow"),
+        ("--rules 8", "rules up to version 7, not 8"),
+        ("--rules 6", "only rules 8 can follow"),
     ],
 )
 def test_a_wrong_proposal_is_explained_and_not_sent(folder, options, message):

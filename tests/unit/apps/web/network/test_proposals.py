@@ -6,7 +6,7 @@ from html import unescape
 from urllib.parse import urlsplit
 
 import pytest
-from tests.support.consortium import found_consortium, key_of
+from tests.support.consortium import approve_by_fellows, found_consortium, key_of
 from tests.support.site_client import connect
 from tests.support.trading_community import admit, day, run
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
@@ -18,7 +18,7 @@ from gridpact.ledger.rules.erasures import NameErasure
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written
-from gridpact.node.signer.keyfile import unlock_with
+from gridpact.node.signer.keyfile import SigningKey, unlock_with
 
 NEW = "/network/proposals/new"
 
@@ -76,6 +76,20 @@ def test_a_form_keeps_wrong_input_and_a_proposer_can_withdraw(folder):
         assert "Proposal 1 Withdrawn" in words_of(press(client, page, "Withdraw"))
         role = {"kind": "role", "party": "validator-3", "role": "issuer", "change": "grant"}
         assert "Give validator-3 the role issuer" in words_of(client.post(NEW, data=role))
+
+
+def test_the_form_proposes_a_limit_a_deputy_and_the_hand_over(folder):
+    key = SigningKey(b"d" * 32).public.hex()
+    deputy = {"kind": "deputy", "step": "name", "deputy": "validator-2"}
+    with clicking(folder) as client:
+        assert 'aria-invalid="true"' in client.post(NEW, data={"kind": "limit", "limit": "x"}).text
+        assert "99.50" in words_of(client.post(NEW, data={"kind": "limit", "limit": "99,5"}))
+        assert 'aria-invalid="true"' in client.post(NEW, data=deputy | {"key": "12"}).text
+        client.post(NEW, data=deputy | {"key": key})
+        approve_by_fellows(folder, 2)
+        assert "The deputy is validator-2" in words_of(client.get("/network/proposals"))
+        page = client.post(NEW, data={"kind": "deputy", "step": "hand-over"})
+        assert "Hand the office to the deputy validator-2" in words_of(page)
 
 
 def test_saving_the_market_terms_makes_a_proposal(folder):

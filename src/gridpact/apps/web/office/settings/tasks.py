@@ -16,6 +16,7 @@ from gridpact.community.actions.backups.schedule import (
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.settings import Settings, get_status_on
+from gridpact.community.views.proposals import find_fee_proposal, list_unagreed_fees
 from gridpact.community.views.restore import read_restore
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
@@ -45,6 +46,11 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         detail = Message("Invoices need the community's address, tax number and bank account.")
         path = "/office/settings/sender"
         tasks.append(Task(title, detail, Message("Enter details"), path, "settings"))
+    if list_unagreed_fees(office) and not find_fee_proposal(office):
+        title = Message("The validators have not agreed to the fees")
+        detail = Message("Fees from the settings are billed only after a proposal.")
+        path = "/network/proposals/new?kind=fees"
+        tasks.append(Task(title, detail, Message("Propose"), path, "network"))
     if is_demo(office.folder):
         return tasks
     if not read_restore(office.folder).is_reviewed:
