@@ -174,10 +174,10 @@ DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     Kind.EXPIRE_CERTIFICATES: None,
     # Votes and approvals, of which one changes nothing.
     Kind.PROPOSE: None,
+    Kind.PROPOSE_POLICY: None,
     Kind.VOTE: None,
     Kind.ENACT: None,
     Kind.REQUEST_KEY: None,
-    215: None,  # PROPOSE_POLICY
     221: None,  # DECIDE_APPROVAL
     235: None,  # ROTATE_SEAT_KEY
     # A validator's statements about itself and its work.

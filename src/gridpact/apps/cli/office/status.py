@@ -42,6 +42,7 @@ def status(folder: Folder) -> None:
         waiting_days,
     )
     from gridpact.core.text.amounts import counted
+    from gridpact.operations.separation import find_exposure
 
     office = open_office(folder)
     days = office.open_days()
@@ -50,6 +51,8 @@ def status(folder: Folder) -> None:
     typer.echo(f"{office.settings.name}: {counted(len(members), 'member')}")
     for line in get_mode(office).describe_status(people, clock.today(office)):
         typer.echo(line)
+    if exposure := find_exposure(office.view):
+        typer.echo(f"! {exposure.describe(folder)}")
     if settled := [*days, *get_mode(office).list_unbilled_days()]:
         periods = counted(len(office.issued_periods()), "period")
         typer.echo(f"last settled day: {max(settled)}; documents of {periods}")

@@ -21,6 +21,7 @@ from gridpact.node.duty_key import has_duties
 from gridpact.node.rpc.messages import PeerStatus
 from gridpact.operations.erasures import list_outstanding, read_requests
 from gridpact.operations.governance import list_market_runners
+from gridpact.operations.separation import find_exposure
 from gridpact.operations.view import StoreView
 
 DETAILS = "/network/details"
@@ -50,7 +51,7 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         # Bills are proved under the last block that has transactions.
         latest_filled = summarize_block(view.store, (view.store.last_filled() or (0,))[0], zone)
         summaries, voter = summarize_proposals(view), proposals.find_voter(request, view)
-        runners = list_market_runners(view)
+        runners, exposure = list_market_runners(view), find_exposure(view)
         joining, erasures = get_seats(view.genesis, view).joining, _list_erasures(view, zone)
     is_replicated = ENGINES[validators.engine].network
     return render(
@@ -70,6 +71,7 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         voter=voter,
         joining=joining,
         runners=runners,
+        exposure=exposure if is_auditor else None,
         erasures=erasures if is_auditor else [],
     )
 
