@@ -827,6 +827,7 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     elsewhere |= {Verdict.PERIOD_NOT_INVOICED, Verdict.DAY_IN_USE, Verdict.ALREADY_ARCHIVED}
     elsewhere |= {Verdict.CHAIN_FROZEN, Verdict.IMPORT_PENDING}  # tests/unit/ledger/succession
     elsewhere.add(Verdict.SUPPLY_LIMIT)  # tests/unit/ledger/supply
+    elsewhere |= {Verdict.DUTY_KEY_FORBIDDEN, Verdict.NOT_DERIVED}  # test_duty_keys.py
     unseen = set(Verdict) - shown - set(verdicts) - set(told_later) - set(told_of_days) - elsewhere
     assert not unseen, f"no row of TABLE shows {', '.join(verdict.name for verdict in unseen)}"
 

@@ -22,6 +22,7 @@ from gridpact.node.replica.folders import GENESIS, LEDGER, LINK_KEY, read_genesi
 from gridpact.node.replica.network import LINK_VERSION
 from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.overdue import read_market_time_s
+from gridpact.operations.separation import Exposure, find_exposure
 from gridpact.operations.view import read_ledger
 
 UNDATED_S = GENESIS_TIME_S
@@ -45,6 +46,7 @@ class LedgerFacts:
     seats: Seats
     weights: dict[str, int]
     party_keys: dict[str, bytes]
+    exposure: Exposure | None
 
 
 class Endpoint(NamedTuple):
@@ -89,6 +91,7 @@ def read_ledger_facts(folder: Path) -> LedgerFacts:
             get_seats(genesis, view),
             dict(voting.weights) if voting else {v.party: v.weight for v in genesis.validators},
             {key.partition("/")[2]: party.public_key for key, party in parties.items()},
+            find_exposure(view),
         )
 
 

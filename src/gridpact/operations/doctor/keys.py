@@ -39,6 +39,8 @@ def check_keys(
         yield Finding("permissions", "ok", f"Only the owner can read the key files ({len(modes)}).")
     if validator is not None:
         yield from _check_validator(folder, validator, ledger)
+    if ledger is not None and (exposure := ledger.exposure) is not None:
+        yield Finding("single-key", "warning", exposure.risk, exposure.describe_remedy(folder))
     if ledger is not None and (folder / DUTY_KEY).is_file():
         yield from _check_duty_key(folder, validator, ledger)
 
