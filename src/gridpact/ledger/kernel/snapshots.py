@@ -7,7 +7,7 @@ against the record's market root. The caller must authenticate the record itself
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Annotated
 
 import msgspec
@@ -18,7 +18,7 @@ from gridpact.core.errors import GridpactError
 from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Record
 from gridpact.ledger.kernel.envelope import SALT_BYTES
-from gridpact.ledger.kernel.state import Document, Entry, Namespace, Privacy
+from gridpact.ledger.kernel.state import Entry, Namespace, Privacy
 from gridpact.ledger.kernel.statemap import StateMap
 from gridpact.ledger.kernel.versions import version_problem
 
@@ -105,38 +105,15 @@ class _Head(msgspec.Struct, array_like=True):
     public: _PublicHead
 
 
-def snapshot_of(
-    *,
-    genesis: bytes,
-    record: Record,
-    entries: Mapping[str, Entry],
-    documents: list[Document],
-    namespaces: Mapping[str, Namespace],
-    archive: Sequence[ArchivedEntry] = (),
-) -> Snapshot:
-    """Make the snapshot of a state, with the personal records that its values commit to."""
-    values: list[tuple[str, bytes]] = []
-    commitments: list[tuple[str, bytes]] = []
-    openings: list[Opening] = []
-    for key in sorted(entries):
-        entry = entries[key]
-        if namespaces[key.partition("/")[0]].privacy is Privacy.PUBLIC:
-            values.append((key, entry.encoded))
-        else:
-            commitments.append((key, entry.content()))
-            openings.append(Opening(key, entry.salt, entry.encoded))
-    stored_documents = [KeptDocument(d.owner, d.series, d.index, d.salt, d.data) for d in documents]
-    stored_documents.sort(key=lambda document: (document.series, document.index))
-    version = ARCHIVE_VERSION if archive else SNAPSHOT_VERSION
-    public = PublicPart(version, record.genesis, record.height, record, values, commitments)
-    parts = genesis, public, PrivatePart(openings, stored_documents)
-    return ArchiveSnapshot(*parts, list(archive)) if archive else Snapshot(*parts)
+def make_header(length: int, digest: bytes) -> bytes:
+    """Return the start of a file: the magic line, and the length and SHA-256 of the body."""
+    return _MAGIC + length.to_bytes(_LENGTH_BYTES, "big") + digest
 
 
 def snapshot_bytes(snapshot: Snapshot) -> bytes:
-    """Serialize a snapshot: magic line, body length, SHA-256 of the body, and body."""
+    """Serialize a snapshot that is in memory."""
     body = encode(snapshot)
-    return _MAGIC + len(body).to_bytes(_LENGTH_BYTES, "big") + sha256(body) + body
+    return make_header(len(body), sha256(body)) + body
 
 
 def read_snapshot(data: bytes) -> Snapshot:

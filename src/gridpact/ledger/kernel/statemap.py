@@ -17,7 +17,7 @@ Source: [JMT21], the shape. Ours: all nodes are binary and carry no version.
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from hashlib import sha256
@@ -161,6 +161,27 @@ class StateMap:
 def key_hash(key: bytes) -> bytes:
     """Return the hash whose bits are the key's path. It is cached because most keys recur."""
     return sha256(_KEY + key).digest()
+
+
+def compute_sorted_root(leaves: Iterable[tuple[bytes, bytes]]) -> bytes:
+    """Return the root of (key hash, content) pairs in ascending order, without building the map."""
+    nodes = (
+        _Leaf(sha256(_LEAF + path + content).digest(), int.from_bytes(path, "big"), content)
+        for path, content in leaves
+    )
+    first, second = next(nodes, None), next(nodes, None)
+
+    def hash_subtree(prefix: int, height: int) -> bytes:
+        nonlocal first, second
+        if first is None or first.path >> height != prefix:
+            return EMPTY_ROOT
+        if second is None or second.path >> height != prefix:
+            leaf, first, second = first, second, next(nodes, None)
+            return leaf.hash
+        left = hash_subtree(2 * prefix, height - 1)
+        return sha256(_INNER + left + hash_subtree(2 * prefix + 1, height - 1)).digest()
+
+    return hash_subtree(0, DEPTH_MAX)
 
 
 def verify_map_proof(root: bytes, key: bytes, content: bytes | None, proof: MapProof) -> bool:

@@ -84,7 +84,7 @@ class CometbftLedger(LiveLedger):
     def take_snapshot(self) -> None:
         """Store a snapshot of the last ledger block; no other block may be half executed."""
         self._drop_stale_payloads()
-        self.snapshots.take(self.application, self.store, self._find_tip_height())
+        self.snapshots.take(self.store.folder, self._find_tip_height())
 
     def compute_retain_height(self) -> int:
         """Return the height below which CometBFT may prune its blocks; 0 retains all."""

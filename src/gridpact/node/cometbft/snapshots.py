@@ -9,17 +9,20 @@ client has verified.
 
 from __future__ import annotations
 
+import hashlib
+import os
 import shutil
 from collections.abc import Callable
 from pathlib import Path
 
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
-from gridpact.core.files import sync_folder, write_atomically
+from gridpact.core.files import OWNER_ONLY, sync_folder
 from gridpact.core.log import get_logger
-from gridpact.ledger.app.application import Application
 from gridpact.node.cometbft import messages as abci
-from gridpact.node.storage.snapshot import restore_ledger, snapshot_at
+from gridpact.node.storage.errors import store_errors
+from gridpact.node.storage.snapshot import restore_ledger
+from gridpact.node.storage.snapshot_writer import write_snapshot
 from gridpact.node.storage.store import LedgerStore
 
 FORMAT = 1
@@ -57,6 +60,7 @@ class Snapshots:
         self._restored = restored
         self._wanted: abci.RequestOfferSnapshot | None = None
         self._chunks: list[bytes] = []
+        self._descriptions: dict[int, abci.Snapshot] = {}
         self.applied = 0
         """Number of chunks received, which shows the progress of a state sync."""
 
@@ -69,12 +73,18 @@ class Snapshots:
         """Return whether a regular snapshot follows this ledger block."""
         return self.is_enabled and ledger_height % self._every == 0
 
-    def take(self, application: Application, store: LedgerStore, height: int) -> None:
-        """Store the current state under CometBFT's height, and delete the oldest snapshot."""
-        entries = dict(application.state.entries)
-        data = snapshot_at(store, store.record(application.height), entries)
+    def take(self, ledger: Path, height: int) -> None:
+        """Store a ledger's state under CometBFT's height, and delete the oldest snapshot."""
         self._folder.mkdir(exist_ok=True, mode=0o700)
-        write_atomically(self._path(height), data)
+        partial = self._folder / "partial"
+        with store_errors(self._folder):
+            partial.touch(OWNER_ONLY)
+            with partial.open("wb") as file:
+                write_snapshot(ledger, file)
+                os.fsync(file.fileno())
+            partial.replace(self._path(height))
+            sync_folder(self._folder)
+        self._descriptions.clear()
         for old in self.list_heights()[:-KEPT]:
             self._path(old).unlink(missing_ok=True)
 
@@ -157,6 +167,13 @@ class Snapshots:
         return self._folder / f"{height}.snapshot"
 
     def _describe(self, height: int) -> abci.Snapshot:
-        data = self._path(height).read_bytes()
-        hashes = [sha256(data[at : at + CHUNK_BYTES]) for at in range(0, len(data), CHUNK_BYTES)]
-        return abci.Snapshot(height, FORMAT, len(hashes), sha256(data), b"".join(hashes))
+        # Any peer can ask for the list, so a file is hashed only once.
+        if height not in self._descriptions:
+            whole, hashes = hashlib.sha256(), []
+            with self._path(height).open("rb") as file:
+                while chunk := file.read(CHUNK_BYTES):
+                    whole.update(chunk)
+                    hashes.append(sha256(chunk))
+            description = height, FORMAT, len(hashes), whole.digest(), b"".join(hashes)
+            self._descriptions[height] = abci.Snapshot(*description)
+        return self._descriptions[height]

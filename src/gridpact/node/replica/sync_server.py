@@ -3,7 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import os
+import tempfile
+import weakref
 from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+from typing import BinaryIO
 
 from gridpact.consensus.engines import protocol_of
 from gridpact.core.codec import Wire
@@ -17,7 +24,8 @@ from gridpact.node.replica.blocks import (
     SnapshotSent,
 )
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
-from gridpact.node.storage.snapshot import snapshot_ledger
+from gridpact.node.storage.errors import store_errors
+from gridpact.node.storage.snapshot_writer import write_snapshot
 
 BLOCKS_MOST = 64
 BLOCKS_BYTES = 512 * 2**10
@@ -35,8 +43,36 @@ PAUSE_FACTOR = 3
 Without it, repeated requests from a peer would occupy the processor and keep a read transaction
 open, which blocks erasures.
 """
+BURST = 4
+INTERVAL_S = 60.0
+"""A peer gets `BURST` snapshots at once, and then one more in each interval."""
+REPEATS_MAX = 8
+"""Number of chunks that a peer may request beyond those of its snapshot."""
 
 _log = get_logger(__name__)
+
+
+@dataclass(eq=False)
+class SnapshotFile:
+    """A snapshot in a file without a name, which no crash can leave behind."""
+
+    height: int
+    file: BinaryIO
+    parts: int
+
+    def __post_init__(self) -> None:
+        """Close the file once no peer's transfer refers to it."""
+        weakref.finalize(self, self.file.close)
+
+
+def take_snapshot(ledger: Path) -> SnapshotFile:
+    """Write a snapshot beside a ledger, since the system's temporary folder may be in memory."""
+    with store_errors(ledger), ExitStack() as stack:
+        file = stack.enter_context(tempfile.TemporaryFile(dir=ledger.parent))
+        record = write_snapshot(ledger, file, signed=True)
+        parts = -(-file.seek(0, os.SEEK_END) // PART_BYTES)
+        stack.pop_all()
+    return SnapshotFile(record.height, file, parts)
 
 
 class SyncServer:
@@ -44,8 +80,11 @@ class SyncServer:
 
     def __init__(self, ledger: ReplicatedLedger, send: Callable[[str, Wire], None]) -> None:
         self._ledger, self._send = ledger, send
-        self.snapshots: dict[str, tuple[int, bytes]] = {}
-        """(height, file contents) of the snapshot that each peer is fetching."""
+        self.snapshots: dict[str, SnapshotFile] = {}
+        """The snapshot that each peer is fetching. Peers that asked together share one."""
+        self._chunks_left: dict[str, int] = {}
+        self._refilled_s: dict[str, float] = {}
+        """Time of the event loop from which each peer has its whole `BURST` again."""
         self._waiting: set[str] = set()
         """The peers for which a snapshot is being taken."""
         self._unclaimed: set[str] = set()
@@ -59,7 +98,7 @@ class SyncServer:
     def drop_snapshots(self, height: int) -> None:
         """Discard the snapshots from before a height, including one that is being taken."""
         self._height_min = height
-        for peer in [peer for peer, (at, _) in self.snapshots.items() if at < height]:
+        for peer in [peer for peer, own in self.snapshots.items() if own.height < height]:
             self._release(peer)
 
     def serve_blocks(self, peer: str, first: int) -> None:
@@ -76,10 +115,22 @@ class SyncServer:
             self._unclaimed.remove(peer)
             self._send_chunk(peer, 0)
             return
+        if peer not in self._waiting and not self._admit(peer):
+            self._send(peer, BlocksSent([]))
+            return
         self._send(peer, SnapshotBegun(first))
         self._waiting.add(peer)
         if self._taking is None:
             self._taking = asyncio.create_task(self._take_snapshot())
+
+    def _admit(self, peer: str) -> bool:
+        """Count a request for a new snapshot; return False if the peer has had too many."""
+        now_s = asyncio.get_running_loop().time()
+        refilled_s = max(now_s, self._refilled_s.get(peer, now_s))
+        if refilled_s - now_s > (BURST - 1) * INTERVAL_S:
+            return False
+        self._refilled_s[peer] = refilled_s + INTERVAL_S
+        return True
 
     def serve_records(self, peer: str, first: int, count: int) -> None:
         """Send the records of consecutive blocks, or none if one of them is not stored."""
@@ -102,20 +153,22 @@ class SyncServer:
 
     def serve_chunk(self, peer: str, height: int, part: int) -> None:
         """Send one chunk of a peer's snapshot, and release the snapshot after the last one."""
-        snapshot_height, data = self.snapshots.get(peer, (-1, b""))
-        if snapshot_height != height or part * PART_BYTES >= len(data):
+        snapshot = self.snapshots.get(peer)
+        if snapshot is None or snapshot.height != height or part >= snapshot.parts:
             self._send(peer, BlocksSent([]))
             return
         self._unclaimed.discard(peer)
         self._send_chunk(peer, part)
 
     def _send_chunk(self, peer: str, part: int) -> None:
-        height, data = self.snapshots[peer]
-        parts, offset = -(-len(data) // PART_BYTES), part * PART_BYTES
-        self._send(peer, SnapshotSent(height, part, parts, data[offset : offset + PART_BYTES]))
+        snapshot = self.snapshots[peer]
+        snapshot.file.seek(part * PART_BYTES)
+        data = snapshot.file.read(PART_BYTES)
+        self._send(peer, SnapshotSent(snapshot.height, part, snapshot.parts, data))
+        self._chunks_left[peer] -= 1
         if expiry := self._expiries.pop(peer, None):
             expiry.cancel()
-        if part + 1 == parts:
+        if part + 1 == snapshot.parts or not self._chunks_left[peer]:
             self._release(peer)
         else:
             loop = asyncio.get_running_loop()
@@ -130,10 +183,10 @@ class SyncServer:
         await asyncio.sleep(self._next_s - loop.time())
         started_s = loop.time()
         try:
-            folder = self._ledger.store.folder
-            data, record = await asyncio.to_thread(snapshot_ledger, folder, signed=True)
-            for peer in sorted(self._waiting) if record.height >= self._height_min else ():
-                self.snapshots[peer] = (record.height, data)
+            snapshot = await asyncio.to_thread(take_snapshot, self._ledger.store.folder)
+            for peer in sorted(self._waiting) if snapshot.height >= self._height_min else ():
+                self.snapshots[peer] = snapshot
+                self._chunks_left[peer] = snapshot.parts + REPEATS_MAX
                 self._unclaimed.add(peer)
                 self._send_chunk(peer, 0)
         except GridpactError as error:

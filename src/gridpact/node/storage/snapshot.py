@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import closing
 from dataclasses import dataclass
+from io import BytesIO
 from pathlib import Path
 
 from gridpact.core.codec import CodecError
-from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.app.genesis_files import (
     genesis_from_bytes,
     genesis_from_json,
     genesis_hash,
-    genesis_to_bytes,
     genesis_to_json,
 )
 from gridpact.ledger.app.transaction_types import LEAVES
@@ -26,74 +25,22 @@ from gridpact.ledger.kernel.snapshots import (
     SnapshotError,
     opened_entries,
     read_snapshot,
-    root_of,
-    snapshot_bytes,
-    snapshot_of,
 )
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import RULES
 from gridpact.ledger.rules.statements import check_lines, line_count
 from gridpact.ledger.rules.upgrades import rules_problem
 from gridpact.node.storage.archive_check import open_archive
+from gridpact.node.storage.snapshot_writer import write_snapshot
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.history import first_state_of
 
 
 def snapshot_ledger(folder: Path, *, signed: bool = False) -> tuple[bytes, Record]:
-    """Snapshot a ledger including its private state; return the bytes and the last record.
-
-    Args:
-        signed: if the last block is empty, use the record before it, which has the same state. A
-            record is signed only by the next block, so an idle chain's last one is not.
-
-    Raises:
-        InputError: the ledger is missing or has no block.
-        StoreError: the stored state does not match the record's root.
-    """
-    with closing(LedgerStore.open(folder, writable=False)) as store, store.one_moment():
-        tip = store.tip()
-        if tip is None:
-            raise InputError(
-                [Problem(str(folder), "has no block yet, so there is no state for a snapshot")]
-            )
-        record = store.record(tip[0])
-        if signed and not record.transactions and store.record_bytes(record.height - 1):
-            record = store.record(record.height - 1)
-        entries = dict(store.entries())
-        data = snapshot_at(store, record, entries)
-    if root_of(entries) != record.market_root:
-        raise StoreError(f"{folder}: the stored state is damaged; run `gridpact audit {folder}`")
-    return data, record
-
-
-def snapshot_at(store: LedgerStore, record: Record, entries: dict[str, Entry]) -> bytes:
-    """Return the encoded snapshot of a state.
-
-    Args:
-        store: holds the lines and archives that the state commits to.
-        record: the record of the last block.
-        entries: the state after that block.
-    """
-    archive = store.read_archive()
-
-    def fail(text: str) -> None:
-        raise StoreError(f"{store.folder}: {text}; run `gridpact audit {store.folder}`")
-
-    documents = [
-        document
-        for key, entry in (open_archive(entries, archive, fail) | entries).items()
-        if line_count(entry.value)
-        for document in store.documents(key)
-    ]
-    snapshot = snapshot_of(
-        genesis=genesis_to_bytes(store.genesis),
-        record=record,
-        entries=entries,
-        documents=documents,
-        namespaces=LEAVES,
-        archive=archive,
-    )
-    return snapshot_bytes(snapshot)
+    """Return a ledger's snapshot in memory, with its last record; see `write_snapshot`."""
+    file = BytesIO()
+    record = write_snapshot(folder, file, signed=signed)
+    return file.getvalue(), record
 
 
 @dataclass(frozen=True, slots=True)

@@ -71,9 +71,12 @@ class LedgerTables:
         with store_errors(self.folder):
             return self._db.execute(query, values).fetchall()
 
-    def _stream_rows(self, query: str) -> Iterator[Any]:
+    def stream_rows(self, query: str, *values: object) -> Iterator[Any]:
+        """Yield the rows of a query one at a time."""
         with store_errors(self.folder):
-            yield from self._db.execute(query)
+            # `yield from` would close an abandoned cursor, which fails once the store is closed.
+            for row in self._db.execute(query, values):  # noqa: UP028
+                yield row
 
     def _value(self, query: str, *values: object) -> Any:
         """Return the first column of the first row; None where there is no row."""
@@ -103,7 +106,7 @@ class LedgerTables:
         Args:
             encoded: large namespaces whose entries are each an `EncodedEntry`.
         """
-        return self._decode_rows(self._stream_rows(_LIVE.format("true")), known or {}, encoded)
+        return self._decode_rows(self.stream_rows(_LIVE.format("true")), known or {}, encoded)
 
     def archived_entries(self, known: Mapping[str, Entry]) -> Iterator[tuple[str, Entry]]:
         """Read the archived entries that are not erased; see `read_entries`."""
@@ -357,7 +360,7 @@ class LedgerTables:
         """Return the verdicts of the deferred transactions that blocks after a height resolved."""
         # The height has no index, but the newest rows come first in this order.
         query = "SELECT height, subject, verdict FROM events ORDER BY seq DESC"
-        rows = takewhile(lambda row: row[0] > height, self._stream_rows(query))
+        rows = takewhile(lambda row: row[0] > height, self.stream_rows(query))
         return {subject: verdict for _, subject, verdict in rows}
 
     def annual_totals(self, participant: str) -> dict[str, dict[LineKind, int]]:

@@ -6,6 +6,7 @@ import asyncio
 import shutil
 import threading
 from collections.abc import Awaitable, Callable
+from io import BytesIO
 from pathlib import Path
 
 import pytest
@@ -221,13 +222,13 @@ def test_a_snapshot_that_takes_long_is_waited_for(
     """The peer announces the snapshot immediately."""
     large_gap(monkeypatch)
     monkeypatch.setattr(sync_module, "SNAPSHOT_WAITS_S", 10 * HANG_S)
-    real, slow = sync_server.snapshot_ledger, threading.Event()
+    real, slow = sync_server.take_snapshot, threading.Event()
 
-    def slowly(folder: Path, signed: bool) -> object:
+    def slowly(folder: Path) -> object:
         slow.wait(HANG_S)
-        return real(folder, signed=signed)
+        return real(folder)
 
-    monkeypatch.setattr(sync_server, "snapshot_ledger", slowly)
+    monkeypatch.setattr(sync_server, "take_snapshot", slowly)
 
     async def work(world: World) -> None:
         point = world.decide(blocks, NEAR)
@@ -465,11 +466,11 @@ def test_a_snapshot_that_outlasts_the_wait_is_fetched_at_the_next_turn(
     large_gap(monkeypatch)
     late_s, taken = 1.5 * sync_module.SNAPSHOT_WAITS_S, []
 
-    async def take_slowly(function: Callable[..., object], folder: Path, signed: bool) -> object:
+    async def take_slowly(function: Callable[..., object], folder: Path) -> object:
         taken.append(folder.name)
         assert len(taken) < 5, "every snapshot arrives while another peer is asked"
         await asyncio.sleep(late_s)
-        return function(folder, signed=signed)
+        return function(folder)
 
     monkeypatch.setattr(asyncio, "to_thread", take_slowly)
     monkeypatch.setattr(sync_server, "KEEP_S", 1.0)
@@ -522,16 +523,44 @@ def test_two_concurrent_requesters_both_catch_up(
     run(work)
 
 
+def test_a_peer_gets_only_so_many_snapshots_and_chunks(run, blocks, monkeypatch):
+    large_gap(monkeypatch)
+    monkeypatch.setattr(sync_server, "PAUSE_FACTOR", 0)
+
+    async def work(world: World) -> None:
+        world.decide(blocks, NEAR)
+        sent = []
+        server = sync_server.SyncServer(world.ledgers[NEAR], lambda _, item: sent.append(item))
+
+        async def request_first_chunk(peer):
+            """Ask for a snapshot and then for its first chunk; return how often that came."""
+            sent.clear()
+            server.serve_blocks(peer, 1)
+            await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()})
+            for _ in range(100):
+                server.serve_chunk(peer, len(blocks), 0)
+            return sum(isinstance(item, SnapshotSent) for item in sent)
+
+        counts = [await request_first_chunk(HERE) for _ in range(sync_server.BURST)]
+        assert counts == [sent[1].parts + sync_server.REPEATS_MAX] * sync_server.BURST
+        assert await request_first_chunk(HERE) == 0
+        assert await request_first_chunk(FAR) == counts[0]
+        asyncio.get_running_loop().advance(sync_server.INTERVAL_S)
+        assert await request_first_chunk(HERE) == counts[0]
+
+    run(work)
+
+
 def test_nonexistent_chunk_is_not_served(run: Run, blocks: list[Block]) -> None:
     async def work(world: World) -> None:
         world.decide(blocks, NEAR)
         sync = world.syncs[NEAR]
-        sync.server.snapshots[HERE] = (6, bytes(10))
+        snapshot = sync.server.snapshots[HERE] = sync_server.SnapshotFile(6, BytesIO(bytes(10)), 1)
         sync.on_message(HERE, PartAsked(6, 7))
         sync.on_message(HERE, PartAsked(5, 0))
         assert world.got(SnapshotSent) == []
         sync.on_message(FAR, PartAsked(6, 0))
-        assert sync.server.snapshots == {HERE: (6, bytes(10))}, "only its peer can finish it"
+        assert sync.server.snapshots == {HERE: snapshot}, "only its peer can finish it"
 
     run(work)
 
@@ -545,13 +574,15 @@ def test_a_damaged_snapshot_is_refused_and_the_ledger_stays(
         point = world.decide(blocks, NEAR)
         world.decide(blocks[:1], HERE)
         before = on_disk(world.here)
-        real = sync_server.snapshot_ledger
+        real = sync_server.take_snapshot
 
-        def damaged_snapshot(folder: Path, signed: bool) -> object:
-            data, record = real(folder, signed=signed)
-            return data[:-50] + bytes(50), record
+        def damaged_snapshot(folder: Path) -> object:
+            snapshot = real(folder)
+            snapshot.file.seek(-50, 2)
+            snapshot.file.write(bytes(50))
+            return snapshot
 
-        monkeypatch.setattr(sync_server, "snapshot_ledger", damaged_snapshot)
+        monkeypatch.setattr(sync_server, "take_snapshot", damaged_snapshot)
         with pytest.raises(Exception, match="snapshot 6 of val-2"):
             await world.catch_up(point)
         assert on_disk(world.here) == before

@@ -6,7 +6,9 @@ import asyncio
 import hashlib
 import shutil
 import sqlite3
+import tracemalloc
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 from random import Random
 
@@ -16,7 +18,7 @@ from tests.support.ledger_harness import DAY
 from tests.unit.node.written_ledger import SEED, WrittenBench, written_day
 
 from gridpact.core.codec import encode
-from gridpact.core.errors import InputError
+from gridpact.core.errors import InputError, StoreError
 from gridpact.ledger.app.genesis_files import genesis_from_json
 from gridpact.ledger.app.proof_values import open_claim
 from gridpact.ledger.kernel.blocks import record_hash
@@ -31,7 +33,9 @@ from gridpact.node import (
     restore_ledger,
     snapshot_ledger,
 )
+from gridpact.node.replica.sync_server import take_snapshot
 from gridpact.node.storage.snapshot import open_snapshot
+from gridpact.node.storage.store import DATABASE
 
 Change = Callable[[Snapshot], Snapshot]
 
@@ -123,6 +127,33 @@ def test_the_public_part_is_the_same_on_every_replica(day: Path, tmp_path: Path)
     assert [key for key, _ in read_snapshot(data).public.values] == sorted(
         key for key, _ in read_snapshot(data).public.values
     )
+
+
+def test_writing_a_snapshot_ten_times_as_large_takes_little_more_memory(day, tmp_path):
+    peaks, sizes = [], []
+    for count in (1_000, 10_000):
+        folder = shutil.copytree(day, tmp_path / str(count))
+        with closing(sqlite3.connect(folder / DATABASE)) as db, db:
+            series, owner = db.execute("SELECT series, owner FROM private_documents").fetchone()
+            rows = ((series, 1000 + n, owner, bytes(32), bytes(500)) for n in range(count))
+            db.executemany("INSERT INTO private_documents VALUES (?, ?, ?, ?, ?)", rows)
+        tracemalloc.start()
+        snapshot = take_snapshot(folder)
+        peaks.append(tracemalloc.get_traced_memory()[1])
+        tracemalloc.stop()
+        snapshot.file.seek(0)
+        sizes.append(len(read_snapshot(snapshot.file.read()).private.documents))
+    assert sizes[1] - sizes[0] == 9_000
+    assert peaks[1] < 2 * peaks[0]
+
+
+def test_a_damaged_state_gives_no_snapshot(day, tmp_path):
+    folder = shutil.copytree(day, tmp_path / "ledger")
+    for value in (b"other", "text"):
+        with closing(sqlite3.connect(folder / DATABASE)) as db, db:
+            db.execute("UPDATE private_state SET value = ? WHERE key = 'account/bob'", (value,))
+        with pytest.raises(StoreError):
+            snapshot_ledger(folder)
 
 
 def test_a_changed_byte_or_a_shorter_file_is_refused(day: Path, tmp_path: Path) -> None:
