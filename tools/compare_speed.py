@@ -4,7 +4,7 @@ Both sides run alternately in fresh processes, so that a change of the machine's
 alike. A first round fills the caches and is not counted. The table shows the medians of the other
 rounds, and the range of their ratios.
 
-Usage: python tools/compare_speed.py [--commit 583b1d35] [--rounds 3] [CASE ...]
+Usage: python tools/compare_speed.py [--commit 583b1d35] [--rounds 3] [--cometbft FILE] [CASE ...]
 """
 
 from __future__ import annotations
@@ -28,6 +28,7 @@ from typing import NamedTuple
 from gridpact.lab.benches.community import START, write_day, write_members
 from gridpact.lab.benches.day import processor_s, through_the_year
 from gridpact.lab.invoice_sender import fill_in_sender
+from gridpact.node.cometbft.process import SETTING, find_program
 from gridpact.simulation.scenario import builtin_scenario, load_profiles
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -59,6 +60,38 @@ from gridpact.lab.benches import network
 network._engines = lambda: ["pbft"]
 figures = network.bench_network()["pbft, 4 validators"]
 print(figures["orders_per_s"], figures["python_cpu_s"] + figures["client_cpu_s"])
+"""
+IDLE = """
+from gridpact.lab.benches import idle
+idle.SETTLE_S = 10  # CometBFT suspends no timers
+print(idle.measure_idle("cometbft", 0.5)["mean_cpu_s_per_day"])
+"""
+COMMITS = """
+import asyncio, statistics, tempfile
+from pathlib import Path
+from gridpact.lab.load import load_network, put_load, workload_of
+
+async def measure(network):
+    engine = await network.connect(next(iter(network.homes)))
+    workload, medians = await workload_of(network, engine), []
+    for pause_s in (0.7, 0):
+        took_ms = []
+        for order in workload.orders(25):
+            await asyncio.sleep(pause_s)
+            took_ms += (await put_load(engine, [order], clients=1, batch=1)).latencies_ms
+        medians.append(statistics.median(took_ms))
+    load = await put_load(engine, workload.orders(5000), clients=4, batch=500)
+    assert not load.refused
+    await engine.close()
+    print(*medians, load.per_s)
+
+with tempfile.TemporaryDirectory() as folder:
+    network = load_network(Path(folder) / "network", "cometbft", 4)
+    network.start()
+    try:
+        asyncio.run(measure(network))
+    finally:
+        network.stop()
 """
 
 Figures = dict[str, float]
@@ -140,12 +173,30 @@ def time_network(source: Path) -> Figures:
     return {"orders/s": float(rate), "processor s": float(spent_s)}
 
 
-def list_cases(ours: Path, earlier: Path) -> dict[str, Case]:
-    """Return all cases by name, given the two source folders."""
+def time_idle(source: Path, cometbft: Path) -> Figures:
+    """Leave four CometBFT validators without work, and count all processes of each."""
+    os.environ[SETTING] = str(cometbft)
+    return {"s per day": float(run_python(source, "-c", IDLE).split()[-1])}
+
+
+def time_commits(source: Path, cometbft: Path) -> Figures:
+    """Commit orders on four CometBFT validators: after pauses, one after another, and in bulk."""
+    os.environ[SETTING] = str(cometbft)
+    figures = map(float, run_python(source, "-c", COMMITS).split()[-3:])
+    return dict(zip(("ms, single", "ms, in turn", "orders/s"), figures, strict=True))
+
+
+def list_cases(ours: Path, earlier: Path, earlier_cometbft: Path | None) -> dict[str, Case]:
+    """Return all cases by name, given the two source folders and the earlier one's CometBFT."""
     timers = {"run": time_run, "study": time_study, "close": time_close, "pbft": time_network}
     cases = {name: Case(partial(f, ours), partial(f, earlier)) for name, f in timers.items()}
     cases["assume"] = Case(partial(time_study, ours, 100), partial(time_assume, 100))
     cases["assume-one-operator"] = Case(partial(time_study, ours, 100), partial(time_assume, 1))
+    if earlier_cometbft is not None:
+        for name, f in {"cometbft-idle": time_idle, "cometbft-commits": time_commits}.items():
+            cases[name] = Case(
+                partial(f, ours, find_program().absolute()), partial(f, earlier, earlier_cometbft)
+            )
     return cases
 
 
@@ -170,11 +221,16 @@ def main() -> None:
     parser.add_argument("cases", nargs="*", metavar="CASE", help="by default, all")
     parser.add_argument("--commit", default="583b1d35")
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument(
+        "--cometbft",
+        type=lambda text: Path(text).absolute(),
+        help="the earlier commit's CometBFT executable, which the cases cometbft-* need",
+    )
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         sources = ROOT / "src", Path(folder) / options.commit / "src"
-        cases = list_cases(*sources)
+        cases = list_cases(*sources, options.cometbft)
         if unknown := set(options.cases) - set(cases):
             parser.error(f"unknown case {min(unknown)}; choose from {', '.join(cases)}")
         archive = Path(folder) / "earlier.tar"

@@ -3,7 +3,8 @@
 from gridpact.node.cometbft.config import Timing
 from gridpact.node.cometbft.engine import CometbftEngine
 from gridpact.node.cometbft.folders import begin_from_peers, write_homes
-from gridpact.node.cometbft.process import VERSION, find_program
+from gridpact.node.cometbft.process import find_program
+from gridpact.node.cometbft.release import VERSION
 from gridpact.node.cometbft.validator import CometbftValidator, serve
 
 __all__ = [

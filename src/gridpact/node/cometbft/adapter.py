@@ -95,6 +95,8 @@ class Adapter(CometbftLedger):
         """Called for each transaction that the mempool rejects or evicts."""
         self.advanced: Callable[[], None] = lambda: None
         """Called after each block of CometBFT, even an empty one."""
+        self.misbehaved: Callable[[str, int], None] = lambda _name, _height: None
+        """Called with the name and CometBFT height of a double vote, also during a replay."""
         self.peer_filter = PeerFilter()
         self.clock_offset_s = 0.0
         """The local clock minus the validators' median time, when that was last fresh."""
@@ -309,6 +311,7 @@ class Adapter(CometbftLedger):
             while missing := self._missing(request.txs):
                 _log.warning("decided block waits", height=request.height, payloads=len(missing))
                 await self._fetch(missing, DECIDED_WAITS_S)
+            self._report_duplicate_votes(request.misbehavior)
             self._pending = self._execute(request)
         pending = self._pending
         if pending.result is None:
@@ -316,6 +319,18 @@ class Adapter(CometbftLedger):
         results = [abci.ExecTxResult(r.verdict, r.postings_hash) for r in pending.result.receipts]
         hash_ = record_hash(pending.result.record)
         return abci.ResponseFinalizeBlock(tuple(results), pending.updates, hash_)
+
+    def _report_duplicate_votes(self, offences: Sequence[abci.Misbehavior]) -> None:
+        for offence in offences:
+            if offence.type == abci.DUPLICATE_VOTE:
+                self.misbehaved(self._find_name(offence.validator.address), offence.height)
+
+    def _find_name(self, address: bytes) -> str:
+        """Return the validator whose key has this address, or else the address in hexadecimal."""
+        seats = self.seats
+        keys = [(seat.name, seat.consensus_key) for seat in (*seats.active, *seats.former)]
+        keys += self._keys.items()
+        return next((name for name, key in keys if sha256(key)[:20] == address), address.hex())
 
     def _execute(self, request: abci.RequestBlock) -> _Pending:
         proposal = self._proposal(request)
@@ -395,7 +410,8 @@ class Adapter(CometbftLedger):
 
     def _weights(self) -> dict[bytes, int]:
         """Return the voting weights for the next block of the ledger, by key."""
-        keys = {seat.name: seat.consensus_key for seat in self.seats.active} | dict(self._keys)
+        seated = {seat.name: seat.consensus_key for seat in self.seats.active if seat.consensus_key}
+        keys = dict(self._keys) | seated  # a seat's key can change
         return {keys[name]: weight for name, weight in self.application.engine_state.validators}
 
     # Reads

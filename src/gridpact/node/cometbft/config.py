@@ -18,7 +18,7 @@ from pathlib import Path
 from nacl.bindings import crypto_sign_seed_keypair
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import write_atomically
+from gridpact.core.files import read_text, write_atomically
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.cometbft import messages as abci
@@ -59,7 +59,7 @@ persistent_peers = ""
 addr_book_strict = false
 allow_duplicate_ip = true
 pex = false
-flush_throttle_timeout = "10ms"
+flush_throttle_timeout = "1ms"
 
 [mempool]
 size = 100000
@@ -71,11 +71,20 @@ timeout_propose = "{propose_ms}ms"
 timeout_propose_delta = "500ms"
 timeout_commit = "{commit_ms}ms"
 create_empty_blocks = false
-peer_gossip_sleep_duration = "10ms"
+# Two routines per peer poll at this interval, which is most of the work of an idle CometBFT.
+# A longer one delays each step of a block.
+peer_gossip_sleep_duration = "20ms"
 
 [tx_index]
 indexer = "null"
 """
+_FORMER_PAUSES = ('peer_gossip_sleep_duration = "10ms"', 'flush_throttle_timeout = "10ms"')
+_UPGRADES = {
+    _FORMER_PAUSES[0]: 'peer_gossip_sleep_duration = "20ms"',
+    _FORMER_PAUSES[1]: 'flush_throttle_timeout = "1ms"',
+    'timeout_commit = "150ms"': 'timeout_commit = "100ms"',
+}
+"""Lines that earlier releases wrote into `config.toml`, and their replacements."""
 _STATE_SYNC = """
 [statesync]
 enable = {enable}
@@ -91,7 +100,7 @@ discovery_time = "5s"
 class Timing:
     """CometBFT's consensus timeouts."""
 
-    commit_ms: int = 150
+    commit_ms: int = 100
     """`timeout_commit`: the pause after each block in which late precommits are collected."""
     propose_ms: int = 3000
     """`timeout_propose`: how long to wait for a proposal before the next proposer's turn."""
@@ -148,6 +157,16 @@ def write_config(home: Path, name: str, rpc_address: str, timing: Timing) -> Non
     # The environment overrides only those settings that the file names.
     text += _STATE_SYNC.format(enable="false", servers="", height=0, block="")
     (home / DATA).mkdir(exist_ok=True)
+    write_atomically(home / CONFIG, text.encode())
+
+
+def upgrade_config(home: Path) -> None:
+    """Give the `config.toml` of an earlier release the current pauses, unless they were edited."""
+    text = read_text(home / CONFIG)
+    if not all(line in text for line in _FORMER_PAUSES):
+        return
+    for former, current in _UPGRADES.items():
+        text = text.replace(former, current)
     write_atomically(home / CONFIG, text.encode())
 
 

@@ -22,6 +22,7 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.cometbft.adapter import Adapter
 from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.rpc import BATCH_MAX, RpcClient, RpcError
+from gridpact.node.cometbft.snapshots import PROOF_BLOCKS, make_tick
 from gridpact.node.engine import clock
 from gridpact.node.engine.intake import Waiting
 from gridpact.node.engine.local import LocalEngine
@@ -55,6 +56,9 @@ class CometbftEngine(LocalEngine):
         self._unsent: list[tuple[bytes, bytes]] = []
         """Envelopes and payloads that have not been pushed to the peers yet."""
         self._has_outbox = asyncio.Event()
+        self._batch_max = 1
+        """A starting CometBFT rejects transactions until it has caught up. If that ended within a
+        batch, the rest would skip nonces, so the first transaction goes alone."""
         self._early: dict[str, Transaction] = {}
         """Each sender's phase change that is not yet due; it holds back later transactions."""
         self.transactions: Counter[str] = Counter()
@@ -107,6 +111,7 @@ class CometbftEngine(LocalEngine):
     def begin_mempool(self) -> None:
         """Queue all pending transactions for a CometBFT that starts with an empty mempool."""
         self._adapter.begin_mempool()
+        self._batch_max = 1
         self._offer_all()
 
     def _on_commit(self, receipts: Sequence[Receipt]) -> None:
@@ -144,17 +149,17 @@ class CometbftEngine(LocalEngine):
                 continue
             try:
                 await self._offer(batch)
-                is_taken = True
+                is_taken, self._batch_max = True, BATCH_MAX
             except RpcError as error:
                 if is_taken:  # log once per outage
                     _log.warning("CometBFT does not accept transactions", reason=str(error))
-                is_taken = False
+                is_taken, self._batch_max = False, 1
                 await asyncio.sleep(RETRY_S)
                 self._offer_all()
 
     def _next_batch(self) -> list[Waiting]:
         batch: list[Waiting] = []
-        while self._outbox and len(batch) < BATCH_MAX:
+        while self._outbox and len(batch) < self._batch_max:
             waiting = self._intake.get(self._outbox.popleft())
             if waiting is not None and not self._is_held(waiting):
                 batch.append(waiting)
@@ -175,6 +180,11 @@ class CometbftEngine(LocalEngine):
         self._link.push(self._unsent)
         self._unsent = []
         errors = await self._rpc.broadcast([waiting.transaction.raw for waiting in batch])
+        if all(KNOWN in error for error in errors):
+            # At a chain's first height, CometBFT gossips even to peers that are still starting.
+            # They drop the transaction and never get it again. A new entry wakes them, so that
+            # blocks go on until it is this validator's turn to propose.
+            await self._rpc.broadcast([make_tick(self._adapter.height + PROOF_BLOCKS)])
         refused = [error for error in errors if error and KNOWN not in error]
         if refused:
             raise RpcError(

@@ -25,7 +25,7 @@ from gridpact.node.p2p import Member, make_identity, write_key
 from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER
 from gridpact.node.replica.known_seats import read_known_seats, write_known_seats
 from gridpact.node.replica.newcomers import check_seat
-from gridpact.node.replica.settings import NODE, PORT_MAX, check_addresses
+from gridpact.node.replica.settings import NODE, PORT_MAX, check_addresses, is_host
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.folder import bind_key, make_key
 from gridpact.node.signer.keyfile import SEED_BYTES
@@ -51,7 +51,7 @@ class NodeSettings(msgspec.Struct, frozen=True):
     name: str
     """Party id of the validator."""
     host: str
-    """Host on which it listens."""
+    """Host at which the other validators reach it."""
     rpc_port: _Port
     """Port of CometBFT's JSON-RPC server; 0 if that listens on a Unix socket."""
     link_port: _Port
@@ -71,10 +71,21 @@ class NodeSettings(msgspec.Struct, frozen=True):
     """Number of its latest blocks that CometBFT retains; 0 retains all."""
     addresses: dict[str, str] = {}
     """`HOST:PORT` of validators that have moved since they got their seat, by name."""
+    listen_host: str = ""
+    """Host to listen on if it is not `host`, as behind NAT."""
+    listen_port: _Port = 0
+    """Port to listen on if it is not `link_port`; CometBFT's port moves with it."""
 
     def member(self) -> Member:
         """Return this validator's public identity and address."""
         return Member(self.name, self.host, self.link_port, self.certificate)
+
+    @property
+    def listening(self) -> Peer:
+        """This validator with the addresses on which it listens."""
+        host, port = self.listen_host or self.host, self.listen_port or self.link_port
+        node_port = self.node_port and self.node_port + port - self.link_port
+        return Peer(self.name, host, port, self.certificate, node_port=node_port)
 
 
 def write_homes(
@@ -186,8 +197,13 @@ def read_settings(home: Path) -> NodeSettings:
         raise InputError(
             [Problem(str(path), f"is not a valid settings file of a validator: {error}")]
         ) from error
-    if problems := [Problem(str(path), text) for text in check_addresses(settings.addresses)]:
-        raise InputError(problems)
+    texts = list(check_addresses(settings.addresses))
+    if settings.listen_host and not is_host(settings.listen_host):
+        texts.append(f"listen_host {settings.listen_host!r} is not a host name or an IP address")
+    if settings.node_port and not 0 < (port := settings.listening.node_port) <= PORT_MAX:
+        texts.append(f"listen_port would move CometBFT to the invalid port {port}; choose another")
+    if texts:
+        raise InputError([Problem(str(path), text) for text in texts])
     return settings
 
 

@@ -1,4 +1,4 @@
-"""The messages of ABCI 2.0 (package `tendermint.abci` of CometBFT 0.38).
+"""The messages of ABCI 2.0 (package `tendermint.abci` of CometBFT 0.38 to 0.40).
 
 Field numbers follow the public interface definition. Unused fields are omitted, and decoding skips
 them. A response has its request's number plus one; number 1 is `ResponseException`.
@@ -27,6 +27,8 @@ REJECT_SNAPSHOT = 3
 REJECT_FORMAT = 4
 RETRY_CHUNK = 3
 REJECT_APPLIED = 5
+DUPLICATE_VOTE = 1
+"""Type of a `Misbehavior`."""
 
 
 # Shared types
@@ -140,6 +142,20 @@ class RequestPrepareProposal(Message, frozen=True):
     time: Annotated[Timestamp, 6] = Timestamp()
 
 
+class Validator(Message, frozen=True):
+    """A validator, named by the first 20 bytes of its public key's SHA-256 hash."""
+
+    address: Annotated[bytes, 1] = b""
+
+
+class Misbehavior(Message, frozen=True):
+    """An offence whose evidence CometBFT has verified."""
+
+    type: Annotated[int, 1] = 0
+    validator: Annotated[Validator, 2] = Validator()
+    height: Annotated[int, 3] = 0
+
+
 class RequestBlock(Message, frozen=True):
     """A block to validate (`ProcessProposal`) or to execute (`FinalizeBlock`)."""
 
@@ -147,6 +163,7 @@ class RequestBlock(Message, frozen=True):
     hash: Annotated[bytes, 4] = b""
     height: Annotated[int, 5] = 0
     time: Annotated[Timestamp, 6] = Timestamp()
+    misbehavior: Annotated[tuple[Misbehavior, ...], 3] = ()
 
 
 class RequestVerifyVoteExtension(Message, frozen=True):

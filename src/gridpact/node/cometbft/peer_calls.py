@@ -15,6 +15,7 @@ import msgspec
 from gridpact.core.codec import Wire, decode, encode
 from gridpact.core.errors import GridpactError
 from gridpact.node.cometbft.adapter import Adapter
+from gridpact.node.cometbft.block_times import BlockTimeCheck
 from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.rpc import RpcClient, RpcError
 from gridpact.node.cometbft.snapshots import PROOF_BLOCKS, make_tick
@@ -52,6 +53,7 @@ class PeerCalls:
 
     def __init__(self, adapter: Adapter, link: PayloadLink, rpc: RpcClient) -> None:
         self._adapter, self._mesh, self._rpc = adapter, link.mesh, rpc
+        self._block_times = BlockTimeCheck(rpc)
         self._numbers = itertools.count()
         self._awaited: dict[tuple[str, int], asyncio.Future[bytes]] = {}
         self._serving: dict[asyncio.Task[None], str] = {}
@@ -124,8 +126,11 @@ class PeerCalls:
             return True
         if self._adapter.store.base() is not None:  # it has erased payloads, or never had them
             return False
-        status = await self._rpc.call("status")
-        return int(status["sync_info"]["earliest_block_height"]) <= 1
+        blocks = (await self._rpc.call("status"))["sync_info"]
+        if int(blocks["earliest_block_height"]) > 1:
+            return False
+        # On a long chain the first answer comes too late, and the peer asks again.
+        return await self._block_times.are_valid(int(blocks["latest_block_height"]))
 
     async def _prepare_snapshot(self) -> int:
         adapter = self._adapter

@@ -114,11 +114,11 @@ class SeatFollower:
 
     def prepare_start(self) -> dict[str, str]:
         """Return the peer-to-peer settings for a CometBFT that is about to start."""
-        nodes, settings = list_nodes(self._settings, self._roster), self._settings
+        nodes, own = list_nodes(self._settings, self._roster), self._settings.listening
         self._dialled = set(nodes)
         self._adapter.peer_filter.admitted.clear()
         return {
-            "p2p.laddr": f"tcp://{join_address(settings.host, settings.node_port)}",
+            "p2p.laddr": f"tcp://{join_address(own.host, own.node_port)}",
             "p2p.persistent_peers": ",".join(nodes.values()),
         }
 

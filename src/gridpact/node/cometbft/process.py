@@ -13,10 +13,9 @@ from pathlib import Path
 
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.log import get_logger
+from gridpact.node.cometbft.release import VERSION, describe_vulnerability
 
 PROGRAM = "cometbft"
-VERSION = "v0.38.25"
-"""The version that `make cometbft` builds and the tests use."""
 SETTING = "GRIDPACT_COMETBFT"
 """Environment variable that names the program."""
 STOP_WAITS_S = 10.0
@@ -27,6 +26,8 @@ STEADY_S = 10.0
 """Uptime after which the restart backoff is reset."""
 LAST_WORDS_BYTES = 2**16
 """Length of the log tail that is searched for the cause of an exit."""
+_GO_DEFAULTS = {"GOMAXPROCS": "1"}
+"""With more threads, each timer wakes a second one to look for work, which costs when idle."""
 
 _log = get_logger(__name__)
 
@@ -79,6 +80,8 @@ class CometbftProcess:
         """Number of exits since CometBFT last ran stably."""
         self.trouble = "CometBFT is starting"
         """Reason why CometBFT is unavailable; empty while it accepts transactions."""
+        self.vulnerability = ""
+        """Warning about the executable that was started last; empty if it has all known fixes."""
 
     def start(self) -> None:
         """Start CometBFT, with its output appended to `cometbft.log`."""
@@ -128,6 +131,7 @@ class CometbftProcess:
         """Run CometBFT until it exits and return the reason."""
         log = self._home / "cometbft.log"
         try:
+            await self._check_release()
             overrides = await self._prepare()
             self._restart.clear()
             log_offset = log.stat().st_size if log.exists() else 0
@@ -146,6 +150,13 @@ class CometbftProcess:
             return "CometBFT is restarting"
         reason = read_exit_reason(log, log_offset) or "it gave no reason"
         return f"CometBFT ended with code {code}: {reason}; see {log}"
+
+    async def _check_release(self) -> None:
+        # The operator may have replaced the executable since the last start.
+        warning = await asyncio.to_thread(describe_vulnerability, self._program)
+        if warning and warning != self.vulnerability:
+            _log.warning("CometBFT is vulnerable", reason=warning)
+        self.vulnerability = warning
 
     async def _terminate_on_restart(self) -> None:
         await self._restart.wait()
@@ -174,7 +185,7 @@ class CometbftProcess:
                 "--priv_validator_laddr",
                 f"unix://{self._relative_path(self._signer_socket)}",
                 cwd=self._home,
-                env=os.environ | settings | {"TMPDIR": str(temporary)},
+                env=_GO_DEFAULTS | os.environ | settings | {"TMPDIR": str(temporary)},
                 stdin=asyncio.subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,

@@ -330,3 +330,17 @@ def test_erasure_adds_no_block_to_a_replicated_ledger(dialogue: Dialogue, bench:
     dialogue.adapter.close()
     with pytest.raises(InputError):
         forget_participant(dialogue.folder / "ledger", "ann", 7)
+
+
+def test_duplicate_votes_are_reported_by_name(tmp_path: Path) -> None:
+    dialogue, reports = Dialogue(tmp_path, Bench()), []
+    dialogue.adapter.misbehaved = lambda *report: reports.append(report)
+    name, key = next(iter(dialogue.keys.items()))
+    offender = abci.Validator(sha256(key)[:20])
+    offences = (
+        abci.Misbehavior(abci.DUPLICATE_VOTE, offender, 7),
+        abci.Misbehavior(2, offender, 8),
+    )
+    dialogue.finalize(abci.RequestBlock((), b"hash", 1, abci.Timestamp(1), offences))
+    dialogue.adapter.close()
+    assert reports == [(name, 7)]

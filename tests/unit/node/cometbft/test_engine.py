@@ -22,6 +22,7 @@ from gridpact.node.cometbft import engine as engine_module
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.engine import CometbftEngine
 from gridpact.node.cometbft.rpc import RpcError
+from gridpact.node.cometbft.snapshots import PROOF_BLOCKS, make_tick
 
 
 class Node:
@@ -34,6 +35,8 @@ class Node:
         self.pushed: list[tuple[bytes, bytes]] = []
         self.failures = 0
         """Number of upcoming broadcasts that fail."""
+        self.closed_for = 0
+        """Number of upcoming transactions that are rejected, because CometBFT is catching up."""
         self.offered = asyncio.Event()
         self.time_s = 0
 
@@ -52,6 +55,10 @@ class Node:
             raise RpcError("refused")
         told = []
         for envelope in envelopes:
+            if self.closed_for:
+                self.closed_for -= 1
+                told.append("x: endpoint is closed while node is catching up")
+                continue
             told.append("x: tx already exists in cache" if envelope in self.pool else "")
             if envelope not in self.pool:
                 answer = await self.adapter.answer(abci.CHECK_TX, abci.RequestCheckTx(envelope))
@@ -152,6 +159,46 @@ def test_failed_broadcast_is_repeated(run: Run, monkeypatch: pytest.MonkeyPatch)
         (told,) = await engine.receipts([sha256(ann[0])])
         assert told.verdict == Verdict.ACCEPTED
         assert node.pushed == [ann]
+
+    run(work)
+
+
+@pytest.mark.parametrize("is_restarted", [False, True])
+def test_no_nonce_is_skipped_when_the_mempool_opens(
+    run: Run, monkeypatch: pytest.MonkeyPatch, is_restarted: bool
+) -> None:
+    monkeypatch.setattr(engine_module, "RETRY_S", 0.01)
+
+    async def work(engine: CometbftEngine, node: Node) -> None:
+        if is_restarted:
+            await submit(engine, node.dialogue.bench.register("early"))
+            await node.offered.wait()
+            await node.block()
+            engine.begin_mempool()
+        node.closed_for = 2
+        sent = [node.dialogue.bench.register(name) for name in ("ann", "bob", "cy")]
+        await submit(engine, *sent)
+        while not node.pool:
+            node.offered.clear()
+            await node.offered.wait()
+        assert node.pool == [envelope for envelope, _ in sent]
+
+    run(work)
+
+
+def test_peers_are_woken_for_a_transaction_that_they_dropped(
+    run: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(engine_module, "QUIET_S", 0.01)
+
+    async def work(engine: CometbftEngine, node: Node) -> None:
+        ann = node.dialogue.bench.register("ann")
+        await submit(engine, ann)
+        await node.offered.wait()
+        assert node.pool == [ann[0]]
+        node.offered.clear()
+        await node.offered.wait()
+        assert node.pool == [ann[0], make_tick(PROOF_BLOCKS)]
 
     run(work)
 

@@ -9,13 +9,14 @@ import random
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 from tests.support.ledger_harness import decided_by
 
 from gridpact.core.errors import InputError
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.node import SimulatedKeys
 from gridpact.node.cometbft import write_homes
-from gridpact.node.cometbft.folders import LINK_KEY, NODE, SIGNER, read_settings
+from gridpact.node.cometbft.folders import LINK_KEY, NODE, SIGNER, read_settings, write_settings
 from gridpact.node.p2p import Mesh
 from gridpact.node.signer import show
 
@@ -74,3 +75,15 @@ def test_settings_without_certificates_are_rejected(homes: list[Path], cut: str)
     path.write_text(path.read_text().replace(cut, '"other"', 1))
     with pytest.raises(InputError, match="not a valid settings file"):
         read_settings(homes[0])
+
+
+def test_both_ports_follow_the_listen_address(homes: list[Path]) -> None:
+    settings = replace(read_settings(homes[0]), host="werk.example", link_port=7101, node_port=7102)
+    write_settings(homes[0], replace(settings, listen_host="::1", listen_port=9000))
+    own = read_settings(homes[0]).listening
+    assert (own.host, own.port, own.node_port) == ("::1", 9000, 9001)
+    assert read_settings(homes[0]).member() == settings.member()
+    for wrong in ({"listen_port": 65_535}, {"listen_host": "a..b"}):
+        write_settings(homes[0], replace(settings, **wrong))
+        with pytest.raises(InputError, match=next(iter(wrong))):
+            read_settings(homes[0])

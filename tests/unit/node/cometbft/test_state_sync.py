@@ -27,7 +27,8 @@ class Cometbft:
         self.first_height, self.block, self.mempool = first_height, block, []
 
     async def call(self, _method):
-        return {"sync_info": {"earliest_block_height": str(self.first_height)}}
+        first = str(self.first_height)
+        return {"sync_info": {"earliest_block_height": first, "latest_block_height": first}}
 
     async def exchange(self, request):
         commit = {"block_id": {"hash": self.block}}
