@@ -44,6 +44,7 @@ from gridpact.node.validator import Validator
 
 APPLICATION = "app.sock"
 """Socket on which the application listens for CometBFT."""
+_OTHER_ADDRESS = "name another one of this machine in listen_host and listen_port"
 
 
 class CometbftValidator(Validator):
@@ -57,6 +58,7 @@ class CometbftValidator(Validator):
         genesis = genesis_from_json(read_text(home / GENESIS).encode(), str(home / GENESIS))
         self._roster = open_roster(home, settings, genesis)
         self._has_manual_sync = config.is_state_sync_enabled(home)
+        config.upgrade_config(home)
         if (home / LEDGER).exists():
             store = LedgerStore.open(home / LEDGER)
         else:
@@ -75,7 +77,7 @@ class CometbftValidator(Validator):
             self.link = PayloadLink(
                 self.adapter,
                 self.adapter.application.genesis_hash,
-                settings.member(),
+                settings.listening,
                 home / (LINK_KEY if (home / LINK_KEY).exists() else replica_folders.LINK_KEY),
                 self._roster.peers.live,
             )
@@ -122,8 +124,9 @@ class CometbftValidator(Validator):
         """
         validator = cls(home)
         settings = validator._settings
+        own = settings.listening
         try:
-            with listening_on(settings.host, settings.link_port, home / NODE):
+            with listening_on(own.host, own.port, home / NODE, _OTHER_ADDRESS):
                 await validator.link.mesh.start()
             validator._seats.start(validator._on_failure)
             await validator.server.start(home / APPLICATION)
@@ -222,5 +225,5 @@ class CometbftValidator(Validator):
 async def serve(home: Path, overdue: OverdueWork = list, metrics: Address | None = None) -> None:
     """Run a validator until SIGTERM or SIGINT; raise any fatal error."""
     validator = await CometbftValidator.start(home)
-    own = read_settings(home).member()
+    own = read_settings(home).listening
     await validator.serve(home, f"{own.host}:{own.port}", overdue, metrics)

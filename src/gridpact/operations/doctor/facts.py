@@ -130,9 +130,10 @@ def read_validator_facts(folder: Path) -> ValidatorFacts:
 def _read_cometbft(folder: Path, genesis: Genesis) -> ValidatorFacts:
     settings = cometbft.read_settings(folder)
     roster = open_roster(folder, settings, genesis)
+    own = settings.listening
     listeners = [
-        Endpoint("payloads", settings.host, settings.link_port),
-        Endpoint("CometBFT's peers", settings.host, settings.node_port),
+        Endpoint("payloads", own.host, own.port),
+        Endpoint("CometBFT's peers", own.host, own.node_port),
         Endpoint("CometBFT's RPC", settings.host, settings.rpc_port),
         Endpoint("metrics", settings.metrics_host, settings.metrics_port),
     ]
