@@ -12,9 +12,10 @@ from typing import Generic, TypeVar
 
 import msgspec
 
-from gridpact.consensus.state_machine import Reason, Signer, Suspect, Verifier
+from gridpact.consensus.state_machine import Reason, RotatingSigner, Signer, Suspect, Verifier
 
 FRAME_VERSION = 1
+CHAIN_ID_BYTES = 32
 CHAIN_BYTES = 8
 """Length of the chain ID prefix in a frame. The signature covers the full ID."""
 FRAME_MAX = 1 << 20
@@ -73,17 +74,21 @@ class Framing(Generic[Message]):
     def __init__(
         self, chain: bytes, name: str, grammar: object, signer: Signer, verifier: Verifier
     ) -> None:
-        self._chain, self._chain_prefix, self._name = chain, chain[:CHAIN_BYTES], name
+        self.chain, self._chain_prefix, self._name = chain, chain[:CHAIN_BYTES], name
         self._signer, self._verifier = signer, verifier
+        self.first_keys = verifier
+        """Verifies with the keys that the validators had before any membership change."""
         self._prefixes: dict[tuple[str, str], bytes] = {}
         """Cached prefix of the signed bytes for each (sender, receiver)."""
         self._encode = msgspec.msgpack.Encoder().encode
         self._open = msgspec.msgpack.Decoder(Frame).decode
         self._decode = msgspec.msgpack.Decoder(grammar).decode
 
-    def prefer_keys(self, keys: Mapping[str, bytes]) -> None:
-        """Verify frames and relayed messages with certified keys; see `CertifiedKeys`."""
-        self._verifier = CertifiedKeys(self._verifier, keys)
+    def use_keys(self, keys: Mapping[str, bytes]) -> None:
+        """Sign and verify with these certified keys from now on; see `CertifiedKeys`."""
+        self._verifier = CertifiedKeys(self.first_keys, keys)
+        if isinstance(self._signer, RotatingSigner):
+            self._signer.use_key(keys.get(self._name))
 
     def seal(self, message: Message, peer: str) -> bytes:
         """Return the signed frame of a message, valid only for the given peer."""
@@ -133,11 +138,19 @@ class Framing(Generic[Message]):
             return Suspect(peer, Reason.MALFORMED, data[:EVIDENCE_MAX])
         return message
 
+    def read_unverified(self, data: bytes) -> Message | None:
+        """Return the message in a frame that `open` found forged, or None if it is malformed."""
+        try:
+            message: Message = self._decode(self._open(data).body)
+        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+            return None
+        return message
+
     def _bytes_to_sign(self, sender: str, receiver: str, body: bytes) -> bytes:
         """Return `signed(...)` for this chain, using the cached prefix."""
         prefix = self._prefixes.get((sender, receiver))
         if prefix is None:
-            prefix = self._prefixes[sender, receiver] = signed(self._chain, sender, receiver)
+            prefix = self._prefixes[sender, receiver] = signed(self.chain, sender, receiver)
         return prefix + body
 
 
@@ -145,6 +158,11 @@ def signed(chain: bytes, sender: str, receiver: str, body: bytes = b"") -> bytes
     """Return the bytes to sign. Names contain no NUL byte, so the encoding is unambiguous."""
     names = (sender.encode(), b"\x00", receiver.encode(), b"\x00")
     return b"".join((_TAG, chain, *names, body))
+
+
+def body_of(data: bytes) -> bytes:
+    """Return the encoded message in the bytes from `signed`."""
+    return data[len(_TAG) + CHAIN_ID_BYTES :].split(b"\x00", 2)[-1]
 
 
 def signature_of(data: bytes) -> bytes:

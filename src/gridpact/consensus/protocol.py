@@ -15,7 +15,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.consensus.configuration import Configuration
-from gridpact.consensus.state_machine import Finality, Replica, Signer, Verifier
+from gridpact.consensus.state_machine import Finality, Keys, Replica, Signer, Verifier
 
 Position = Any
 """A replica's sign state: a small, frozen, protocol-specific struct that the signer stores."""
@@ -54,6 +54,8 @@ class Leadership:
     """Whether this replica leads and may propose, because all earlier proposals are committed."""
     weights: tuple[tuple[str, int], ...] = ()
     """Name and weight of each voter, sorted by name."""
+    rotated: Keys = ()
+    """The keys in force of the validators that have replaced their first key."""
 
 
 class View(Protocol):

@@ -8,7 +8,7 @@ happens only once those records are durable. The simulator and the real node dri
 from __future__ import annotations
 
 from enum import Enum
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 import msgspec
 
@@ -67,6 +67,8 @@ class Reconfigure(
     """Pairs of (member, weight), sorted by name."""
     keys: Keys = ()
     """Keys of the members that the genesis does not name, for the current voters to certify."""
+    rotated: Keys = ()
+    """Current keys of all validators that have replaced their first key."""
 
 
 class Overdue(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
@@ -183,6 +185,8 @@ class Judge(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
     """Pairs of (member, weight) of the voter set, sorted by name; empty if it never changes."""
     keys: Keys = ()
     """The keys that a change of the voter set certifies; see `Reconfigure`."""
+    rotated: Keys = ()
+    """The replaced keys that the change certifies, or with which the block would be committed."""
 
 
 class Restore(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
@@ -299,6 +303,14 @@ class Signer(Protocol):
 
     def sign(self, data: bytes) -> bytes:
         """Return a signature over the data."""
+
+
+@runtime_checkable
+class RotatingSigner(Signer, Protocol):
+    """A signer with several keys, of which the replica selects the one in force."""
+
+    def use_key(self, key: bytes | None) -> None:
+        """Sign with a certified public key from now on, or on None with the replica's first key."""
 
 
 class Verifier(Protocol):

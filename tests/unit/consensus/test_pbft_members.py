@@ -200,8 +200,8 @@ def test_the_first_certified_key_of_a_newcomer_replaces_the_hosts() -> None:
         world.step(world.hosts[0], Reconfigure(1, weights, (("e", key),)))
         world.run(world.now_us + SECOND_US)
     replica = world.hosts[1].replica
-    assert (replica.state.members.weights["e"], replica.state.history.keys) == (2, {"e": b"other"})
-    frame = framing("e").seal(Question(0, 1, waits=False), "b")
+    assert (replica.state.members.weights["e"], replica.state.period.keys) == (2, {"e": b"other"})
+    frame = framing("e").seal(Question(replica.state.view, 3, waits=False), "b")
     assert [effect.reason for effect in replica.step(Received("e", frame), 0)] == [Reason.FORGED]
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 import msgspec
 
+from gridpact.consensus.frames import CertifiedKeys
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.messages import (
     Answer,
@@ -19,19 +20,31 @@ from gridpact.consensus.pbft.messages import (
     ViewChange,
     digest_of,
 )
-from gridpact.consensus.pbft.reconfiguration import MembershipHistory, read_change
+from gridpact.consensus.pbft.reconfiguration import Change, MembershipHistory, read_change
+from gridpact.consensus.pbft.records import Base
 from gridpact.consensus.pbft.views import epoch_of
-from gridpact.consensus.votes import Vouches, signers
+from gridpact.consensus.state_machine import Verifier
+from gridpact.consensus.votes import Vouches, signers, vouching
 
 proof_bytes = msgspec.msgpack.Encoder().encode
 read_proof = msgspec.msgpack.Decoder(Proof).decode
 
 
 class Checker:
-    """Verifies certificates against the membership of the view in which they were formed."""
+    """Verifies certificates against the members and keys of the view in which they were formed.
 
-    def __init__(self, history: MembershipHistory, vouches: Vouches) -> None:
-        self._history, self._vouches = history, vouches
+    Args:
+        verifier: Knows the keys that no membership change has certified.
+    """
+
+    def __init__(self, history: MembershipHistory, chain: bytes, verifier: Verifier) -> None:
+        self._history, self._chain, self._verifier = history, chain, verifier
+
+    def vouching_in(self, view: int) -> Vouches:
+        """Return the check of signatures under the keys that are in force in a view."""
+        period = self._history.period_in(view)
+        keys = {} if period is None else period.keys
+        return vouching(self._chain, CertifiedKeys(self._verifier, keys))
 
     def is_committed(self, certificate: Certificate) -> bool:
         """Return whether this is a valid commit certificate."""
@@ -69,9 +82,8 @@ class Checker:
     def _signers(
         self, vote: Prepare | Commit, certificate: Certificate, members: Members
     ) -> set[str]:
-        return signers(
-            vote, certificate.signatures, certificate.holder, members.weights, self._vouches
-        )
+        vouches = self.vouching_in(certificate.view)
+        return signers(vote, certificate.signatures, certificate.holder, members.weights, vouches)
 
     def is_next_change(self, change: Answer) -> bool:
         """Return whether this is a membership change committed by the latest known members."""
@@ -85,13 +97,14 @@ class Checker:
             and self.is_committed(certificate)
         )
 
-    def is_stable(self, summary: Summary) -> bool:
+    def is_stable(self, summary: Summary | Base) -> bool:
         """Return whether a quorum signed this checkpoint and its last block is committed."""
         members = self._history.members_in(summary.certificate.view)
         if members is None or summary.certificate.height != summary.height:
             return False
         vote = Checkpoint(0, summary.height, digest_of(summary.data))
-        voters = signers(vote, summary.signatures, summary.holder, members.weights, self._vouches)
+        vouches = self.vouching_in(summary.certificate.view)
+        voters = signers(vote, summary.signatures, summary.holder, members.weights, vouches)
         return members.is_quorum(voters) and self.is_in_force(summary.certificate)
 
     def is_valid_view_change(self, change: ViewChange) -> bool:
@@ -111,12 +124,12 @@ class Checker:
         members = self._history.members_in(message.view)
         if members is None:
             return False
-        leader = members.starter(message.view)
+        leader, vouches = members.starter(message.view), self.vouching_in(message.view)
         senders = {
             name
             for name, change, signature in message.changes
             if change.view == message.view
-            and self._vouches(name, leader, change, signature)
+            and vouches(name, leader, change, signature)
             and self.is_valid_view_change(change)
         }
         # Every message must be valid, not just a quorum of them, because `start_of` reads them all.
@@ -125,11 +138,20 @@ class Checker:
 
 def certifies_keys(proof: bytes) -> bool:
     """Return whether an untrusted commit proof has a membership change with newcomers' keys."""
+    return any(change.keys for change in _read_changes(proof))
+
+
+def rotates_keys(proof: bytes) -> bool:
+    """Return whether an untrusted commit proof has a membership change with a rotated key."""
+    return any(change.rotated for change in _read_changes(proof))
+
+
+def _read_changes(proof: bytes) -> list[Change]:
     try:
         changes = [read_change(answer.payload) for answer in read_proof(proof).changes]
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
-        return False
-    return any(change is not None and change.keys for change in changes)
+        return []
+    return [change for change in changes if change is not None]
 
 
 def start_of(changes: Iterable[ViewChange]) -> tuple[int, Certificate | None]:

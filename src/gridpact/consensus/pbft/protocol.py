@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 
 from gridpact.consensus.configuration import Configuration, weights_of
-from gridpact.consensus.frames import CertifiedKeys, Framing
+from gridpact.consensus.frames import Framing
 from gridpact.consensus.pbft.certificates import Checker, proof_bytes, read_proof
 from gridpact.consensus.pbft.messages import PbftMessage, Proof
 from gridpact.consensus.pbft.reconfiguration import MembershipHistory
@@ -28,7 +28,6 @@ from gridpact.consensus.pbft.sign_state import PbftPosition, PbftPromises
 from gridpact.consensus.pbft.views import epoch_of
 from gridpact.consensus.protocol import Kept, Leadership, Origin, View
 from gridpact.consensus.state_machine import Signer, Verifier
-from gridpact.consensus.votes import vouching
 
 PATIENCE_MS = 2_000
 """Default view-change timeout. Too short a value costs a leader change but never safety."""
@@ -131,7 +130,7 @@ class PbftProtocol:
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
             return False
         history = MembershipHistory(self.replica_kind.members_kind(weights_of(members.voters)))
-        checker = Checker(history, vouching(chain, CertifiedKeys(verifier, history.keys)))
+        checker = Checker(history, chain, verifier)
         for change in decoded.changes:
             if not checker.is_next_change(change):
                 return False
@@ -171,8 +170,9 @@ class PbftView(View):
     def leadership(self) -> Leadership:
         """Return the current leader, term and voting weights."""
         replica = self._replica
-        voters = replica.state.members.voters
-        return Leadership(replica.term, replica.presumed_leader, replica.may_propose, voters)
+        voters, rotated = replica.state.members.voters, replica.state.period.rotated
+        leader = replica.presumed_leader
+        return Leadership(replica.term, leader, replica.may_propose, voters, rotated)
 
     def snapshot(self) -> bytes:
         """Return the data of the stable checkpoint."""

@@ -2,13 +2,14 @@
 
 Ours. A change is a protocol-internal block. A replica that commits it moves to a new range of
 views, so no view belongs to two memberships and votes of the old members cannot commit a block for
-the new ones.
+the new ones. A rotated key is such a change too, so every view has exactly one key per member.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from typing import Annotated
 
 import msgspec
 
@@ -31,6 +32,8 @@ class Change(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields
     """Protocol-specific data about the members, such as their scores."""
     keys: Keys = ()
     """Public keys of the members that the genesis does not name."""
+    rotated: Annotated[Keys, msgspec.Meta(min_length=1)] = ()
+    """Current keys of all validators that have replaced their first key, voters or not."""
 
 
 _encode = msgspec.msgpack.Encoder().encode
@@ -39,8 +42,9 @@ _decode = msgspec.msgpack.Decoder(Change).decode
 
 def change_bytes(change: Change) -> bytes:
     """Encode a membership change as an internal block."""
-    # Without keys the field is omitted, so that earlier releases can still read the change.
-    return OWN + _encode(change if change.keys else (change.voters, change.notes))
+    # Empty fields are omitted, so that earlier releases can still read the change.
+    count = 4 if change.rotated else 3 if change.keys else 2
+    return OWN + _encode(msgspec.structs.astuple(change)[:count])
 
 
 def is_own(payload: bytes) -> bool:
@@ -58,6 +62,7 @@ def read_change(payload: bytes) -> Change | None:
         return None
     weights = dict(change.voters)
     is_sorted = change.voters == sorted(weights.items())
+    is_sorted &= list(change.rotated) == sorted(dict(change.rotated).items())
     keyed = [name for name, _ in change.keys]
     are_members = keyed == sorted(weights.keys() & keyed)
     return change if is_sorted and are_members and are_usable(weights) else None
@@ -74,7 +79,11 @@ class MembershipPeriod:
     shown: Answer | None
     """The committed change that installed it; None for the genesis membership."""
     is_new: bool
-    """Whether the members or weights differ from the previous ones."""
+    """Whether the members, weights or rotated keys differ from the previous ones."""
+    keys: Mapping[str, bytes]
+    """The certified keys in force, by name. Other members have the key that the host knows."""
+    rotated: Keys = ()
+    """Those of the keys that have replaced a validator's first key."""
 
 
 class MembershipHistory:
@@ -86,9 +95,7 @@ class MembershipHistory:
     """
 
     def __init__(self, first: Members, changes: Iterable[Answer] = ()) -> None:
-        self._periods = [MembershipPeriod(first, 0, 0, None, is_new=True)]
-        self.keys: dict[str, bytes] = {}
-        """The keys that the changes have certified, by name."""
+        self._periods = [MembershipPeriod(first, 0, 0, None, is_new=True, keys={})]
         for change in changes:
             self.add(change)
 
@@ -99,15 +106,17 @@ class MembershipHistory:
         if change is None or committed.height <= previous.height:
             return
         weights: Mapping[str, int] = dict(change.voters)
-        is_new = weights != previous.members.weights
-        for name, key in change.keys:
-            self.keys.setdefault(name, key)  # a name keeps its key, or old proofs would fail
+        is_new = weights != previous.members.weights or change.rotated != previous.rotated
+        # Only a rotation replaces a key that is already certified.
+        keys = {**dict(change.keys), **previous.keys, **dict(change.rotated)}
         members = previous.members.after(weights, change.notes)
         # New members start a new epoch. Old and new quorums need not intersect, so they must never
         # vote in the same view.
         first_view = first_of_epoch(committed.view) if is_new else first_of_turn(committed.view)
         self._periods.append(
-            MembershipPeriod(members, committed.height, first_view, committed, is_new)
+            MembershipPeriod(
+                members, committed.height, first_view, committed, is_new, keys, change.rotated
+            )
         )
 
     def changes_until(self, height: int) -> list[Answer]:
@@ -124,7 +133,7 @@ class MembershipHistory:
 
     @property
     def new_members(self) -> list[Answer]:
-        """The committed changes that altered members or weights; commit proofs need no others."""
+        """The committed changes that altered members, weights or keys; proofs need no others."""
         return [
             period.shown for period in self._periods if period.shown is not None and period.is_new
         ]
@@ -138,9 +147,14 @@ class MembershipHistory:
         """Return the membership that commits the block after this height."""
         return next(period for period in reversed(self._periods) if period.height <= height)
 
-    def members_in(self, view: int) -> Members | None:
-        """Return the members of a view, or None if its epoch is unknown."""
+    def period_in(self, view: int) -> MembershipPeriod | None:
+        """Return the membership of a view, or None if its epoch is unknown."""
         for period in reversed(self._periods):
             if period.first_view <= view:
-                return period.members if epoch_of(period.first_view) == epoch_of(view) else None
+                return period if epoch_of(period.first_view) == epoch_of(view) else None
         return None
+
+    def members_in(self, view: int) -> Members | None:
+        """Return the members of a view, or None if its epoch is unknown."""
+        period = self.period_in(view)
+        return None if period is None else period.members

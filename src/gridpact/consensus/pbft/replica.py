@@ -28,7 +28,7 @@ from gridpact.consensus.pbft.records import Stored
 from gridpact.consensus.pbft.state import WINDOW, State
 from gridpact.consensus.pbft.state_transfer import CATCH_UP, StateTransfer
 from gridpact.consensus.pbft.view_change import ViewChanger
-from gridpact.consensus.pbft.views import turn_of
+from gridpact.consensus.pbft.views import epoch_of, turn_of
 from gridpact.consensus.pbft.voting import Voting
 from gridpact.consensus.state_machine import (
     Compact,
@@ -40,6 +40,7 @@ from gridpact.consensus.state_machine import (
     Parted,
     Propose,
     ReadRequest,
+    Reason,
     Received,
     Reconfigure,
     Restore,
@@ -69,6 +70,7 @@ class PbftReplica:
     members_kind = Members
     voting_kind = Voting
     changing_kind = ViewChanger
+    transfer_kind = StateTransfer
     of_a_turn: tuple[type, ...] = (PrePrepare, Prepare, Commit, ViewChange, NewView)
     """Message types that can be handled only once the membership of their view is known."""
 
@@ -84,8 +86,8 @@ class PbftReplica:
         self.state = State(name, stored, self.members_kind, contacts, patience_ms, framing)
         self._voting = self.voting_kind(self.state)
         self._changing = self.changing_kind(self.state, self._voting)
-        self._state_transfer = StateTransfer(self.state)
-        self._early: dict[str, deque[tuple[Any, bytes]]] = {}
+        self._state_transfer = self.transfer_kind(self.state)
+        self._early: dict[str, deque[bytes]] = {}
         self._receivers: Receivers = {
             PrePrepare: self._on_vote,
             Prepare: self._on_vote,
@@ -193,10 +195,39 @@ class PbftReplica:
 
     def _receive(self, peer: str, data: bytes) -> None:
         message = self._framing.open(peer, data, self.state.contacts)
-        if isinstance(message, Suspect):
-            self.state.effects.append(message)
-        else:
+        if not isinstance(message, Suspect):
             self._dispatch(peer, message, data)
+        elif message.reason is not Reason.FORGED or not self._bridge_rotation(peer, data):
+            self.state.effects.append(message)
+
+    def _bridge_rotation(self, peer: str, data: bytes) -> bool:
+        """Handle a frame whose key may belong to another epoch; return False if it cannot.
+
+        Ours: two replicas on either side of a key rotation cannot verify each other's frames, and
+        the one behind must still catch up. The host has authenticated the connection. Such a frame
+        never counts as a vote: it only asks for commits, or carries certificates of its own.
+        """
+        state, message = self.state, self._framing.read_unverified(data)
+        if message is None:
+            return False
+        epoch = epoch_of(state.view)
+        is_certified = peer in state.period.keys
+        if isinstance(message, Answer | Summary):
+            self._dispatch(peer, message, data)
+        elif epoch_of(message.view) > epoch and type(message) in self.of_a_turn:
+            self._dispatch(peer, message, data)  # buffered, and verified again in its epoch
+        elif epoch_of(message.view) > epoch:
+            self._state_transfer.request_from(peer)
+        elif is_certified and epoch_of(message.view) < epoch and type(message) in self.of_a_turn:
+            self._dispatch(peer, message, data)  # answered with the commits that it has missed
+        elif is_certified and message.height <= state.period.height:
+            if isinstance(message, Question):
+                self._state_transfer.send_committed(peer, message.height)
+            elif isinstance(message, Checkpoint):
+                self._dispatch(peer, message, data)  # verified with the keys of its height
+        else:
+            return False
+        return True
 
     def _dispatch(self, peer: str, message: Any, data: bytes) -> None:
         """Dispatch a message, or buffer it if it belongs to a later membership."""
@@ -209,7 +240,7 @@ class PbftReplica:
             else:
                 self.state.suspect(peer, data)
         elif turn_of(message.view) > turn:
-            self._early.setdefault(peer, deque(maxlen=EARLY_MAX)).append((message, data))
+            self._early.setdefault(peer, deque(maxlen=EARLY_MAX)).append(data)
             self._state_transfer.request_from(peer)
         elif isinstance(message, ViewChange):
             self._state_transfer.send_committed(peer, message.height + 1)
@@ -222,8 +253,8 @@ class PbftReplica:
         """Dispatch the buffered messages again after a membership change."""
         early, self._early = self._early, {}
         for peer, buffered in early.items():
-            for message, data in buffered:
-                self._dispatch(peer, message, data)
+            for data in buffered:
+                self._receive(peer, data)  # the change may have retired the key that signed it
 
     def _on_vote(self, peer: str, message: PrePrepare | Prepare | Commit, data: bytes) -> None:
         """Handle a proposal or vote, and trigger catch-up if its sender or this replica lags."""

@@ -84,8 +84,8 @@ class State:
         self._connected = set(contacts)
         """The replicas that the host can reach."""
         self._update_contacts()
-        framing.prefer_keys(self.history.keys)
-        self.checker = Checker(self.history, framing.vouches)
+        framing.use_keys(self.period.keys)
+        self.checker = Checker(self.history, framing.chain, framing.first_keys)
         self.view, self.entered = stored.view, stored.entered
         """`entered` records how the view started, and is None during a view change."""
         self.accepted, self.locked = stored.accepted, stored.locked
@@ -269,6 +269,8 @@ class State:
         """Adopt the next height's membership, and enter its first view unless already past it."""
         period = self.history.after(self.height)
         if period is not self.period:
+            if period.keys != self.period.keys:
+                self.framing.use_keys(period.keys)
             self.period = period
             self._update_contacts()
         if period.first_view > self.view:

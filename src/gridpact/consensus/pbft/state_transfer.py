@@ -175,8 +175,12 @@ class StateTransfer:
         own, _ = self._checkpoints.get(state.name, (None, b""))
         if own is None or own.height <= self._stable_height:
             return
-        signatures = sorted((name, s) for name, (c, s) in self._checkpoints.items() if c == own)
         last = state.decided[own.height - state.decided[0].height]
+        signatures = sorted(
+            (name, signature)
+            for name, (checkpoint, signature) in self._checkpoints.items()
+            if checkpoint == own and self._is_signed_in(last.view, name)
+        )
         members = state.history.members_in(last.view)
         # Blocks may be discarded only when a quorum's signatures can prove the state instead.
         if members is None or not members.is_quorum(name for name, _ in signatures):
@@ -184,3 +188,14 @@ class StateTransfer:
         state.take_base(
             Base(last.view, own.height, self._summary, last.certificate, state.name, signatures)
         )
+
+    def _is_signed_in(self, view: int, name: str) -> bool:
+        """Return whether a replica's checkpoint has the signature of its key in a view.
+
+        It signs with its current key, which may be newer than the checkpoint's last block.
+        """
+        state = self._state
+        if name not in state.history.latest.keys:
+            return True  # it has only ever had one key, with which the frame was verified
+        checkpoint, signature = self._checkpoints[name]
+        return state.checker.vouching_in(view)(name, state.name, checkpoint, signature)

@@ -73,13 +73,17 @@ class Voting:
             self._state.effects.append(Refused(token, self._state.leader))
 
     def on_reconfigure(self, request: Reconfigure) -> None:
-        """Ours: propose a change of members or weights."""
-        weights = request.weights
-        change = change_bytes(replace(self._change(weights), keys=request.keys))
-        if self.may_propose and read_change(change) and weights != self._state.members.voters:
-            self._propose(change)
+        """Ours: propose a change of members, weights or keys."""
+        change = replace(self._change(request.weights), keys=request.keys, rotated=request.rotated)
+        payload = change_bytes(change)
+        if self.may_propose and read_change(payload) and self._is_new(change):
+            self._propose(payload)
         else:
             self._state.effects.append(Refused(request.token, self._state.leader))
+
+    def _is_new(self, change: Change) -> bool:
+        period = self._state.period
+        return (tuple(change.voters), change.rotated) != (period.members.voters, period.rotated)
 
     def _change(self, weights: tuple[tuple[str, int], ...]) -> Change:
         """Build the membership change to these voting weights, identically on all replicas."""
@@ -190,17 +194,21 @@ class Voting:
 
     def _judge_block(self, proposal: PrePrepare) -> None:
         """Ask the application to validate a block."""
-        judge = Judge(self._validation_token, proposal.payload, self._state.members.voters)
+        token, period = self._validation_token, self._state.period
+        judge = Judge(token, proposal.payload, period.members.voters, (), period.rotated)
         self._state.effects.append(judge)
 
     def _judge_change(self, proposal: PrePrepare) -> None:
         """Validate a membership change: its form here, its weights and keys in the application."""
-        state, change = self._state, read_change(proposal.payload)
-        weights, keys = ((), ()) if change is None else (tuple(change.voters), change.keys)
-        if change != replace(self._change(weights), keys=keys) or weights == state.members.voters:
-            self.on_judged(self._validation_token, b"")
+        token, change = self._validation_token, read_change(proposal.payload)
+        if change is None or not self._is_new(change):
+            self.on_judged(token, b"")
+            return
+        weights = tuple(change.voters)
+        if replace(change, keys=(), rotated=()) != self._change(weights):
+            self.on_judged(token, b"")
         else:
-            state.effects.append(Judge(self._validation_token, b"", weights, keys))
+            self._state.effects.append(Judge(token, b"", weights, change.keys, change.rotated))
 
     def _find_carried_block(self, digest: bytes) -> bytes | None:
         """Return the block with this digest if this replica is the leader and has it."""
