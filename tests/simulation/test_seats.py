@@ -1,4 +1,4 @@
-"""PBFT with validators that join and leave, under faults and Byzantine replicas."""
+"""PBFT with validators that join, leave and rotate keys, under faults and Byzantine replicas."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from tests.support.searches import search, sized
 
 from gridpact.consensus.raft import Profile
 from gridpact.lab.simulator import Request, simulate
-from gridpact.lab.simulator.schedule import SEATS_NAME
-from gridpact.lab.simulator.seats import BROKEN_SEATS
+from gridpact.lab.simulator.schedule import KEYS_NAME, SEATS_NAME
+from gridpact.lab.simulator.seats import BROKEN_KEYS, BROKEN_SEATS
 
 REQUEST = Request(SEATS_NAME, Profile.HARDENED, twins=True)
 
@@ -34,4 +34,20 @@ def test_campaign_finds_nothing(twins: bool) -> None:
 def test_mutant_is_detected(name: str) -> None:
     mutant = BROKEN_SEATS[name]
     rules = (REQUEST.run(seed, mutant.replica).rule for seed in range(mutant.seeds))
+    assert any(rule in mutant.rules for rule in rules)
+
+
+ROTATING = Request(KEYS_NAME, Profile.HARDENED, twins=True)
+
+
+def test_keys_rotate_without_a_violation() -> None:
+    outcomes = [ROTATING.run(seed) for seed in range(sized(4, 100))]
+    assert [(result.seed, result.rule, result.words) for result in outcomes if result.rule] == []
+    assert sum(result.rotations for result in outcomes) > 3 * len(outcomes)
+
+
+@pytest.mark.parametrize("name", BROKEN_KEYS)
+def test_mutant_of_key_rotation_is_detected(name: str) -> None:
+    mutant = BROKEN_KEYS[name]
+    rules = (ROTATING.run(seed, mutant.replica).rule for seed in range(mutant.seeds))
     assert any(rule in mutant.rules for rule in rules)

@@ -24,13 +24,15 @@ from gridpact.lab.simulator.network import LATENCIES, NetworkPlan, delays, slowe
 PBFT_NAME, IMPROVED_NAME, SDBFT_NAME = "pbft", "improved-pbft", "sdbft"
 SCORE_NAME, AGENTS_NAME, DPOS_NAME = "score-dpos", "ea-dpos", "dpos"
 BEARS_LIARS = (PBFT_NAME, IMPROVED_NAME, SDBFT_NAME, SCORE_NAME, AGENTS_NAME)
-ONE_PROFILE = (PBFT_NAME, IMPROVED_NAME, AGENTS_NAME, DPOS_NAME, "chains", "seats")
+ONE_PROFILE = (PBFT_NAME, IMPROVED_NAME, AGENTS_NAME, DPOS_NAME, "chains", "seats", "keys")
 """Protocols without a `paper` profile, because no paper specifies them in detail."""
 PROTOCOLS = ("raft", "weighted-raft", "flexible-raft", *BEARS_LIARS, DPOS_NAME)
 CHAINS_NAME = "chains"
 """Name of the two-level simulation, a PBFT master chain with child chains; see `levels`."""
 SEATS_NAME = "seats"
 """Name of the simulation of PBFT with validators that join and leave; see `seats`."""
+KEYS_NAME = "keys"
+"""Name of the same simulation with validators that also rotate their keys."""
 CHAIN = b"gridpact simulator".ljust(32, b"\x00")
 GROUPS = (1, 2, 3, 3, 3, 4, 5, 5, 5, 6, 7)
 BYZANTINE_GROUPS = (4, 4, 4, 5, 6, 7)
@@ -95,6 +97,7 @@ TRAITS[SEATS_NAME] = Traits(
     compact_every=(0, 3, 3, 10),
     newcomers=(1, 2, 3, 4, 4),
 )
+TRAITS[KEYS_NAME] = replace(TRAITS[SEATS_NAME], newcomers=(0, 0, 1, 2))
 TRAITS[AGENTS_NAME] = replace(TRAITS[IMPROVED_NAME], compact_every=Traits().compact_every)
 TRAITS[DPOS_NAME] = Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS, forks_late=True)
 PAPER_SDBFT = Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS)

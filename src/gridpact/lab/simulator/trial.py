@@ -44,6 +44,8 @@ class Outcome:
     joins: int = 0
     """Number of validators that became voters; counted only by `SeatsTrial`, like `removals`."""
     removals: int = 0
+    rotations: int = 0
+    """Number of signing keys that were replaced."""
 
 
 class Trial:

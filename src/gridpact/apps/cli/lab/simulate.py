@@ -29,7 +29,7 @@ def simulate(
         typer.Argument(
             help="Protocol to test: raft, weighted-raft, flexible-raft, pbft, improved-pbft, "
             "sdbft, score-dpos, ea-dpos, dpos, chains (a master chain with 8 child chains), "
-            "or seats (pbft with validators that join and leave)."
+            "seats (pbft with validators that join and leave) or keys (and rotate their keys)."
         ),
     ],
     profile: Annotated[
@@ -151,9 +151,9 @@ def _parse_request(
     """
     from gridpact.consensus.raft import Profile
     from gridpact.lab.simulator import KINDS, ONE_PROFILE, PROTOCOLS, Request
-    from gridpact.lab.simulator.schedule import CHAINS_NAME, SEATS_NAME
+    from gridpact.lab.simulator.schedule import CHAINS_NAME, KEYS_NAME, SEATS_NAME
 
-    problems = _check_names(protocol, (*PROTOCOLS, CHAINS_NAME, SEATS_NAME), profile)
+    problems = _check_names(protocol, (*PROTOCOLS, CHAINS_NAME, SEATS_NAME, KEYS_NAME), profile)
     if protocol in ONE_PROFILE and profile != Profile.HARDENED.value:
         text = f"{protocol} has one profile, {Profile.HARDENED.value}; leave --profile out"
         problems.append(Problem("--profile", text))
@@ -210,6 +210,7 @@ def _encode_report(report: Report) -> dict[str, object]:
         "outside_model": list(map(asdict, report.outside_model)),
         "joins": report.joins,
         "removals": report.removals,
+        "rotations": report.rotations,
         "seeds_with_join_and_removal": report.seeds_with_both,
     }
 
@@ -227,6 +228,8 @@ def _print_report(report: Report) -> None:
             f"{report.joins:,} validators joined and {report.removals:,} were removed; "
             f"both happened in {report.seeds_with_both:,} seeds"
         )
+    if report.rotations:
+        typer.echo(f"{report.rotations:,} keys were rotated")
     for heading, findings in (
         ("violations", report.violations),
         ("no progress after the faults ended", report.liveness_failures),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from hashlib import sha256
 
 from gridpact.consensus.frames import Framing
@@ -42,14 +42,18 @@ def select_traitors(
 
 
 def forge(
-    target: State, traitors: Sequence[str], keys: Keyring, chain: bytes
+    target: State, traitors: Mapping[str, str], keys: Keyring, chain: bytes
 ) -> Iterator[tuple[str, bytes]]:
     """Yield the sender and frame of commits, checkpoints and votes for a forged block.
 
     There is a set for each epoch that the target knows, and each is signed by all traitors.
+
+    Args:
+        traitors: the name of each traitor's last key in the keyring.
     """
     framings: dict[str, Framing[PbftMessage]] = {
-        name: Framing(chain, name, PbftMessage, keys.signer(name), keys) for name in traitors
+        name: Framing(chain, name, PbftMessage, keys.signer(key), keys)
+        for name, key in traitors.items()
     }
 
     def sign(vote: PbftMessage) -> list[tuple[str, bytes]]:

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from gridpact.consensus.frames import CertifiedKeys
 from gridpact.consensus.pbft import PbftReplica
 from gridpact.consensus.pbft.certificates import Checker
 from gridpact.consensus.pbft.messages import Certificate, PrePrepare
+from gridpact.consensus.pbft.state_transfer import StateTransfer
 from gridpact.consensus.pbft.voting import OWN_SUBJECT, Voting
 from gridpact.consensus.state_machine import Effect
-from gridpact.lab.simulator.seats.trial import MEMBERSHIP
+from gridpact.consensus.votes import Vouches, vouching
+from gridpact.lab.simulator.seats.trial import CHECKPOINTS, MEMBERSHIP
 from gridpact.lab.simulator.subjects import MakeReplica, with_parts
+from gridpact.lab.simulator.trial import LIVENESS
 
 
 class AnyEpochChecker(Checker):
@@ -21,13 +25,70 @@ class AnyEpochChecker(Checker):
         return self.is_committed(certificate)
 
 
-class AnyEpochReplica(PbftReplica):
-    """Verifies certificates with `AnyEpochChecker`."""
+class RetiredKeyChecker(Checker):
+    """Also accepts a validator's first key in certificates, although it has been retired."""
+
+    def vouching_in(self, view: int) -> Vouches:
+        """Return a check that passes under the view's keys or the first ones."""
+        current, first = super().vouching_in(view), vouching(self._chain, self._verifier)
+        return lambda *signed: current(*signed) or first(*signed)
+
+
+class LatestKeyChecker(Checker):
+    """Has no key history, and so rejects the certificates from before a rotation."""
+
+    def vouching_in(self, view: int) -> Vouches:
+        """Return a check under the latest keys."""
+        return vouching(self._chain, CertifiedKeys(self._verifier, self._history.latest.keys))
+
+
+class CheckerReplica(PbftReplica):
+    """Verifies certificates with another checker."""
+
+    checker_kind = Checker
 
     def start(self, now_ms: int) -> list[Effect]:
         """Replace the checker and start."""
-        self.state.checker = AnyEpochChecker(self.state.history, self.state.framing.vouches)
+        state = self.state
+        state.checker = self.checker_kind(
+            state.history, state.framing.chain, state.framing.first_keys
+        )
         return super().start(now_ms)
+
+
+class UnbridgedReplica(PbftReplica):
+    """Drops every frame that it cannot verify, even if it is behind a rotation."""
+
+    def _bridge_rotation(self, peer: str, data: bytes) -> bool:
+        return False
+
+
+class OpenBridgeReplica(PbftReplica):
+    """Counts the votes of a validator that has rotated its key, whichever key signed them."""
+
+    def _bridge_rotation(self, peer: str, data: bytes) -> bool:
+        message = self._framing.read_unverified(data)
+        if message is None or peer not in self.state.period.keys:
+            return super()._bridge_rotation(peer, data)
+        self._dispatch(peer, message, data)
+        return True
+
+
+class UnverifiedBufferReplica(PbftReplica):
+    """Does not verify buffered frames again under the keys of their epoch."""
+
+    def _dispatch_buffered(self) -> None:
+        early, self._early = self._early, {}
+        for peer, buffered in early.items():
+            for data in buffered:
+                self._dispatch(peer, self._framing.read_unverified(data), data)
+
+
+class AnyKeyTransfer(StateTransfer):
+    """Counts a checkpoint's signatures without regard to the keys of its height."""
+
+    def _is_signed_in(self, view: int, name: str) -> bool:
+        return True
 
 
 class TrustingVoting(Voting):
@@ -50,7 +111,9 @@ class SeatsMutant:
 
 BROKEN_SEATS = {
     "removed validators still certify": SeatsMutant(
-        AnyEpochReplica, (MEMBERSHIP, "state machine agreement"), 10
+        with_parts(CheckerReplica, checker_kind=AnyEpochChecker),
+        (MEMBERSHIP, "state machine agreement"),
+        10,
     ),
     "keys are not validated": SeatsMutant(
         with_parts(PbftReplica, voting_kind=TrustingVoting),
@@ -59,3 +122,23 @@ BROKEN_SEATS = {
     ),
 }
 """Mutants, keyed by a description of the bug."""
+
+_FORGERY = (MEMBERSHIP, "state machine agreement", "decisions are proved")
+BROKEN_KEYS = {
+    "retired keys still certify": SeatsMutant(
+        with_parts(CheckerReplica, checker_kind=RetiredKeyChecker), _FORGERY, 30
+    ),
+    "retired keys still vote": SeatsMutant(OpenBridgeReplica, _FORGERY, 30),
+    "buffered votes are not verified": SeatsMutant(UnverifiedBufferReplica, _FORGERY, 30),
+    "rotated keys are not validated": SeatsMutant(
+        with_parts(PbftReplica, voting_kind=TrustingVoting), (*_FORGERY, LIVENESS), 30
+    ),
+    "old certificates need the new key": SeatsMutant(
+        with_parts(CheckerReplica, checker_kind=LatestKeyChecker), (LIVENESS, CHECKPOINTS), 30
+    ),
+    "nobody catches up across a rotation": SeatsMutant(UnbridgedReplica, (LIVENESS,), 30),
+    "checkpoints mix old and new keys": SeatsMutant(
+        with_parts(PbftReplica, transfer_kind=AnyKeyTransfer), (CHECKPOINTS,), 30
+    ),
+}
+"""Mutants of key rotation, for the simulation `keys`."""

@@ -1,12 +1,13 @@
-"""The admissions and removals of one run, which take effect as their commands are committed."""
+"""The admissions, removals and key rotations of one run, each committed by a command."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 
-from gridpact.lab.simulator.schedule import Plan
+from gridpact.consensus.state_machine import Keys
+from gridpact.lab.simulator.schedule import KEYS_NAME, Plan
 
 SEATS_MIN = 4
 """Smallest number of validators, so that every membership tolerates one Byzantine replica."""
@@ -20,6 +21,17 @@ class Seats:
     """The voters, sorted."""
     joining: tuple[str, ...] = ()
     former: tuple[str, ...] = ()
+    rotations: tuple[str, ...] = ()
+    """The validator of each key rotation so far."""
+
+    def name_key(self, name: str) -> str:
+        """Return the name under which the keyring holds a validator's current key."""
+        return name + "'" * self.rotations.count(name)
+
+    @property
+    def rotated(self) -> Keys:
+        """The current keys of the voters that have replaced their first one."""
+        return tuple((n, self.name_key(n).encode()) for n in self.active if n in self.rotations)
 
     @property
     def live(self) -> set[str]:
@@ -48,7 +60,22 @@ def draw_script(plan: Plan, random: Random) -> list[Seats]:
             # The longest-serving validator mostly goes first, so that the founders disappear.
             former.append(active.pop(0 if random.random() < 0.7 else random.randrange(len(active))))
         script.append(Seats(tuple(sorted(active)), (), tuple(former)))
-    return script
+    return _add_rotations(script, random) if plan.protocol == KEYS_NAME else script
+
+
+def _add_rotations(script: list[Seats], random: Random) -> list[Seats]:
+    """Insert rotations of one or several keys at once."""
+    extended: list[Seats] = []
+    rotations: tuple[str, ...] = ()
+    for seats in script:
+        extended.append(replace(seats, rotations=rotations))
+        for _ in range(random.randint(3, 5) if len(script) == 1 else random.randint(0, 2)):
+            waiting = [name for name in seats.active if name not in rotations]
+            # Mostly first keys are replaced, so that retired keys soon make up a quorum.
+            pool = waiting if waiting and random.random() < 0.7 else list(seats.active)
+            rotations += tuple(random.sample(pool, min(len(pool), random.choice((1, 1, 2, 4)))))
+            extended.append(replace(seats, rotations=rotations))
+    return extended
 
 
 def command(position: int, attempt: int) -> bytes:

@@ -7,6 +7,7 @@ from typing import Any
 
 from gridpact.consensus.pbft import PbftReplica
 from gridpact.consensus.state_machine import (
+    Compact,
     Decide,
     Effect,
     Event,
@@ -43,6 +44,23 @@ class KnownKeys:
         return self._keys.verify_key(key, data, signature)
 
 
+class OwnKeys:
+    """A `RotatingSigner` that has all keys of one validator."""
+
+    def __init__(self, keys: Keyring, name: str) -> None:
+        self._keys, self._name = keys, name
+        self.use_key(None)
+
+    def use_key(self, key: bytes | None) -> None:
+        """Select a key, unless it is that of another validator."""
+        holder = self._name if key is None else key.decode()
+        self._signer = self._keys.signer(holder if holder.rstrip("'") == self._name else self._name)
+
+    def sign(self, data: bytes) -> bytes:
+        """Sign with the selected key."""
+        return self._signer.sign(data)
+
+
 class Validator:
     """A simulated node around a replica, to which other attributes are delegated.
 
@@ -52,7 +70,7 @@ class Validator:
     Args:
         known: The replica's verifier, which learns the key of each peer that is connected.
         payloads: All committed payloads, from which a snapshot's position is derived.
-        certified: Returns the keys that a change to these seats must certify.
+        certified: Returns the newcomers' and the rotated keys that a change must certify.
         disconnects: Whether removed validators are disconnected at all.
     """
 
@@ -62,7 +80,7 @@ class Validator:
         script: Sequence[Seats],
         known: KnownKeys,
         payloads: Sequence[bytes],
-        certified: Callable[[Seats], Keys],
+        certified: Callable[[Seats], tuple[Keys, Keys]],
         *,
         disconnects: bool,
     ) -> None:
@@ -71,6 +89,8 @@ class Validator:
         self.position = 0
         """Number of commands that this validator has executed."""
         self.peers: set[str] = set()
+        self._snapshot: Compact | None = None
+        """A snapshot that is still being written while a key changes."""
         self._invalid = 0
         """Token of the last proposal that the application found invalid."""
 
@@ -102,9 +122,15 @@ class Validator:
         effects: list[Effect] = []
         replica, seats = self._replica, self.seats
         is_due = isinstance(event, Propose | Overdue) and replica.may_propose
-        if is_due and seats.weights != replica.state.members.voters:
-            change = Reconfigure(CHANGE_TOKENS, seats.weights, self._certified(seats))
-            effects = [e for e in replica.step(change, now_ms) if not isinstance(e, Refused)]
+        period = replica.state.period
+        if seats.rotated != period.rotated and isinstance(event, Compact):
+            self._snapshot = event
+            return []
+        if seats.rotated == period.rotated and self._snapshot is not None:
+            effects, self._snapshot = replica.step(self._snapshot, now_ms), None
+        if is_due and (seats.weights, seats.rotated) != (period.members.voters, period.rotated):
+            change = Reconfigure(CHANGE_TOKENS, seats.weights, *self._certified(seats))
+            effects += [e for e in replica.step(change, now_ms) if not isinstance(e, Refused)]
         return self._handle([*effects, *replica.step(event, now_ms)])
 
     def _handle(self, effects: list[Effect]) -> list[Effect]:
@@ -131,5 +157,6 @@ class Validator:
             self.connect(self.seats.live)
 
     def _is_valid(self, question: Judge) -> bool:
-        keys = () if question.payload else self._certified(self.seats)
-        return (question.weights, question.keys) == (self.seats.weights, keys)
+        seats = self.seats
+        keys = ((), seats.rotated) if question.payload else self._certified(seats)
+        return (question.weights, question.keys, question.rotated) == (seats.weights, *keys)
