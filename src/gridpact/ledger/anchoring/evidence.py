@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from gridpact.consensus.configuration import configuration_of, is_usable
 from gridpact.consensus.engines import ENGINES, protocol_of
-from gridpact.consensus.pbft.certificates import certifies_keys
+from gridpact.consensus.pbft.certificates import certifies_keys, rotates_keys
 from gridpact.consensus.state_machine import Finality
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.model import Party
@@ -16,6 +16,7 @@ from gridpact.ledger.kernel.blocks import Header, header_hash
 from gridpact.ledger.kernel.envelope import Envelope, signing_digest
 from gridpact.ledger.rules.interfaces import Call, rules_version
 from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.seat_keys import ROTATION_SINCE
 from gridpact.ledger.rules.transactions import Kind
 
 CERTIFIED_KEYS_SINCE = 6
@@ -74,7 +75,10 @@ def attested_block(child: SlaveChain, signed: bytes) -> tuple[int, bytes] | None
 
 def verify_commit(call: Call, chain: bytes, child: SlaveChain, header: bytes, proof: bytes) -> bool:
     """Return whether the child chain's validators committed the block with this header."""
-    if rules_version(call.rules, call.draft) < CERTIFIED_KEYS_SINCE and certifies_keys(proof):
+    version = rules_version(call.rules, call.draft)
+    if version < CERTIFIED_KEYS_SINCE and certifies_keys(proof):
+        return False
+    if version < ROTATION_SINCE and rotates_keys(proof):
         return False
     keys = {validator.name: validator.public_key for validator in child.validators}
     members, verifier = (

@@ -14,6 +14,13 @@ from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_hash, g
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.voting import ELECTIONS, FIXED
 from gridpact.node.p2p import make_identity, write_key
+from gridpact.node.replica.accepted_keys import (
+    AcceptedRotation,
+    HistoryVerifier,
+    find_current_key,
+    read_rotations,
+    write_rotations,
+)
 from gridpact.node.replica.blocks import BLOCK_BYTES_MAX, ITEM_BYTES
 from gridpact.node.replica.roster import Roster
 from gridpact.node.replica.settings import (
@@ -24,7 +31,8 @@ from gridpact.node.replica.settings import (
     write_settings,
 )
 from gridpact.node.runtime.ports import free_ports
-from gridpact.node.signer import Ed25519Verifier, make_key, use_key
+from gridpact.node.signer import make_key
+from gridpact.node.signer.key_ring import find_key, select_key
 from gridpact.node.signer.keyfile import Rotation, check_rotation
 from gridpact.node.verification.commit_proofs import TrustAnchor
 
@@ -134,8 +142,12 @@ def trusted_by(home: Path) -> TrustAnchor:
     is_alone = genesis.seats and not (home / NODE).exists()
     engine = "pbft" if is_alone else read_settings(home).engine
     members = configuration_of(0, {v.party: v.weight for v in genesis.validators})
-    keys = Ed25519Verifier(read_trusted_keys(home, genesis))
-    return TrustAnchor(genesis_hash(genesis), engine, members, keys)
+    rotations = [] if is_alone else read_rotations(home)
+    keys = {
+        name: find_current_key(rotations, name, key)
+        for name, key in read_trusted_keys(home, genesis).items()
+    }
+    return TrustAnchor(genesis_hash(genesis), engine, members, HistoryVerifier(keys, rotations))
 
 
 def read_trusted_keys(home: Path, genesis: Genesis) -> dict[str, bytes]:
@@ -196,28 +208,46 @@ def _check_limits(genesis: Genesis, where: str) -> None:
 def accept_rotation(home: Path, rotation: Rotation) -> str:
     """Record a member's new key, effective from the next start, and return the member's name.
 
-    In the member's own home folder, this also switches its signer to the new key.
+    In the member's own home folder, this also switches its signer to the new key. Accepting a
+    rotation again completes an interrupted call, and restores an old key that was not recorded.
 
     Args:
         home: the folder of any validator of the network, which must be stopped.
-        rotation: the rotation from the member's signer, signed with its current key.
+        rotation: the rotation from the member's signer, signed with its old key.
 
     Raises:
-        InputError: no member has the old key, or the old key did not sign the new one.
+        InputError: the rotation is not that of a member's key, or the ledger holds that key.
     """
-    settings = read_settings(home)
-    chain = genesis_hash(read_genesis(home / GENESIS))
-    for member in settings.members:
-        known = bytes.fromhex(member.public_key)
-        if check_rotation(rotation, chain=chain, name=member.name, known=known):
-            break
-    else:
+    settings, genesis = read_settings(home), read_genesis(home / GENESIS)
+    roster, rotations = Roster(home, settings, genesis), read_rotations(home)
+    keys, old, new = roster.list_keys(), rotation.old_public, rotation.new_public
+    chain = genesis_hash(genesis)
+    name = next((n for n in keys if check_rotation(rotation, chain=chain, name=n, known=old)), "")
+    is_repeated = bool(name) and find_current_key(rotations, name, new) == keys[name]
+    if not name or not (old == keys[name] or is_repeated):
         text = "belongs to no validator: none has its old key, or it is not signed with that key"
         raise InputError([Problem("rotation", text)])
-    changed = msgspec.structs.replace(member, public_key=rotation.new_public.hex())
-    members = [changed if other is member else other for other in settings.members]
-    settings = msgspec.structs.replace(settings, members=members)
-    if member.name == settings.name:
-        use_key(home / SIGNER, rotation.number)
-    write_settings(home, settings)
-    return member.name
+    seats = [seat for seat in roster.list_live() if seat.name == name and seat.consensus_key]
+    if seats and ENGINES[settings.engine].changes_seats:
+        text = f"the key of {name} is on the ledger; it runs `gridpact signer rotate` on its own"
+        raise InputError([Problem("rotation", text)])
+    accepted = AcceptedRotation(name, old.hex(), new.hex())
+    if all((item.old_key, item.new_key) != (old.hex(), new.hex()) for item in rotations):
+        retired = {bytes.fromhex(item.old_key) for item in rotations}
+        if old in retired or (old == keys[name] and new in {*retired, *keys.values()}):
+            text = "names a key that is in use or was replaced; ask its owner for a new statement"
+            raise InputError([Problem("rotation", text)])
+        if name == settings.name and not is_repeated and find_key(home / SIGNER, new) is None:
+            text = f"lacks the new key {new.hex()}, so this statement was made elsewhere; reject it"
+            raise InputError([Problem(str(home / SIGNER), text)])
+        rotations.append(accepted)
+        write_rotations(home, rotations)
+    current = find_current_key(rotations, name, new)
+    if name == settings.name:
+        select_key(home / SIGNER, current)
+    members = [
+        msgspec.structs.replace(member, public_key=current.hex()) if member.name == name else member
+        for member in settings.members
+    ]
+    write_settings(home, msgspec.structs.replace(settings, members=members))
+    return name

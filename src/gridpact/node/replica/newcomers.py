@@ -18,6 +18,7 @@ from gridpact.core.files import write_atomically, write_durably
 from gridpact.core.log import get_logger
 from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_json
 from gridpact.ledger.rules.genesis import Genesis, Seat
+from gridpact.node.replica.accepted_keys import read_rotations, write_rotations
 from gridpact.node.replica.folders import GENESIS, SIGNER, check_genesis, make_keys, read_genesis
 from gridpact.node.replica.known_seats import (
     KNOWN_SEATS,
@@ -72,6 +73,8 @@ def write_seated_home(
     own = read_known_seats(home, genesis)
     if known is not None and (own is None or own.height < known.height):
         write_known_seats(home, known)
+    if like is not None and not (home / NODE).exists() and (rotations := read_rotations(like)):
+        write_rotations(home, rotations)
     # The settings come last, because they mark the folder as a validator's.
     if not (home / NODE).exists():
         write_settings(home, ReplicaSettings(engine, seat.name, members, ONE_WAY_MS, trace=False))
@@ -81,8 +84,8 @@ def check_seat(own: Seat, known: KnownSeats | None) -> None:
     """Reject a seat whose name another validator has or had."""
     if known is None:
         return
-    keys = own.consensus_key, own.certificate
-    others = [seat for seat in known.live if (seat.consensus_key, seat.certificate) != keys]
+    # The certificate identifies a seat, because its signing key may have been rotated.
+    others = [seat for seat in known.live if seat.certificate != own.certificate]
     if any(seat.name == own.name for seat in (*others, *known.former)):
         text = (
             f"the name {own.name!r} belongs to another or a removed validator, and names are never "
@@ -109,7 +112,11 @@ def make_newcomer(home: Path, like: Path, name: str, host: str, port: int) -> Re
     """
     settings = read_settings(like)
     _check_newcomer(like, settings, name)
-    return _write_home(home, like / GENESIS, settings, name, host, port)
+    rotations = read_rotations(like)
+    member = _write_home(home, like / GENESIS, settings, name, host, port)
+    if rotations:
+        write_rotations(home, rotations)  # old commits carry the signatures of replaced keys
+    return member
 
 
 def make_founder(

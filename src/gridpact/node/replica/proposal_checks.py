@@ -8,6 +8,7 @@ from collections.abc import Callable
 from gridpact.consensus.state_machine import Judge, Judged, Keys
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.rules.seats import get_seats
+from gridpact.node.replica.keys import list_rotated_keys
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.thread import NetworkThread
 
@@ -55,6 +56,9 @@ class ProposalChecks:
         # Proofs and catching-up replicas trust these keys, so the leader must not choose them.
         application = self._ledger.application
         if not question.payload and question.keys != list_newcomer_keys(application, wanted):
+            subject = b""
+        # This also rejects a block that would be committed with a key that the ledger has retired.
+        if question.rotated != list_rotated_keys(self._ledger):
             subject = b""
         accuracy = () if question.payload else application.carbon_accuracy
         self._network.feed(Judged(question.token, subject, accuracy))

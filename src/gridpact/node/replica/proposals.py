@@ -19,6 +19,7 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.engine.clock import read_header_time_s
 from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.replica.blocks import Item, Offered, encode_message
+from gridpact.node.replica.keys import list_rotated_keys
 from gridpact.node.replica.mempool import Pool
 from gridpact.node.replica.peer_clocks import PeerClocks
 from gridpact.node.replica.proposal_checks import list_newcomer_keys
@@ -103,9 +104,13 @@ class Proposals:
     @property
     def _has_own_work(self) -> bool:
         """Whether a reconfiguration or a closing block is due, for which no client waits."""
-        wanted = self._weights()
-        needs_change = bool(wanted) and wanted != self.leadership.weights
-        return needs_change or self._ledger.closing_block(0) is not None
+        return self._needs_change or self._ledger.closing_block(0) is not None
+
+    @property
+    def _needs_change(self) -> bool:
+        """Whether the ledger has other voting weights or keys than the replica."""
+        weights, current = self._weights(), (self.leadership.weights, self.leadership.rotated)
+        return bool(weights) and (weights, list_rotated_keys(self._ledger)) != current
 
     def follow(self, leadership: Leadership) -> bool:
         """Record the leader and voters; return whether the leader or the term changed."""
@@ -115,7 +120,8 @@ class Proposals:
             _log.info("voting weights changed", weights=voters, is_voter=self._name in voters)
             if self._name in voters and self._name not in dict(before.weights):
                 _log.info("validator has a vote")
-        if leadership.ready and (not before.ready or leadership.weights != before.weights):
+        has_changed = (leadership.weights, leadership.rotated) != (before.weights, before.rotated)
+        if leadership.ready and (not before.ready or has_changed):
             self._proposed = 0  # any proposal in flight has been resolved
         if (leadership.term, leadership.leader) == (before.term, before.leader):
             return False
@@ -183,11 +189,11 @@ class Proposals:
             self._report_stall()
         if not self.leadership.ready or self._proposed or self._is_behind():
             return
-        wanted = self._weights()
-        if wanted and wanted != self.leadership.weights:
+        if self._needs_change:
+            wanted, rotated = self._weights(), list_rotated_keys(self._ledger)
             self._proposed = next(self._tokens)
             keys = list_newcomer_keys(self._ledger.application, wanted)
-            self._network.feed(Reconfigure(self._proposed, wanted, keys))
+            self._network.feed(Reconfigure(self._proposed, wanted, keys, rotated))
             return
         if self._linger is not None and len(self.pool) < LINGER_POOL_MAX:
             return  # retried by `_end_linger`

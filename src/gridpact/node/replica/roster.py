@@ -7,12 +7,15 @@ older rules the ledger has no seats, and every member in `node.json` is a peer.
 from __future__ import annotations
 
 import ssl
+from collections import ChainMap
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from pathlib import Path
 
 import msgspec
 
+from gridpact.consensus.engines import protocol_of
+from gridpact.consensus.state_machine import Finality
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.ledger.app.application import Application
@@ -20,6 +23,12 @@ from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats, make_keyless_seat
+from gridpact.node.replica.accepted_keys import (
+    HistoryVerifier,
+    close_rotations,
+    find_current_key,
+    read_rotations,
+)
 from gridpact.node.replica.known_seats import KnownSeats, read_known_seats, write_known_seats
 from gridpact.node.replica.settings import ReplicaMember, ReplicaSettings, split_address
 
@@ -46,6 +55,7 @@ class Roster:
         """Names of the live peers. The list is changed in place, because others keep it."""
         self._home, self._settings, self._genesis = home, settings, genesis
         self._members = {member.name: member for member in settings.members}
+        self._rotations = read_rotations(home)
         self._known = read_known_seats(home, genesis)
         if self._known is None and genesis.app_version >= GOVERNANCE_SINCE:
             founders = genesis.seats or [make_keyless_seat(v.party) for v in genesis.validators]
@@ -75,9 +85,31 @@ class Roster:
         return self._known is not None and any(seat.name == name for seat in self._known.live)
 
     def list_keys(self) -> dict[str, bytes]:
-        """Return the consensus keys of all present and former validators, by name."""
-        members = (self._settings.own, *self.peers.live, *self.peers.former)
-        return {member.name: bytes.fromhex(member.public_key) for member in members}
+        """Return the current consensus keys of all present and former validators, by name."""
+        members = (self._with_key(self._settings.own), *self.peers.live, *self.peers.former)
+        keys = {member.name: bytes.fromhex(member.public_key) for member in members}
+        for seat in self.list_live():
+            if seat.name == self._settings.name and seat.consensus_key:
+                keys[seat.name] = find_current_key(self._rotations, seat.name, seat.consensus_key)
+        return keys
+
+    def make_verifier(self, keys: dict[str, bytes]) -> HistoryVerifier:
+        """Return the replica's verifier, given the result of `list_keys`, which may be updated."""
+        # Old commits need the founders' first keys. The replica certifies their successors itself.
+        founders = {
+            seat.name: find_current_key(self._rotations, seat.name, seat.consensus_key)
+            for seat in self._genesis.seats
+        }
+        # Without Byzantine faults no signature is passed on, so an old key is never needed.
+        has_certificates = protocol_of(self._settings.engine).finality is not Finality.CRASH
+        rotations = self._rotations if has_certificates else []
+        return HistoryVerifier(ChainMap(founders, keys), rotations)
+
+    def note_commit(self, proof: bytes) -> None:
+        """Retire the accepted rotations' old keys whose successors have signed this commit."""
+        if proof and any(rotation.until is None for rotation in self._rotations):
+            chain = genesis_hash(self._genesis)
+            close_rotations(self._home, self._rotations, chain, self.list_keys(), proof)
 
     def add_member(self, member: ReplicaMember) -> None:
         """Take note of a member that was added to `node.json`."""
@@ -180,8 +212,13 @@ class Roster:
                 continue
             if address := split_address(self._settings.addresses.get(seat.name, "")):
                 member = msgspec.structs.replace(member, host=address[0], port=address[1])
-            members.append(member)
+            members.append(self._with_key(member))
         return members
+
+    def _with_key(self, member: ReplicaMember) -> ReplicaMember:
+        """Return a member with the successor of its key, if one was accepted here."""
+        key = find_current_key(self._rotations, member.name, bytes.fromhex(member.public_key))
+        return msgspec.structs.replace(member, public_key=key.hex())
 
 
 def to_member(seat: Seat) -> ReplicaMember:

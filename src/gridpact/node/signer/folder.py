@@ -6,6 +6,7 @@ The folder is excluded from node backups, because an older copy would allow doub
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -19,6 +20,7 @@ from gridpact.node.signer.cometbft_signer import CometbftPosition
 from gridpact.node.signer.keyfile import (
     Effort,
     Rotation,
+    SigningKey,
     change_passphrase,
     is_sealed,
     key_path,
@@ -105,9 +107,10 @@ def bind_key(folder: Path, *, kind: str, chain: bytes, name: str, chain_id: str 
     Raises:
         InputError: the key is missing.
     """
-    public_key(key_path(folder, 1))
     if (folder / SETTINGS).exists():
+        public_key(key_path(folder, read_settings(folder).key))
         return
+    public_key(key_path(folder, 1))
     if not (folder / POSITION).exists():
         create_position(folder / POSITION, first_position(kind))
     _write_settings(folder, Settings(FORMAT, kind, chain.hex(), name, 1, chain_id))
@@ -170,26 +173,56 @@ def allow(folder: Path) -> Permission:
         locked_file.close()
 
 
+def list_keys(folder: Path) -> dict[int, bytes]:
+    """Return the public halves of the folder's keys, by number."""
+    keys = {}
+    for path in folder.glob("key-*.json"):
+        if (number := path.stem.removeprefix("key-")).isdecimal():
+            with suppress(InputError):  # erased meanwhile, or damaged and therefore of no use
+                keys[int(number)] = public_key(path)
+    return keys
+
+
+def unlock_successor(
+    folder: Path, number: int, passphrase: bytes | None, effort: Effort | None = None
+) -> tuple[SigningKey, SigningKey]:
+    """Return a key and the next one, which is created with the same protection if it is missing.
+
+    An existing successor is kept, because an interrupted rotation may have announced it already.
+
+    Raises:
+        InputError: as for `unlock` and `new_key`.
+    """
+    old_path, new_path = key_path(folder, number), key_path(folder, number + 1)
+    old = unlock(old_path, passphrase)
+    if not new_path.exists():
+        new_key(new_path, passphrase if is_sealed(old_path) else None, effort=effort)
+    return old, unlock(new_path, passphrase)
+
+
 def add_key(folder: Path, passphrase: bytes | None, *, effort: Effort | None = None) -> Rotation:
-    """Create the next key beside the active one, encrypted with the same passphrase.
+    """Create the next key beside the active one, and return the active key's endorsement of it.
 
     The key stays inactive until `use_key`, because the other validators must learn it first.
 
     Raises:
         InputError: as for `unlock` and `new_key`.
     """
+    return endorse_successor(folder, read_settings(folder).key, passphrase, effort)
+
+
+def endorse_successor(
+    folder: Path, number: int, passphrase: bytes | None, effort: Effort | None = None
+) -> Rotation:
+    """Return a key's statement that the next key replaces it; see `unlock_successor`."""
     settings = read_settings(folder)
-    old = unlock(key_path(folder, settings.key), passphrase)
-    number = settings.key + 1
-    new_public = new_key(key_path(folder, number), passphrase, effort=effort)
-    sign_bytes = rotation_bytes(
-        bytes.fromhex(settings.chain), settings.name, old.public, new_public
-    )
-    return Rotation(number, old.public, new_public, old.sign(sign_bytes))
+    old, new = unlock_successor(folder, number, passphrase, effort)
+    data = rotation_bytes(bytes.fromhex(settings.chain), settings.name, old.public, new.public)
+    return Rotation(number + 1, old.public, new.public, old.sign(data))
 
 
 def use_key(folder: Path, number: int) -> bytes:
-    """Activate another key of the folder from the next start on, and return its public half."""
+    """Activate another key of the folder, also in a running signer; return its public half."""
     public = public_key(key_path(folder, number))
     _write_settings(folder, msgspec.structs.replace(read_settings(folder), key=number))
     return public
@@ -207,7 +240,7 @@ def _write_settings(folder: Path, settings: Settings) -> None:
 
 
 def reseal(folder: Path, prompt: Callable[[str], str]) -> None:
-    """Encrypt the active key with a new passphrase; the signer should be stopped.
+    """Encrypt the keys with a new passphrase; the signer should be stopped.
 
     Args:
         prompt: asks the operator for a passphrase; an empty new one is rejected.
@@ -221,4 +254,12 @@ def reseal(folder: Path, prompt: Callable[[str], str]) -> None:
     new, again = prompt("New passphrase"), prompt("Repeat the new passphrase")
     if new != again:
         raise InputError([Problem(str(path), "the two new passphrases differ; try again")])
+    # The active key comes last, so that its old passphrase repeats an interrupted change.
+    for other in (key_path(folder, number) for number in list_keys(folder)):
+        if other != path:
+            try:
+                change_passphrase(other, old, new.encode())
+            except InputError:
+                unlock(path, old)
+                unlock(other, new.encode())
     change_passphrase(path, old, new.encode())

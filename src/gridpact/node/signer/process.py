@@ -27,7 +27,8 @@ from gridpact.node.signer.folder import (
     first_position,
     read_settings,
 )
-from gridpact.node.signer.keyfile import SigningKey, key_path, unlock_with
+from gridpact.node.signer.key_ring import KeyRing
+from gridpact.node.signer.keyfile import SigningKey
 from gridpact.node.signer.recovery import Recovery
 from gridpact.node.signer.replica_signer import ReplicaSigner
 from gridpact.node.signer.service import SignerService
@@ -61,7 +62,7 @@ def run(
         StoreError: the sign state is corrupt, locked by another signer or cannot be written.
     """
     settings = read_settings(folder)
-    key = unlock_with(key_path(folder, settings.key), passphrase_file=passphrase_file)
+    key = KeyRing(folder, passphrase_file)
     woken, waker = socket.socketpair()
     with _open_service(folder, settings, key) as serve:
         for number in (signal.SIGTERM, signal.SIGINT):

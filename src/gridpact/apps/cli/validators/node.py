@@ -217,31 +217,51 @@ def passphrase(
 @signer.command()
 def rotate(
     home: Annotated[Path, typer.Argument(help="Folder of a validator.")],
-    out: Annotated[Path, typer.Option("-o", "--out", help="Statement file to write.")] = Path(
-        "rotation.json"
-    ),
+    out: Annotated[
+        Path, typer.Option("-o", "--out", help="Statement file to write in a fixed validator set.")
+    ] = Path("rotation.json"),
+    again: Annotated[
+        bool,
+        typer.Option("--again", help="Write the statement of the last rotation once more."),
+    ] = False,
 ) -> None:
-    """Generate a validator's next key, and a rotation statement signed by its current key.
+    """Replace a validator's signing key. It keeps its name, its seat and its roles.
 
-    The key takes effect once every validator, this one last, has run `gridpact signer accept`.
-    The key of a seat on the ledger cannot be rotated; replace the validator by proposal instead.
+    On pbft and cometbft, run it once while the validator is running. In a fixed validator set it
+    writes a statement, which every validator, this one last, passes to `gridpact signer accept`.
+    See `gridpact manual keys`.
 
-    Example: `gridpact signer rotate out/devnet/validator-2 -o rotation.json`
+    Example: `gridpact signer rotate stadtwerk`
     """
     import msgspec
 
+    from gridpact.apps.cli.office.commands import ask
     from gridpact.core.files import write_atomically
-    from gridpact.node.signer import add_key, show
+    from gridpact.node.candidacy import require_joined
+    from gridpact.node.signer.folder import endorse_successor, read_settings
+    from gridpact.node.signer.keyfile import find_passphrase, is_sealed, key_path
+    from gridpact.operations.key_rotation import has_key_on_ledger, rotate_signing_key
 
     folder = _signer_folder(home)
-    _require_key_outside_ledger(folder)
-    if show(folder).settings.kind not in REPLICA_ENGINES:
-        text = "this command cannot rotate CometBFT keys; change the validator on its chain"
+    home = home if folder != home else home.resolve().parent
+    require_joined(home)
+    settings = read_settings(folder)
+    is_on_ledger = folder.name == "signer" and has_key_on_ledger(home)
+    if not is_on_ledger and settings.kind not in REPLICA_ENGINES:
+        text = "its CometBFT genesis fixes its key; only a validator with a seat can rotate it"
         raise InputError([Problem(str(home), text)])
-    secret = os.environ.get("GRIDPACT_PASSPHRASE")
-    rotation = add_key(folder, None if secret is None else secret.encode())
+    if again and (is_on_ledger or settings.key == 1):
+        raise InputError([Problem("--again", f"{home} has no statement to repeat; omit it")])
+    path = key_path(folder, settings.key)
+    secret = find_passphrase(str(path), None, ask) if is_sealed(path) else None
+    if is_on_ledger:
+        key = rotate_signing_key(home, secret)
+        typer.echo(f"{settings.name} now signs with {key.hex()}; its old key is erased")
+        return
+    rotation = endorse_successor(folder, settings.key - 1 if again else settings.key, secret)
     write_atomically(out, msgspec.json.encode(rotation) + b"\n")
     typer.echo(f"{out}: key {rotation.number} is {rotation.new_public.hex()}")
+    typer.echo(f"each validator, this one last, runs `gridpact signer accept FOLDER {out}`")
 
 
 @signer.command()
@@ -251,7 +271,7 @@ def accept(
         Path, typer.Argument(help="Statement written by `gridpact signer rotate`.")
     ],
 ) -> None:
-    """Accept a validator's new key, effective from the next start.
+    """Accept a validator's new key in a fixed validator set, effective from the next start.
 
     Example: `gridpact signer accept out/devnet/validator-1 rotation.json`
     """
@@ -267,19 +287,6 @@ def accept(
             [Problem(str(statement), f"is not a key rotation statement: {error}")]
         ) from error
     typer.echo(f"{home}: accepted the new key of {accept_rotation(home, rotation)}")
-
-
-def _require_key_outside_ledger(signer_folder: Path) -> None:
-    """Reject a new key for a seat: the others take its key from the ledger, and would ignore it."""
-    from gridpact.node.candidacy import CANDIDATE
-
-    if (signer_folder.resolve().parent / CANDIDATE).is_file():
-        text = (
-            "a seat's key cannot be rotated; create new keys under a new name with `gridpact "
-            "community candidate`, and propose them with `gridpact proposal new --admit FILE "
-            "--remove NAME`"
-        )
-        raise InputError([Problem(str(signer_folder), text)])
 
 
 def _signer_folder(home: Path) -> Path:

@@ -1,0 +1,95 @@
+"""The transaction that replaces a validator's signing key."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import pytest
+from msgspec.structs import replace
+from tests.support import governance
+from tests.support.ledger_harness import OPERATOR, VALIDATORS, Bench, Signed, genesis_with
+
+from gridpact.consensus.state_machine import Judge, Judged
+from gridpact.core.codec import sha256
+from gridpact.core.model import Verdict
+from gridpact.ledger.kernel.envelope import countersign_digest
+from gridpact.ledger.rules import seat_keys
+from gridpact.ledger.rules.kinds import Kind
+from gridpact.ledger.rules.seat_keys import RotateSeatKey, format_statement, list_retired_keys
+from gridpact.node import SimulatedKeys
+from gridpact.node.replica.proposal_checks import ProposalChecks
+from gridpact.node.signer.keyfile import SigningKey
+
+OWN, OTHER, _ = VALIDATORS
+
+
+def key(label: str) -> SigningKey:
+    return SigningKey(sha256(label.encode()))
+
+
+def make_bench(rules: int = 7) -> Bench:
+    seats = [replace(governance.seat_of(n), consensus_key=key(n).public) for n in VALIDATORS]
+    return Bench(replace(genesis_with(SimulatedKeys(7)), version=5, seats=seats), rules=rules)
+
+
+def rotate(bench: Bench, old: str, new: str, sender: str = OWN, signers: tuple = ()) -> Signed:
+    statement = format_statement(OWN, key(old).public, key(new).public)
+    digest = countersign_digest(bench.application.genesis_hash, statement)
+    signatures = (key(label).sign(digest) for label in signers or (old, new))
+    return bench.write(sender, Kind.ROTATE_SEAT_KEY, RotateSeatKey(key(new).public, *signatures))
+
+
+def test_a_seat_keeps_everything_but_its_key_and_the_old_keys_are_listed() -> None:
+    bench = make_bench()
+    own, *others = governance.seats(bench).active
+    roles = bench.application.party(OWN).roles
+    bench.accept(rotate(bench, OWN, "second"))
+    bench.accept(rotate(bench, "second", "third"))
+    changed = replace(own, consensus_key=key("third").public)
+    assert governance.seats(bench).active == [changed, *others]
+    assert bench.application.party(OWN).roles == roles
+    retired = [(item.key, item.height) for item in list_retired_keys(governance.read(bench))]
+    assert retired == [(key(OWN).public, 1), (key("second").public, 2)]
+
+
+def test_one_key_alone_rotates_nothing() -> None:
+    bench = make_bench()
+    with_duty_key = rotate(bench, OWN, "thief", signers=("thief", "thief"))
+    bench.refuse(with_duty_key, Verdict.KEY_NOT_ENDORSED)
+    bench.refuse(rotate(bench, OWN, "thief", sender=OTHER), Verdict.KEY_NOT_ENDORSED)
+    bench.refuse(rotate(bench, OWN, "thief", sender=OPERATOR), Verdict.NOT_A_VALIDATOR)
+    bench.refuse(rotate(bench, OWN, "nobody's", signers=(OWN, OWN)), Verdict.KEY_NOT_ENDORSED)
+
+
+def test_a_retired_key_endorses_nothing_and_never_returns() -> None:
+    bench = make_bench()
+    bench.accept(rotate(bench, OWN, "second"))
+    bench.refuse(rotate(bench, OWN, "thief"), Verdict.KEY_NOT_ENDORSED)
+    for used in (OWN, OTHER, "second"):
+        bench.refuse(rotate(bench, "second", used), Verdict.SEAT_WRONG)
+
+
+def test_rotations_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(seat_keys, "ROTATIONS_MAX", 1)
+    bench = make_bench()
+    bench.accept(rotate(bench, OWN, "second"))
+    bench.refuse(rotate(bench, "second", "third"), Verdict.TOO_MANY_ROTATIONS)
+
+
+def test_rules_6_have_no_rotation() -> None:
+    bench = make_bench(rules=6)
+    raw, _ = rotate(bench, OWN, "second")
+    assert bench.application.readable(raw) == Verdict.UNKNOWN_KIND
+
+
+@pytest.mark.parametrize("payload", [b"", b"block"])
+@pytest.mark.parametrize(("label", "subject"), [("second", b"\x00"), (OWN, b""), (None, b"")])
+def test_validators_vote_only_under_the_ledgers_keys(payload, label, subject) -> None:
+    bench, fed = make_bench(), []
+    bench.accept(rotate(bench, OWN, "second"))
+    ledger = SimpleNamespace(application=bench.application, engine="pbft", judge=lambda _: b"\x00")
+    weights = tuple(bench.application.engine_state.validators)
+    rotated = ((OWN, key(label).public),) if label else ()
+    checks = ProposalChecks(ledger, SimpleNamespace(feed=fed.append), lambda: weights)
+    checks.ask(Judge(1, payload, weights, (), rotated))
+    assert fed == [Judged(1, subject)]

@@ -1,0 +1,92 @@
+"""Real validators in this process that rotate their signing keys."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+from tests.support.ledger_harness import Bench, genesis_with
+from tests.unit.apps.cli.small_run import call
+from tests.unit.node.replica.test_membership import FOUNDERS, Consortium, open_store, run
+from tests.unit.node.replica.test_validator import until
+
+from gridpact.consensus.pbft.certificates import rotates_keys
+from gridpact.core.model import Role, Verdict
+from gridpact.ledger.anchoring.transactions import chain_key
+from gridpact.ledger.rules.kinds import Kind
+from gridpact.node import SimulatedKeys
+from gridpact.node.replica import retained_blocks
+from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER
+from gridpact.node.signer import show
+from gridpact.node.signer.folder import list_keys
+from gridpact.node.verification.anchoring import next_anchors
+from gridpact.node.verification.audit import audit_ledger
+from gridpact.operations.key_rotation import build_rotation
+from gridpact.simulation.outsourcing.parent_chain import registration_of
+
+
+async def rotate(network: Consortium, name: str) -> None:
+    folder = network.homes[name] / SIGNER
+    body = build_rotation(folder.parent, show(folder).public, None)
+    # A command that is repeated after a crash announces the same key.
+    assert build_rotation(folder.parent, show(folder).public, None) == body
+    await network.decide(network.bench.write(name, Kind.ROTATE_SEAT_KEY, body), at=name)
+    await until(lambda: list(list_keys(folder).values()) == [body.consensus_key])
+
+
+@pytest.fixture(scope="module")
+def network(tmp_path_factory) -> Consortium:
+    """The folders after f1 to f3 have rotated their keys, f2 twice, while f4 was offline."""
+    network = Consortium(tmp_path_factory.mktemp("net"))
+
+    async def work() -> None:
+        await network.join(*FOUNDERS)
+        await network.decide(network.bench.register("ann"), at="f1")
+        await network.stop("f4")  # from now on every block needs the rotating validator's vote
+        for name in ("f1", "f2", "f2", "f3"):
+            await rotate(network, name)
+        await network.stop("f1", "f2", "f3")
+        await network.start("f2", "f3", "f4")  # f4 knows none of its peers' keys
+        await network.decide(network.bench.register("bob"), at="f4")
+        await network.agreed()
+        await network.wait_until_idle()
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(retained_blocks, "PART_BLOCKS", 3)
+        run(network, work())
+    return network
+
+
+@pytest.mark.parametrize("name", ["f2", "f4"])
+def test_every_proof_verifies_from_the_genesis_alone(network, tmp_path, name):
+    ledger, proof = network.homes[name] / LEDGER, tmp_path / "proof"
+    genesis = shutil.copy(network.homes["f1"] / GENESIS, tmp_path)
+    assert audit_ledger(ledger).violations == []
+    with open_store(network, name) as store:
+        heights = range(1, store.height())
+    assert len(heights) >= 6
+    for height in heights:
+        assert call("prove", ledger, "--decision", height, "-o", proof).code == 0
+        assert call("verify", proof, "--validators", genesis).code == 0
+
+
+@pytest.mark.parametrize("rules", [6, 7])
+def test_a_master_chain_accepts_rotated_keys_from_rules_7(network, rules):
+    parties = [("substation", Role.SUBSTATION)]
+    master = Bench(genesis_with(SimulatedKeys(7), parties=parties), rules=rules)
+    registration = registration_of(network.homes["f2"] / LEDGER, 0)
+    master.accept(master.write("substation", Kind.REGISTER_CHAIN, registration))
+    master.open()
+    entry = master.application.state.entries[chain_key(registration.chain)].value
+    with open_store(network, "f2") as store:
+        ((body, payload),) = next_anchors(store, entry)
+    assert rotates_keys(payload.proof)
+    verdicts = master.told(master.write("substation", Kind.ANCHOR, body, payload))
+    assert (verdicts == [Verdict.ACCEPTED]) == (rules == 7)
+
+
+def test_a_statement_cannot_replace_a_key_on_the_ledger(network, tmp_path):
+    statement = tmp_path / "rotation.json"
+    folder = shutil.copytree(network.homes["f4"] / SIGNER, tmp_path / "stolen")
+    assert call("signer", "rotate", folder, "-o", statement).code == 0
+    assert call("signer", "accept", network.homes["f2"], statement).code == 2
