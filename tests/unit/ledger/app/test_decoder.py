@@ -26,6 +26,7 @@ from tests.support.ledger_harness import MARKET, SLOT, TARIFF, Bench, genesis_wi
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.path_cases import PATH_BODIES
 from tests.support.request_harness import request, supply
+from tests.support.seat_key_cases import SEAT_KEY_BODIES
 from tests.support.succession_cases import SUCCESSION_BODIES
 from tests.support.supply_cases import SUPPLY_BODIES
 from tests.support.timetables import TERMS
@@ -217,6 +218,7 @@ def bodies() -> dict[Kind, Wire]:
         *(bench.write("ann", kind, *written) for kind, written in COMMUNITY_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in LIFECYCLE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in GOVERNANCE_BODIES.items()),
+        *(bench.write("ann", kind, *written) for kind, written in SEAT_KEY_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SUCCESSION_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in ERASURE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SUPPLY_BODIES.items()),
