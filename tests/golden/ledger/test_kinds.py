@@ -21,6 +21,7 @@ from tests.support.erasure_cases import ERASURE_BODIES, ERASURE_VALUES
 from tests.support.governance_cases import GOVERNANCE_BODIES, GOVERNANCE_VALUES
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES, LIFECYCLE_VALUES
 from tests.support.path_cases import PATH_BODIES, ROUTES, SENT
+from tests.support.seat_key_cases import SEAT_KEY_BODIES, SEAT_KEY_VALUES
 from tests.support.succession_cases import SUCCESSION_BODIES, SUCCESSION_VALUES
 from tests.support.supply_cases import SUPPLY_BODIES, SUPPLY_VALUES
 from tests.support.timetables import TERMS as MARKET_TERMS
@@ -431,6 +432,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     **COMMUNITY_BODIES,
     **LIFECYCLE_BODIES,
     **GOVERNANCE_BODIES,
+    **SEAT_KEY_BODIES,
     **ERASURE_BODIES,
     **SUCCESSION_BODIES,
     **SUPPLY_BODIES,
@@ -733,7 +735,13 @@ case(ScoreParts(49_800_000, 100_000_000, 0, 0, None, 10, 1))
 case(CompositeParts(75_000_000, 100_000_000))
 case(RoundEnergy(10_000, 2_000, 500))
 case(PAPER_SCORING)
-for stored in (*COMMUNITY_VALUES, *LIFECYCLE_VALUES, *GOVERNANCE_VALUES, *ERASURE_VALUES):
+for stored in (
+    *COMMUNITY_VALUES,
+    *LIFECYCLE_VALUES,
+    *GOVERNANCE_VALUES,
+    *SEAT_KEY_VALUES,
+    *ERASURE_VALUES,
+):
     case(stored)
 for stored in (*SUCCESSION_VALUES, *SUPPLY_VALUES):
     case(stored)

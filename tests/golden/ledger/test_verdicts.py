@@ -22,6 +22,7 @@ from tests.support import (
     lifecycle_cases,
     participation_cases,
     path_cases,
+    seat_key_cases,
     succession_cases,
     supply_cases,
     trace_cases,
@@ -768,6 +769,7 @@ TABLE: list[tuple[str, list[Row]]] = [
         (kind.name.lower(), rows(row(kind), Odd(1)))
         for kind, rows in governance_cases.POLICY_ROWS.items()
     ),
+    ("rotate_seat_key", seat_key_cases.list_rows(row(Kind.ROTATE_SEAT_KEY))),
 ]
 BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases)
@@ -777,6 +779,7 @@ WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_
 WORLDS["participation"] = participation_cases.world
 WORLDS |= dict.fromkeys(("grant_role", "raise_rules", "market_terms"), world_with_one_seat)
 WORLDS |= dict.fromkeys(("propose_policy", "declare_fees"), governance_cases.world)
+WORLDS["rotate_seat_key"] = governance_cases.world
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""
 
@@ -823,6 +826,7 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     elsewhere |= {Verdict.REFERENCE_BOOKED, Verdict.ACCOUNT_MODE_WRONG}  # test_money, test_meters
     elsewhere |= {Verdict.SEATS_FIXED, Verdict.PROPOSAL_REQUIRED}  # tests/unit/ledger/governance
     elsewhere |= {Verdict.TOO_MANY_PROPOSALS, Verdict.NOT_CAUGHT_UP}
+    elsewhere.add(Verdict.TOO_MANY_ROTATIONS)  # test_seat_keys.py
     # archive/test_handlers.py
     elsewhere |= {Verdict.PERIOD_NOT_INVOICED, Verdict.DAY_IN_USE, Verdict.ALREADY_ARCHIVED}
     elsewhere |= {Verdict.CHAIN_FROZEN, Verdict.IMPORT_PENDING}  # tests/unit/ledger/succession

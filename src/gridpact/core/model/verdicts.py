@@ -493,6 +493,12 @@ class Verdict(IntEnum):
     NOT_DERIVED = 311
     """A duty key sent values that do not follow from the ledger, or sent them too early."""
 
+    # 335 and 336: validators' signing keys.
+    KEY_NOT_ENDORSED = 335
+    """The seat's current signing key and the new one have not both signed the rotation."""
+    TOO_MANY_ROTATIONS = 336
+    """The seat has changed its signing key the maximum number of times."""
+
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193
     """A member may set only its own preference; the operator may set anyone's."""

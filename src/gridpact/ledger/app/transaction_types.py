@@ -48,6 +48,7 @@ from gridpact.ledger.rules.erasures import ERASURE_KINDS, ERASURE_LEAF
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import KindRule, Rules
 from gridpact.ledger.rules.keys import CORE_LEAVES, Leaf
+from gridpact.ledger.rules.seat_keys import RETIRED_KEYS_LEAF, SEAT_KEY_KINDS
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.succession.handlers import SUCCESSION_KINDS, SUCCESSION_LEAVES
 from gridpact.ledger.supply.handlers import SUPPLY_KINDS, SUPPLY_LEAVES
@@ -215,6 +216,7 @@ REGISTER_KINDS = (
     ARCHIVE_KINDS,
     ERASURE_KINDS,
     GOVERNANCE_KINDS,
+    SEAT_KEY_KINDS,
     SUCCESSION_KINDS,
     SUPPLY_KINDS,
 )
@@ -236,6 +238,7 @@ REGISTER_LEAVES = (
     ARCHIVE_LEAVES,
     (ERASURE_LEAF,),
     GOVERNANCE_LEAVES,
+    (RETIRED_KEYS_LEAF,),
     SUCCESSION_LEAVES,
     SUPPLY_LEAVES,
 )

@@ -119,3 +119,4 @@ class Kind(IntEnum):
     UNIT_LIMITS = 210
     PROPOSE_POLICY = 215
     DECLARE_FEES = 216
+    ROTATE_SEAT_KEY = 235

@@ -38,6 +38,7 @@ from gridpact.node.runtime.metrics import (
 from gridpact.node.runtime.ports import listening_on
 from gridpact.node.signer.errors import SignerGoneError
 from gridpact.node.signer.folder import SOCKET
+from gridpact.node.signer.key_ring import erase_keys_before, select_key
 from gridpact.node.signer.process import SignerProcess
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.validator import Validator
@@ -91,6 +92,7 @@ class CometbftValidator(Validator):
         self.adapter.fetch = self.link.fetch
         self.server = AbciServer(self.adapter.answer, self._on_failure)
         self._signer: SignerProcess | None = None
+        self._key = b""
         rpc = open_rpc(home, settings)
         self._calls = PeerCalls(self.adapter, self.link, rpc)
         self._seats = SeatFollower(settings, self._roster, self.adapter, self.link.mesh)
@@ -171,6 +173,7 @@ class CometbftValidator(Validator):
 
     async def _prepare_start(self) -> dict[str, str]:
         """Return the settings that override `config.toml` at CometBFT's next start."""
+        self._follow_key()
         overrides = {}
         if self._settings.node_port:
             if not self._has_manual_sync:
@@ -189,8 +192,20 @@ class CometbftValidator(Validator):
         self._seats.follow()
         if self._is_on_ledger():
             self.engine.has_joined.set()
-        if self._settings.node_port and self._seats.needs_restart:
+        # CometBFT does not ask its signer for the key when it has caught up, but at each start.
+        if self._follow_key() or (self._settings.node_port and self._seats.needs_restart):
             self.process.restart()
+
+    def _follow_key(self) -> bool:
+        """Activate the seat's key once CometBFT counts it; return whether the key changed."""
+        seats = {seat.name: seat for seat in self.adapter.seats.active}
+        seat = seats.get(self._settings.name)
+        if seat is None or seat.consensus_key == self._key or self.adapter.is_in_transition:
+            return False
+        self._key = seat.consensus_key
+        has_changed = select_key(self._home / SIGNER, self._key)
+        erase_keys_before(self._home / SIGNER, self._key)
+        return has_changed
 
     async def _start_signer(self, folder: Path, passphrase_file: Path | None) -> None:
         signer = await asyncio.to_thread(SignerProcess, folder, passphrase_file=passphrase_file)

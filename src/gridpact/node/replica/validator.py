@@ -7,9 +7,10 @@ from functools import partial
 from pathlib import Path
 
 from gridpact.consensus.engines import ENGINES, protocol_of
-from gridpact.consensus.state_machine import Finality
+from gridpact.consensus.protocol import Leadership
+from gridpact.consensus.state_machine import Decide, Finality, Keys
 from gridpact.core.codec import Wire
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.ledger.rules.voting import FIXED
 from gridpact.node.monitoring import has_quorum
@@ -22,6 +23,7 @@ from gridpact.node.replica.engine import ReplicaEngine
 from gridpact.node.replica.folders import (
     GENESIS,
     LEDGER,
+    SIGNER,
     check_voting,
     read_genesis,
     trusted_by,
@@ -46,6 +48,7 @@ from gridpact.node.runtime.metrics import (
     link_counts,
     verdict_counts,
 )
+from gridpact.node.signer.key_ring import erase_keys_before
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.validator import Validator
 
@@ -69,6 +72,7 @@ class ReplicaValidator(Validator):
             raise InputError([Problem(str(home / NODE), text)])
         check_voting(genesis, self.settings.engine, str(home / GENESIS))
         self.roster = Roster(home, self.settings, genesis)
+        self._rotated: Keys = ()
         self._watching: asyncio.Task[None] | None = None
         if (home / LEDGER).exists():
             store = LedgerStore.open(home / LEDGER)
@@ -219,6 +223,16 @@ class ReplicaValidator(Validator):
         self._network.send(peer, APPLICATION_CHANNEL, encode_message(message))
 
     def _on_output(self, output: ReplicaOutput) -> None:
+        try:
+            if isinstance(output, Decide):
+                self.roster.note_commit(output.proof)
+            elif isinstance(output, Leadership) and output.rotated != self._rotated:
+                # The change is durable in the log by now, so no restart needs the old key.
+                self._rotated = output.rotated
+                if key := dict(output.rotated).get(self.settings.name):
+                    erase_keys_before(self._home / SIGNER, key)
+        except GridpactError as error:
+            self._on_failure(error)
         self.engine.on_output(output)
 
 

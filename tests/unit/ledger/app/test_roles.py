@@ -36,6 +36,7 @@ from tests.support.ledger_harness import (
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.path_cases import PATH_BODIES
 from tests.support.request_harness import request, supply
+from tests.support.seat_key_cases import SEAT_KEY_BODIES
 from tests.support.succession_cases import SUCCESSION_BODIES
 from tests.support.supply_cases import SUPPLY_BODIES
 from tests.support.timetables import TERMS
@@ -170,7 +171,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     **{kind: {Role.OPERATOR} for kind in SUCCESSION_BODIES},
     **{kind: {Role.MEMBER} for kind in SUPPLY_BODIES},
     # These need a seat instead of a role.
-    **{kind: set(Role) for kind in GOVERNANCE_BODIES},
+    **{kind: set(Role) for kind in GOVERNANCE_BODIES | SEAT_KEY_BODIES},
     Kind.DECLARE_FEES: {Role.OPERATOR},
 }
 """Permitted roles according to docs/reference/transactions.md."""
@@ -181,7 +182,7 @@ STEPS = [GreenStep([500], 10_000)]
 CERTIFICATE = Certificate(b"", b"", b"", b"", b"", [], [], [], [])
 WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | COMMUNITY_BODIES
 WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES | ERASURE_BODIES | SUCCESSION_BODIES
-WRITTEN |= SUPPLY_BODIES
+WRITTEN |= SUPPLY_BODIES | SEAT_KEY_BODIES
 WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     Kind.REGISTER_PARTICIPANT: lambda bench, sender: bench.register(f"of-{sender}", sender=sender),
     Kind.REGISTER_METER: lambda bench, sender: bench.meter("ann", f"m-{sender}", sender=sender),
