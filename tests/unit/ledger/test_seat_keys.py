@@ -7,7 +7,15 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 from tests.support import governance
-from tests.support.ledger_harness import OPERATOR, VALIDATORS, Bench, Signed, genesis_with
+from tests.support.ledger_harness import (
+    OPERATOR,
+    VALIDATORS,
+    Bench,
+    Signed,
+    engine_of,
+    genesis_with,
+)
+from tests.unit.node.cometbft.dialogue import Dialogue
 
 from gridpact.consensus.state_machine import Judge, Judged
 from gridpact.core.codec import sha256
@@ -17,6 +25,8 @@ from gridpact.ledger.rules import seat_keys
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.seat_keys import RotateSeatKey, format_statement, list_retired_keys
 from gridpact.node import SimulatedKeys
+from gridpact.node.cometbft.messages import PublicKey, ValidatorUpdate
+from gridpact.node.engine import clock
 from gridpact.node.replica.proposal_checks import ProposalChecks
 from gridpact.node.signer.keyfile import SigningKey
 
@@ -93,3 +103,21 @@ def test_validators_vote_only_under_the_ledgers_keys(payload, label, subject) ->
     checks = ProposalChecks(ledger, SimpleNamespace(feed=fed.append), lambda: weights)
     checks.ask(Judge(1, payload, weights, (), rotated))
     assert fed == [Judged(1, subject)]
+
+
+def test_cometbft_counts_the_new_key_one_block_later_even_after_a_restart(tmp_path, monkeypatch):
+    monkeypatch.setattr(clock, "read_wall_s", lambda: 0.0)  # a dialogue's blocks are never stale
+    bench = make_bench()
+    bench.application.engine = engine_of(bench.genesis, "cometbft")
+    node = Dialogue(tmp_path, bench)
+    updates = node.block(rotate(bench, OWN, "second")).validator_updates
+    weight = dict(bench.application.engine_state.validators)[OWN]
+    expected = {
+        ValidatorUpdate(PublicKey(key(n).public), w) for n, w in ((OWN, 0), ("second", weight))
+    }
+    assert set(updates) == expected
+    node = node.crash()
+    assert node.adapter.is_in_transition
+    assert node.block().validator_updates == ()
+    node = node.crash()
+    assert not node.adapter.is_in_transition
