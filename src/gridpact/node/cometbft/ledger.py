@@ -12,6 +12,7 @@ from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.blocks import validators_id
 from gridpact.ledger.rules.erasures import is_about_erased
+from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.ledger.rules.seats import Seats, get_seats
 from gridpact.node.cometbft.payloads import Payloads
 from gridpact.node.cometbft.snapshots import Snapshots
@@ -44,7 +45,7 @@ class CometbftLedger(LiveLedger):
         self.height = 0
         """CometBFT's height."""
         self._changed_at = 0
-        """CometBFT height of the last ledger block if it changed the voting weights, else 0."""
+        """CometBFT height of the last ledger block if it changed weights or keys, else 0."""
         super().__init__(store, COMETBFT)
 
     def close(self) -> None:
@@ -54,7 +55,7 @@ class CometbftLedger(LiveLedger):
 
     @property
     def is_in_transition(self) -> bool:
-        """Whether the ledger has new voting weights that CometBFT's next block does not use yet."""
+        """Whether the ledger has weights or keys that CometBFT's next block does not use yet."""
         return 0 < self._changed_at == self.height
 
     @property
@@ -118,7 +119,10 @@ class CometbftLedger(LiveLedger):
         self.height = cometbft_height or 0
         # A block's record names the validator set that committed it.
         next_set = validators_id(self.application.engine_state)
-        has_changed = tip and self.store.record(tip).validators != next_set
+        retired = list_retired_keys(self.application.state.draft(self.application.phase))
+        voters = dict(self.application.engine_state.validators)
+        has_rotated = any(key.height == tip and key.name in voters for key in retired)
+        has_changed = tip and (has_rotated or self.store.record(tip).validators != next_set)
         self._changed_at = self._find_tip_height() if has_changed else 0
 
     def _find_tip_height(self) -> int:

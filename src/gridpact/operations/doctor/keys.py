@@ -14,8 +14,10 @@ from gridpact.node import signer
 from gridpact.node.cometbft.config import COMETBFT, NODE_KEY, read_node_id
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.p2p.identity import client_context
+from gridpact.node.replica.accepted_keys import find_current_key, read_rotations
 from gridpact.node.replica.folders import GENESIS, SIGNER
 from gridpact.node.runtime.private_files import KEYS
+from gridpact.node.signer.key_ring import find_key
 from gridpact.node.signer.keyfile import public_key
 from gridpact.operations.doctor.facts import LedgerFacts, ValidatorFacts
 from gridpact.operations.doctor.findings import Finding
@@ -103,9 +105,13 @@ def _check_node_key(folder: Path, expected: str) -> Finding:
 def _check_signer(folder: Path, expected: bytes, source: str) -> Finding:
     try:
         info = signer.show(folder / SIGNER)
+        expected = find_current_key(read_rotations(folder), info.settings.name, expected)
     except GridpactError as error:
         return Finding("signer", "error", str(error), _REPLACE)
     message = f"The signer has the key {info.public.hex()[:16]}"
+    if expected != info.public and (find_key(folder / SIGNER, expected) or 0) > info.settings.key:
+        remedy = "Keep the validator running, or in a fixed set repeat `gridpact signer accept`."
+        return Finding("signer", "warning", f"{message}, and a rotation is under way.", remedy)
     if expected not in (b"", info.public):
         message += f", but the key in {source} is {expected.hex()[:16]}."
         return Finding("signer", "error", message, _REPLACE)
