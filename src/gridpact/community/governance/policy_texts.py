@@ -141,14 +141,14 @@ def _describe_fee(fee: MemberFee, currency: str) -> Message:
 
 
 def _describe_rates(fee: MemberFee, currency: str) -> Message:
-    parts = []
+    parts: list[Message | Money] = []
     for rate in fee.rates:
         cents, rest = divmod(rate.amount_micro, MICRO_PER_CENT)
         exact = join_messages(" ", Decimal(rate.amount_micro).scaleb(-6).normalize(), currency)
         amount = exact if rest else Money(cents * NANO_PER_CENT, currency)
         # The settings page gives an amount that had no date the earliest possible one.
         if rate.first_day <= FIRST_DATE.isoformat() and fee.basis != FeeBasis.ONCE:
-            parts.append(join_messages("", amount))
+            parts.append(Message("at first {amount}", amount=amount) if fee.rates[1:] else amount)
         else:
             day = date.fromisoformat(rate.first_day)
             parts.append(Message("{amount} from {day}", amount=amount, day=day))

@@ -132,11 +132,13 @@ def list_(folder: Folder, as_json: Json = False) -> None:
     from gridpact.community.views.proposals import summarize_policy, summarize_proposals
     from gridpact.node.candidacy import require_started
     from gridpact.node.replica.folders import LEDGER
+    from gridpact.operations.separation import find_exposure
     from gridpact.operations.view import read_ledger
 
     require_started(folder)
     with read_ledger(folder / LEDGER) as view:
         summaries, policy = summarize_proposals(view), summarize_policy(view)
+        exposure = find_exposure(view)
     if as_json:
         proposals = [_to_json(summary) for summary in summaries]
         print_json({"proposals": proposals, "policy": policy and policy.to_json()})
@@ -144,6 +146,8 @@ def list_(folder: Folder, as_json: Json = False) -> None:
     print_proposals(summaries)
     if policy:
         typer.echo("\n  ".join(["the office's policy:", *map(str, policy.describe())]))
+    if exposure:
+        typer.echo(f"! {exposure.describe(folder)}")
 
 
 @proposal.command()
