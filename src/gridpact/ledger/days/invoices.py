@@ -13,6 +13,7 @@ from gridpact.ledger.days.types import (
     issued_key,
 )
 from gridpact.ledger.kernel import account_key
+from gridpact.ledger.limits.check import begin_check
 from gridpact.ledger.rules.interfaces import Call, Claimed
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.postings import SlotPostings
@@ -33,7 +34,7 @@ def apply_documents(claimed: Claimed, body: IssueDocuments, payload: Issued) -> 
 
     A bill from a seller counts in that seller's own sequence of documents.
 
-    Rejections: BILL_ISSUED, NUMBER_WRONG, TOTAL_WRONG, UNKNOWN_PARTY, OVERFLOW.
+    Rejections: BILL_ISSUED, NUMBER_WRONG, TOTAL_WRONG, UNKNOWN_PARTY, APPROVAL_MISSING, OVERFLOW.
     """
     draft, market = claimed.draft, claimed.rules.markets[body.market]
     has_sellers = claimed.rules.mechanism(body.market).has_supply_contracts(market)
@@ -51,6 +52,11 @@ def apply_documents(claimed: Claimed, body: IssueDocuments, payload: Issued) -> 
         return Verdict.TOTAL_WRONG
     if any(draft.entry(account_key(name)) is None for name in (body.participant, seller) if name):
         return Verdict.UNKNOWN_PARTY
+    if check := begin_check(claimed):
+        totals = [document.total_nano for document in payload.documents]
+        if check.book_documents(body.participant, seller, bill, totals):
+            return Verdict.APPROVAL_MISSING
+        check.require_range()
     lines = [
         BillLine(0, LineKind.HANDLING_FEE, 0, charge.text, 0, 0, charge.amount_nano)
         for charge in payload.charges
@@ -62,6 +68,8 @@ def apply_documents(claimed: Claimed, body: IssueDocuments, payload: Issued) -> 
         if seller:  # VAT and rounding on its invoices are the seller's, not the organiser's.
             postings.book_difference(seller, lines, [])
         postings.close()
+    if check:
+        check.store(draft)
     draft.put(issued_key(body.participant, body.period), payload)
     draft.put(key, DocumentCount(count.issued + len(payload.documents)))
     return Verdict.ACCEPTED

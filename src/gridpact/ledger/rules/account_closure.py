@@ -13,7 +13,7 @@ from gridpact.ledger.rules.essential_roles import ESSENTIAL_ROLES
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, rules_version
 from gridpact.ledger.rules.keys import closure_key, metering_key, party_key
 from gridpact.ledger.rules.meters import active_meters
-from gridpact.ledger.rules.money import BANK
+from gridpact.ledger.rules.money import BANK, post_transfer
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import CloseAccount
 
@@ -34,7 +34,7 @@ def apply_close_account(claimed: Claimed, body: CloseAccount, _: None) -> Verdic
     The member and its meters remain as parties without roles, so their ids cannot be reused.
     Closure ranks after withdrawals and deposits, so those of the same barrier are already applied.
 
-    Rejections: UNKNOWN_PARTY, OVERFLOW of the bank's balance, ACCOUNT_IN_USE.
+    Rejections: UNKNOWN_PARTY, OVERFLOW of the bank's balance, ACCOUNT_IN_USE, APPROVAL_MISSING.
     """
     draft, member = claimed.draft, body.participant
     account = draft.get(account_key(member), Account)
@@ -51,9 +51,11 @@ def apply_close_account(claimed: Claimed, body: CloseAccount, _: None) -> Verdic
         or _has_jobs(draft, member)
     ):
         return Verdict.ACCOUNT_IN_USE
-    if account.available_nano:
-        amount = account.available_nano
-        draft.post(Leg(account_key(member), -amount, 0), Leg(BANK, amount, 0))
+    if amount := account.available_nano:
+        legs = Leg(account_key(member), -amount, 0), Leg(BANK, amount, 0)
+        if (verdict := post_transfer(claimed, member, -amount, legs)) != Verdict.ACCEPTED:
+            return verdict
+        present = _keys(draft)  # The payout may have begun the member's history of bookings.
     leaves = []
     for key in _keys_to_delete(claimed.rules, draft, present, member):
         entry = draft.entry(key)

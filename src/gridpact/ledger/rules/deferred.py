@@ -24,7 +24,7 @@ def place_of(rules: Rules, key: str, kind: int, priority: int) -> Place:
     return (rules.kinds[kind].rank, priority, sender, int(nonce))
 
 
-def apply_claims(draft: Draft, rules: Rules) -> None:
+def apply_claims(draft: Draft, rules: Rules, time_s: int) -> None:
     """Apply and remove all deferred transactions, and emit an event with each result."""
     pending = []
     for key in draft.group("claim"):
@@ -36,7 +36,7 @@ def apply_claims(draft: Draft, rules: Rules) -> None:
     for (_, _, sender, nonce), key, claim in sorted(pending, key=lambda row: row[0]):
         entry = draft.entry(key)
         salt = entry.salt if entry is not None else b""
-        claimed = Claimed(rules, draft, sender, salt, nonce)
+        claimed = Claimed(rules, draft, sender, salt, nonce, time_s)
         verdict = _apply(claimed, key, claim)
         draft.delete(key)
         draft.events.append(Event(key, int(verdict)))

@@ -16,6 +16,7 @@ from gridpact.ledger.kernel import (
     system_key,
 )
 from gridpact.ledger.kernel.salts import hmac_of
+from gridpact.ledger.limits.check import begin_check
 from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.keys import Leaf
 from gridpact.ledger.rules.transactions import Deposit, MoneyPayload, Withdraw
@@ -41,10 +42,10 @@ def deposit(call: Call, body: Deposit, _: MoneyPayload) -> Verdict:
 
 
 def apply_deposit(claimed: Claimed, body: Deposit, payload: MoneyPayload) -> Verdict:
-    """Credit the participant against the bank. Rejections: UNKNOWN_PARTY, REFERENCE_BOOKED."""
+    """Credit the participant against the bank. Rejections: those of `_book`."""
     account, amount = account_key(body.participant), payload.amount_nano
     legs = Leg(BANK, -amount, 0), Leg(account, amount, 0)
-    return _book(claimed, body.participant, "in", payload.reference, legs)
+    return _book(claimed, body.participant, amount, payload.reference, legs)
 
 
 def pay_out(call: Call, body: Deposit, _: MoneyPayload) -> Verdict:
@@ -53,17 +54,20 @@ def pay_out(call: Call, body: Deposit, _: MoneyPayload) -> Verdict:
 
 
 def apply_payout(claimed: Claimed, body: Deposit, payload: MoneyPayload) -> Verdict:
-    """Debit the participant, even below zero. Rejections: UNKNOWN_PARTY, REFERENCE_BOOKED."""
+    """Debit the participant, even below zero. Rejections: those of `_book`."""
     account, amount = account_key(body.participant), payload.amount_nano
     legs = Leg(account, -amount, 0), Leg(BANK, amount, 0)
-    return _book(claimed, body.participant, "out", payload.reference, legs)
+    return _book(claimed, body.participant, -amount, payload.reference, legs)
 
 
 def _book(
-    claimed: Claimed, member: str, direction: str, reference: str, legs: tuple[Leg, Leg]
+    claimed: Claimed, member: str, amount_nano: int, reference: str, legs: tuple[Leg, Leg]
 ) -> Verdict:
-    """Post a bank transfer, unless its reference was booked in the same direction before."""
-    draft = claimed.draft
+    """Post a bank transfer, unless its reference was booked in the same direction before.
+
+    Rejections: UNKNOWN_PARTY, REFERENCE_BOOKED, APPROVAL_MISSING.
+    """
+    draft, direction = claimed.draft, "in" if amount_nano > 0 else "out"
     if draft.get(account_key(member), Account) is None:
         return Verdict.UNKNOWN_PARTY
     key = None
@@ -71,9 +75,27 @@ def _book(
         key = _booked_key(draft, member, f"{direction}/{reference}")
         if draft.entry(key) is not None:
             return Verdict.REFERENCE_BOOKED
-    draft.post(*legs)  # first, because an overflow must leave the reference unused
-    if key is not None:
+    # This comes first, because a rejection must leave the reference unused.
+    verdict = post_transfer(claimed, member, amount_nano, legs, reference)
+    if verdict == Verdict.ACCEPTED and key is not None:
         draft.put(key, BookedTransfer(draft.phase))
+    return verdict
+
+
+def post_transfer(
+    claimed: Claimed, member: str, amount_nano: int, legs: tuple[Leg, Leg], reference: str = ""
+) -> Verdict:
+    """Post money between a member and the bank, positive if the member is credited.
+
+    Rejections: APPROVAL_MISSING if it exceeds the member's limit.
+    """
+    if check := begin_check(claimed):
+        if check.book_transfer(member, amount_nano, reference):
+            return Verdict.APPROVAL_MISSING
+        check.require_range()
+    claimed.draft.post(*legs)
+    if check:
+        check.store(claimed.draft)
     return Verdict.ACCEPTED
 
 
@@ -100,13 +122,19 @@ def withdraw(call: Call, body: Withdraw, payload: MoneyPayload) -> Verdict:
 
 
 def apply_withdraw(claimed: Claimed, body: Withdraw, payload: MoneyPayload) -> Verdict:
-    """Pay out the escrowed amount, or refund it. Rejections: OVERFLOW of the bank's balance."""
-    draft = claimed.draft
+    """Pay out the escrowed amount, or refund it.
+
+    The limit applies here too, because the office holds the keys of most members.
+
+    Rejections: APPROVAL_MISSING, OVERFLOW of the bank's balance.
+    """
     account, amount = account_key(claimed.sender), payload.amount_nano
+    legs = Leg(account, 0, -amount), Leg(BANK, amount, 0)
     try:
-        draft.post(Leg(account, 0, -amount), Leg(BANK, amount, 0))
+        verdict = post_transfer(claimed, claimed.sender, -amount, legs)
     except AmountOverflowError:
-        draft.post(Leg(account, amount, -amount))
-        # The deferred transaction is deleted either way, so its escrow had to be released.
-        return Verdict.OVERFLOW
-    return Verdict.ACCEPTED
+        verdict = Verdict.OVERFLOW
+    if verdict != Verdict.ACCEPTED:
+        # The deferred transaction is deleted either way, so its escrow has to be released.
+        claimed.draft.post(Leg(account, amount, -amount))
+    return verdict

@@ -79,7 +79,7 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
     # The barrier begins here. The phase is set first because it enters the salts of all writes
     # below. A later rejection discards the draft, so the deferred transactions then stay pending.
     draft.phase = body.number
-    apply_claims(draft, rules)
+    apply_claims(draft, rules, call.time_s)
     draft.rules_version = rules_version(rules, draft)
     # This follows the deferred transactions, which may include a day's tariff or the first terms.
     if not bare and _has_timetable(draft, market):
@@ -117,7 +117,7 @@ def pass_barrier(call: Call, body: Barrier, _: None) -> Verdict:
     if body.number != clock.phase + 1:
         return Verdict.PHASE_NUMBER_WRONG
     draft.phase = body.number
-    apply_claims(draft, call.rules)
+    apply_claims(draft, call.rules, call.time_s)
     draft.put(CLOCK, Clock(body.number, clock.closed_s))
     move_jobs(draft, call.rules)
     return Verdict.ACCEPTED

@@ -9,6 +9,7 @@ from gridpact.ledger.archive.types import ARCHIVED_NAMESPACES
 from gridpact.ledger.kernel import Document, Entry, Privacy
 from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of
+from gridpact.ledger.limits.types import history_key, requests_key
 from gridpact.ledger.rules.interfaces import Call, KindRule
 from gridpact.ledger.rules.keys import CLOCK, Leaf
 from gridpact.ledger.rules.kinds import Kind
@@ -66,6 +67,11 @@ def freeze(call: Call, body: Freeze, _: None) -> Verdict:
     for key in carried:
         if key != CLOCK and key.partition("/")[0] not in PARTIES:
             draft.delete(key)
+    # A successor takes no approvals or histories from here, and these entries are personal too.
+    for key in sorted(
+        key for key in entries if key.startswith((history_key(""), requests_key("")))
+    ):
+        draft.delete(key)
     draft.put(HANDOVER, Handover(root))
     return Verdict.ACCEPTED
 

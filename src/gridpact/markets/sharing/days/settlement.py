@@ -28,7 +28,8 @@ from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.exclusive_billing import is_day_taken
 from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.postings import SlotPostings
-from gridpact.ledger.rules.terms import is_date
+from gridpact.ledger.rules.seats import separates_duties
+from gridpact.ledger.rules.terms import get_terms_on, is_date
 from gridpact.ledger.supply.bills import parse_contract, seller_bill
 from gridpact.ledger.supply.types import Supplies, supply_key
 from gridpact.markets.sharing.days.contracts import (
@@ -43,6 +44,8 @@ from gridpact.markets.sharing.rules import has_supply_contracts
 
 BALANCED_DAYS_SINCE = 6
 """First rules version that rejects a day whose energy does not balance."""
+RETAIL_FACTOR, PRICE_ALLOWED_MICRO = 2, 500_000
+"""With several validators, a shared kWh costs at most twice the retail price, or else 0.50."""
 
 
 def settle_day(call: Call, body: SettleDay, _: None) -> Verdict:
@@ -81,7 +84,8 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     """Post a day to the period's bills, or only the corrections if it was settled before.
 
     Rejections: DAY_ENDED, SLOTS_OVERLAP, READINGS_MISSING, RANGE_WRONG if the day does not exist or
-    metering points report different numbers of intervals, DAY_UNBALANCED, BILL_ISSUED, OVERFLOW.
+    metering points report different numbers of intervals, DAY_UNBALANCED, PRICE_OUT_OF_BAND,
+    BILL_ISSUED, OVERFLOW.
     """
     if not is_date(body.day):  # checked only here, because stored receipts say ACCEPTED
         return Verdict.RANGE_WRONG
@@ -126,6 +130,8 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
         else:
             lines = contract_lines.get(owner, [])
         after[owner] = MemberDay(times, version, lines, points)
+    if _has_implausible_price(claimed, body, after):
+        return Verdict.PRICE_OUT_OF_BAND
     settled = CommunityDay(
         split.taken_wh,
         split.given_wh,
@@ -154,6 +160,17 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     elif timed_before is not None:
         draft.delete(timed_key)
     return Verdict.ACCEPTED
+
+
+def _has_implausible_price(
+    claimed: Claimed, body: SettleDay, days: Mapping[str, MemberDay]
+) -> bool:
+    """Return whether the office of several validators charges far more than their retail price."""
+    terms = get_terms_on(claimed.draft, body.market, body.day)
+    if terms is None or not separates_duties(claimed.rules, claimed.draft):
+        return False
+    price_max = max(RETAIL_FACTOR * terms.retail_micro_per_kwh, PRICE_ALLOWED_MICRO)
+    return any(line.price_micro_per_kwh > price_max for day in days.values() for line in day.lines)
 
 
 def _read_deliveries(draft: Draft, body: SettleDay) -> list[Delivery]:

@@ -1,0 +1,109 @@
+"""The office's requests for approval of a booking above the limit, and the validators' answers."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from gridpact.core.model import Role, Verdict
+from gridpact.ledger.governance.policy import list_office_validators
+from gridpact.ledger.kernel import Privacy, account_key
+from gridpact.ledger.limits.types import (
+    APPROVAL_S,
+    ApprovalRequest,
+    ApprovalRequests,
+    BookingHistory,
+    DecideApproval,
+    RequestApproval,
+    RequestedBooking,
+    get_requests,
+    requests_key,
+)
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.interfaces import Call, KindRule
+from gridpact.ledger.rules.keys import Leaf
+from gridpact.ledger.rules.kinds import Kind
+from gridpact.ledger.rules.seats import SEPARATION_SINCE, get_seats, separates_duties
+from gridpact.ledger.rules.terms import StateReader
+
+REQUESTS_MAX = 16
+"""Maximum number of a member's requests. A further one displaces the oldest."""
+
+
+def list_approvers(genesis: Genesis, state: StateReader) -> list[str]:
+    """Return the active validators that have never run the office."""
+    own = list_office_validators(genesis, state)
+    return [name for name in get_seats(genesis, state).list_active() if name not in own]
+
+
+def count_missing_approvals(genesis: Genesis, state: StateReader, request: ApprovalRequest) -> int:
+    """Return the number of approvals that a request still needs from today's validators."""
+    active = get_seats(genesis, state).list_active()
+    # Once the office's node has left, any one validator may be its replacement.
+    needed = 1 if list_office_validators(genesis, state)[-1] in active else 2
+    approvers = set(list_approvers(genesis, state)) - {request.requester}
+    return max(0, needed - len(approvers.intersection(request.approvals)))
+
+
+def is_rejected(genesis: Genesis, state: StateReader, request: ApprovalRequest) -> bool:
+    """Return whether a request has a rejection, and lacks an approval.
+
+    A rejection is no veto, or any one validator could stop the office from invoicing.
+    """
+    return bool(request.rejections and count_missing_approvals(genesis, state, request))
+
+
+def request_approval(call: Call, body: RequestApproval, payload: RequestedBooking) -> Verdict:
+    """Open a request with the member's next number.
+
+    Rejections: APPROVAL_NEEDLESS without a limit or an amount, UNKNOWN_PARTY.
+    """
+    draft, member = call.draft, body.participant
+    if not (separates_duties(call.rules, draft) and payload.amount_nano):
+        return Verdict.APPROVAL_NEEDLESS
+    if draft.entry(account_key(member)) is None:
+        return Verdict.UNKNOWN_PARTY
+    stored = get_requests(draft, member)
+    number = stored.last_number + 1
+    requests = [request for request in stored.requests if call.time_s < request.expires_s]
+    requests.append(ApprovalRequest(number, payload, call.sender, call.time_s + APPROVAL_S, [], []))
+    draft.put(requests_key(member), ApprovalRequests(number, requests[-REQUESTS_MAX:]))
+    return Verdict.ACCEPTED
+
+
+def decide_approval(call: Call, body: DecideApproval, _: None) -> Verdict:
+    """Record a validator's answer. A rejection by the office or its node withdraws the request.
+
+    Rejections: APPROVAL_UNKNOWN, APPROVER_WRONG.
+    """
+    draft, sender, genesis = call.draft, call.sender, call.rules.genesis
+    stored = get_requests(draft, body.participant)
+    request = next((item for item in stored.requests if item.number == body.number), None)
+    if request is None or request.expires_s <= call.time_s:
+        return Verdict.APPROVAL_UNKNOWN
+    if not body.approves and sender in (
+        request.requester,
+        list_office_validators(genesis, draft)[-1],
+    ):
+        others = [item for item in stored.requests if item is not request]
+        draft.put(requests_key(body.participant), replace(stored, requests=others))
+        return Verdict.ACCEPTED
+    if sender == request.requester or sender not in list_approvers(genesis, draft):
+        return Verdict.APPROVER_WRONG
+    approvals, rejections = set(request.approvals) - {sender}, set(request.rejections) - {sender}
+    (approvals if body.approves else rejections).add(sender)
+    answered = replace(request, approvals=sorted(approvals), rejections=sorted(rejections))
+    requests = [answered if item is request else item for item in stored.requests]
+    draft.put(requests_key(body.participant), replace(stored, requests=requests))
+    return Verdict.ACCEPTED
+
+
+LIMIT_KINDS: dict[int, KindRule] = {
+    Kind.REQUEST_APPROVAL: KindRule(Role.OPERATOR, request_approval, since=SEPARATION_SINCE),
+    Kind.DECIDE_APPROVAL: KindRule(
+        Role.OPERATOR | Role.VALIDATOR, decide_approval, since=SEPARATION_SINCE
+    ),
+}
+LIMIT_LEAVES = (
+    Leaf("bookings", BookingHistory, Privacy.OWNED),
+    Leaf("approvals", ApprovalRequests, Privacy.OWNED),
+)

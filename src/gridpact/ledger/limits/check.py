@@ -1,0 +1,223 @@
+"""The check of bookings against the limit, which the ledger, the office and the audit all run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from datetime import date
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from gridpact.core.model import Bill, Metering
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.days.types import Issued
+from gridpact.ledger.governance.policy import compute_fee_bound, get_fees, get_limit_nano
+from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.kernel.state import check_range
+from gridpact.ledger.limits.approvals import count_missing_approvals
+from gridpact.ledger.limits.explanation import (
+    NO_FEES,
+    Explanation,
+    FeeRoom,
+    add_room,
+    add_vat,
+    begin_history,
+    drop_old_rows,
+    explain_documents,
+    explain_transfer,
+    is_same_day,
+)
+from gridpact.ledger.limits.types import (
+    OPENING_BALANCE,
+    PERIOD_S,
+    WRITTEN_OFF,
+    ApprovalRequest,
+    ApprovalRequests,
+    BookingHistory,
+    ManualBooking,
+    Purpose,
+    RequestedBooking,
+    get_requests,
+    history_key,
+    requests_key,
+)
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.keys import metering_key
+from gridpact.ledger.rules.seats import separates_duties
+from gridpact.ledger.rules.terms import StateReader
+from gridpact.ledger.supply.bills import parse_seller
+
+FEE_DAYS = 400
+"""Days whose fees may be charged at once, which is enough for a yearly invoice that is late."""
+SHARED_DAYS = 62
+"""Days before a new market's start whose fees may be charged."""
+FEE_POINTS_MAX = 20
+"""Metering points whose fees are explained. The office can register any number of them."""
+_EPOCH_DAY = date(1970, 1, 1).toordinal()
+
+
+class Excess(NamedTuple):
+    """A booking that exceeds a member's limit, and has no approval."""
+
+    member: str
+    booking: RequestedBooking
+    """The request whose approval would allow it."""
+    unexplained_nano: int
+    """The smallest amount that an approval must have, signed like the booking."""
+
+    def is_covered_by(self, request: ApprovalRequest) -> bool:
+        """Return whether a request has this booking's purpose, direction and at least its size."""
+        amount_nano = request.booking.amount_nano
+        return (
+            request.booking.purpose == self.booking.purpose
+            and (amount_nano > 0) == (self.unexplained_nano > 0)
+            and abs(amount_nano) >= abs(self.unexplained_nano)
+        )
+
+
+class LimitCheck:
+    """Checks a sequence of bookings at one time. It writes nothing before `store`.
+
+    A booking that exceeds the limit is staged as if it had been approved, so that the office
+    learns about all approvals that it needs at once.
+
+    Args:
+        list_issued: returns the live keys of a member's `Issued` entries.
+        margin_s: time for which an approval must remain valid.
+    """
+
+    def __init__(
+        self,
+        genesis: Genesis,
+        state: StateReader,
+        time_s: int,
+        list_issued: Callable[[str], Iterable[str]],
+        margin_s: int = 0,
+    ) -> None:
+        self.genesis, self.state, self.time_s = genesis, state, time_s
+        self._list_issued, self._margin_s = list_issued, margin_s
+        self._histories: dict[str, BookingHistory] = {}
+        self._requests: dict[str, ApprovalRequests] = {}
+
+    def book_transfer(self, member: str, amount_nano: int, reference: str = "") -> list[Excess]:
+        """Stage a deposit (positive) or a payout."""
+        result = explain_transfer(self._get_history(member), amount_nano, self.time_s)
+        purpose = Purpose.PAYMENT
+        # The office's own label can only make the check stricter.
+        if reference.startswith((WRITTEN_OFF, OPENING_BALANCE)):
+            is_write_off = reference.startswith(WRITTEN_OFF)
+            purpose = Purpose.WRITE_OFF if is_write_off else Purpose.OPENING_BALANCE
+            result = Explanation(result.history, max(0, amount_nano), max(0, -amount_nano))
+        return self._count(member, purpose, result, amount_nano)
+
+    def book_documents(
+        self, member: str, seller: str, bill: Bill | None, totals: Sequence[int]
+    ) -> list[Excess]:
+        """Stage the documents that close a bill, given their totals in the member's favour."""
+        fees = NO_FEES if seller else self._compute_fee_room(member)
+        history = self._get_history(member)
+        result = explain_documents(history, bill, totals, seller, fees, self.time_s)
+        charged_nano = sum(totals) - (bill.total_nano if bill else 0)
+        excesses = self._count(member, Purpose.DOCUMENT, result, charged_nano)
+        if seller:
+            # The seller has the other side of it, and invented buyers must not multiply its limit.
+            deposit_nano = sum(item.payout_nano for item in result.items)
+            payout_nano = sum(item.deposit_nano for item in result.items)
+            history = add_room(self._get_history(seller), deposit_nano, payout_nano, self.time_s)
+            result = Explanation(history, result.debit_nano, result.credit_nano)
+            excesses += self._count(seller, Purpose.DOCUMENT, result, -charged_nano)
+        return excesses
+
+    def store(self, draft: Draft) -> None:
+        """Write the staged histories, and remove the approvals that were used."""
+        for member, history in self._histories.items():
+            draft.put(history_key(member), history)
+        for member, requests in self._requests.items():
+            draft.put(requests_key(member), requests)
+
+    def require_range(self) -> None:
+        """Raise AmountOverflowError if `store` would, so that a rejection precedes all writes."""
+        for history in self._histories.values():
+            check_range(history)
+
+    def _get_history(self, member: str) -> BookingHistory:
+        history = self._histories.get(member) or self.state.get(history_key(member), BookingHistory)
+        if history is None:
+            earlier = (
+                (parse_seller(key.rpartition("/")[2]), issued)
+                for key in self._list_issued(member)
+                if (issued := self.state.get(key, Issued)) is not None
+            )
+            history = begin_history(earlier, self.time_s)
+        return drop_old_rows(history, self.time_s)
+
+    def _count(
+        self, member: str, purpose: Purpose, result: Explanation, amount_nano: int
+    ) -> list[Excess]:
+        """Count the unexplained part of a booking against the limit, or use an approval for it."""
+        history, credit_nano, debit_nano = result[:3]
+        self._histories[member] = history
+        if not (size_nano := credit_nano + debit_nano):
+            return []
+        row, rows = ManualBooking(self.time_s, purpose, credit_nano, debit_nano, []), history.manual
+        counted = [item for item in rows if not item.approvals]
+        recent = (item for item in counted if self.time_s < item.time_s + PERIOD_S)
+        used_nano = sum(item.credit_nano + item.debit_nano for item in recent)
+        if used_nano + size_nano <= get_limit_nano(self.state):
+            for other in counted:
+                if other.purpose == purpose and is_same_day(other.time_s, self.time_s):
+                    rows = [item for item in rows if item is not other]
+                    credit_nano += other.credit_nano
+                    debit_nano += other.debit_nano
+            row = replace(row, credit_nano=credit_nano, debit_nano=debit_nano)
+        else:
+            sign = 1 if credit_nano > debit_nano else -1
+            # The request names the whole booking, which the validator can compare with its proof.
+            booking = RequestedBooking(purpose, sign * max(size_nano, sign * amount_nano))
+            excess = Excess(member, booking, sign * size_nano)
+            if (request := self._take_approval(excess)) is None:
+                return [excess]
+            row = replace(row, approvals=request.approvals)
+        self._histories[member] = replace(history, manual=[*rows, row])
+        return []
+
+    def _take_approval(self, excess: Excess) -> ApprovalRequest | None:
+        """Remove and return the smallest approved request that covers a booking."""
+        stored = self._requests.get(excess.member) or get_requests(self.state, excess.member)
+        usable = (
+            request
+            for request in stored.requests
+            if excess.is_covered_by(request)
+            and self.time_s + self._margin_s < request.expires_s
+            and not count_missing_approvals(self.genesis, self.state, request)
+        )
+        chosen = min(usable, key=lambda request: abs(request.booking.amount_nano), default=None)
+        if chosen is not None:
+            others = [request for request in stored.requests if request is not chosen]
+            self._requests[excess.member] = replace(stored, requests=others)
+        return chosen
+
+    def _compute_fee_room(self, member: str) -> FeeRoom:
+        last_day = min(_EPOCH_DAY + self.time_s // SECONDS_PER_DAY, date.max.toordinal())
+        first_day = last_day - FEE_DAYS
+        if self.genesis.terms and self.genesis.succession is None:
+            start_day = _EPOCH_DAY + self.genesis.terms[0].start_s // SECONDS_PER_DAY
+            first_day = min(last_day, max(first_day, start_day - SHARED_DAYS))
+        metering = self.state.get(metering_key(member), Metering)
+        points = min(max(1, len(metering.meters) if metering else 0), FEE_POINTS_MAX)
+        days = date.fromordinal(first_day), date.fromordinal(last_day)
+        bound = compute_fee_bound(get_fees(self.state), *days, points)
+        return FeeRoom(add_vat(1000 * bound.recurring_micro), add_vat(1000 * bound.one_off_micro))
+
+
+def begin_check(claimed: Claimed) -> LimitCheck | None:
+    """Return the check for a deferred transaction, or None if the ledger has no limit."""
+    draft = claimed.draft
+    if not separates_duties(claimed.rules, draft):
+        return None
+
+    def list_issued(member: str) -> list[str]:
+        return [key for key in draft.group("issued") if owner_of(key) == member]
+
+    return LimitCheck(claimed.rules.genesis, draft, claimed.time_s, list_issued)

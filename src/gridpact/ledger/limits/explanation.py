@@ -1,0 +1,215 @@
+"""The arithmetic that divides a booking into the part that earlier facts explain, and the rest.
+
+It reads neither the texts of charges nor the names of periods, because the office chooses both.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from gridpact.core.model import Bill
+from gridpact.core.units import NANO_PER_CENT, SECONDS_PER_DAY, floor_divide
+from gridpact.ledger.days.types import Issued
+from gridpact.ledger.limits.types import BookingHistory, Item
+
+ITEM_S = 400 * SECONDS_PER_DAY
+"""Time for which a document explains payments. SEPA lets a debit be returned for 13 months."""
+ITEMS_MAX = 256
+MANUAL_S = 100 * SECONDS_PER_DAY
+"""Time for which manual bookings stay listed."""
+FEES_S = 330 * SECONDS_PER_DAY
+"""Time for which charged fees count. It is under a year, because some communities bill yearly."""
+VAT_MAX_PERCENT = 27
+"""The highest standard rate in Europe."""
+ROUNDING_NANO = 5 * NANO_PER_CENT
+
+
+class FeeRoom(NamedTuple):
+    """Upper bounds on the agreed fees that a member can owe, with VAT."""
+
+    recurring_nano: int
+    one_off_nano: int
+
+
+NO_FEES = FeeRoom(0, 0)
+
+
+class Explanation(NamedTuple):
+    """A member's history after a booking, and the amounts that it does not explain."""
+
+    history: BookingHistory
+    credit_nano: int = 0
+    debit_nano: int = 0
+    items: Sequence[Item] = ()
+    """The items that documents have added to the history."""
+
+
+def add_vat(amount_nano: int) -> int:
+    """Return an amount with the highest plausible VAT."""
+    return floor_divide(amount_nano * (100 + VAT_MAX_PERCENT), 100)
+
+
+def begin_history(earlier: Iterable[tuple[str, Issued]], time_s: int) -> BookingHistory:
+    """Return the history of a member whose documents, given with their sellers, precede the limit.
+
+    The ledger has not recorded which of them are paid, so each may be both paid and returned.
+    """
+    items = [
+        Item(time_s, seller, total, 0, abs(total), abs(total))
+        for seller, issued in earlier
+        for total in (document.total_nano for document in issued.documents)
+    ]
+    return BookingHistory(items, [], [], 0)
+
+
+def drop_old_rows(history: BookingHistory, time_s: int) -> BookingHistory:
+    """Return a history without the rows that have no effect any more."""
+    items = [
+        item
+        for item in history.items
+        if time_s < item.time_s + ITEM_S
+        and (item.total_nano or item.cancelled_nano or item.deposit_nano or item.payout_nano)
+    ]
+    return BookingHistory(
+        items[-ITEMS_MAX:],
+        [row for row in history.manual if time_s < row.time_s + MANUAL_S],
+        [row for row in history.fees if time_s < row[0] + FEES_S],
+        history.one_off_nano,
+    )
+
+
+def add_room(
+    history: BookingHistory, deposit_nano: int, payout_nano: int, time_s: int
+) -> BookingHistory:
+    """Allow deposits and payouts that belong to none of the member's own documents."""
+    items = list(history.items)
+    last = items[-1] if items else None
+    if last and is_same_day(last.time_s, time_s) and not (last.total_nano or last.cancelled_nano):
+        items.pop()
+        deposit_nano, payout_nano = deposit_nano + last.deposit_nano, payout_nano + last.payout_nano
+    return replace(history, items=[*items, Item(time_s, "", 0, 0, deposit_nano, payout_nano)])
+
+
+def explain_transfer(history: BookingHistory, amount_nano: int, time_s: int) -> Explanation:
+    """Match a deposit (positive) or a payout with the member's items, the latest first.
+
+    What is paid on an item can be returned, and what is returned can be paid again. So no sequence
+    of transfers moves the balance further than the items' sum.
+    """
+    sign, rest_nano, items = (1 if amount_nano > 0 else -1), abs(amount_nano), []
+    for item in reversed(history.items):
+        part_nano = min(rest_nano, item.deposit_nano if sign > 0 else item.payout_nano)
+        rest_nano -= part_nano
+        deposit_nano = item.deposit_nano - sign * part_nano
+        payout_nano = item.payout_nano + sign * part_nano
+        items.append(replace(item, deposit_nano=deposit_nano, payout_nano=payout_nano))
+    history = replace(history, items=items[::-1])
+    credit_nano, debit_nano = (rest_nano, 0) if sign > 0 else (0, rest_nano)
+    if rest_nano:  # An overpayment may be refunded, and an opening balance paid.
+        history = add_room(history, debit_nano, credit_nano, time_s)
+    return Explanation(history, credit_nano, debit_nano)
+
+
+def explain_documents(
+    history: BookingHistory,
+    bill: Bill | None,
+    totals: Sequence[int],
+    seller: str,
+    fees: FeeRoom,
+    time_s: int,
+) -> Explanation:
+    """Compare the totals of documents with the bill that they close.
+
+    VAT and rounding on the bill, documents that were cancelled, and agreed fees explain a
+    difference, in this order.
+    """
+    if bill is None and len(totals) == 1 and (after := _cancel(history, -totals[0], seller)):
+        return Explanation(after)
+    debits_nano, credits_nano = _split_bill(bill)
+    if not totals:  # Its lines go to another period's documents, like those of a cancelled one.
+        debit_nano, credit_nano = add_vat(debits_nano), add_vat(credits_nano)
+        moved = [
+            Item(time_s, seller, 0, -debit_nano, debit_nano, 0),
+            Item(time_s, seller, 0, credit_nano, 0, credit_nano),
+        ]
+        return Explanation(replace(history, items=[*history.items, *moved]), items=moved)
+    charged_nano = sum(totals) - (credits_nano - debits_nano)
+    rounding_nano = ROUNDING_NANO if bill is not None and bill.lines else 0
+    unexplained, rebilled = {}, {}
+    for sign, billed_nano in ((1, credits_nano), (-1, debits_nano)):
+        # Each side is checked on its own, or a huge invoice and credit note could cancel out.
+        side_nano = sum(sign * total for total in totals if sign * total > 0)
+        extra_nano = max(side_nano - billed_nano, sign * charged_nano)
+        extra_nano = max(0, extra_nano - (add_vat(billed_nano) - billed_nano) - rounding_nano)
+        history, rebilled[sign] = _bill_again(history, sign, extra_nano, seller)
+        unexplained[sign] = extra_nano - rebilled[sign]
+    history, fees_nano = _charge_fees(history, unexplained[-1], fees, time_s)
+    items = []
+    for total in totals:
+        sign = 1 if total > 0 else -1
+        # The cancelled document's item still allows the payment of what is billed again.
+        inherited_nano = min(abs(total), rebilled[sign])
+        rebilled[sign] -= inherited_nano
+        new_nano = abs(total) - inherited_nano
+        rooms = (0, new_nano) if sign > 0 else (new_nano, 0)
+        items.append(Item(time_s, seller, total, 0, *rooms))
+    history = replace(history, items=[*history.items, *items])
+    return Explanation(history, unexplained[1], unexplained[-1] - fees_nano, items)
+
+
+def _split_bill(bill: Bill | None) -> tuple[int, int]:
+    """Return the sums of a bill's debits and of its credits, both without a sign."""
+    if bill is None:
+        return 0, 0
+    sums = (
+        *(bill.purchases_nano, bill.sales_nano, bill.fees_nano),
+        *(bill.grid_import_nano, bill.grid_export_nano, bill.lost_deposits_nano),
+    )
+    credits_nano = sum(amount for amount in sums if amount > 0)
+    return credits_nano - bill.total_nano, credits_nano
+
+
+def _cancel(history: BookingHistory, total_nano: int, seller: str) -> BookingHistory | None:
+    """Mark the latest document with this total as cancelled; return None if there is none."""
+    items = list(history.items)
+    for index, item in reversed(list(enumerate(items))):
+        if total_nano and (item.total_nano, item.seller) == (total_nano, seller):
+            items[index] = replace(item, total_nano=0, cancelled_nano=total_nano)
+            return replace(history, items=items)
+    return None
+
+
+def _bill_again(
+    history: BookingHistory, sign: int, amount_nano: int, seller: str
+) -> tuple[BookingHistory, int]:
+    """Take up to an amount from the cancelled documents of one side; return the part taken."""
+    rest_nano, items = amount_nano, []
+    for item in reversed(history.items):
+        available_nano = max(0, sign * item.cancelled_nano) if item.seller == seller else 0
+        part_nano = min(rest_nano, available_nano)
+        rest_nano -= part_nano
+        items.append(replace(item, cancelled_nano=item.cancelled_nano - sign * part_nano))
+    return replace(history, items=items[::-1]), amount_nano - rest_nano
+
+
+def _charge_fees(
+    history: BookingHistory, amount_nano: int, room: FeeRoom, time_s: int
+) -> tuple[BookingHistory, int]:
+    """Take up to an amount from the agreed fees that are not charged yet; return the part taken."""
+    one_off_nano = min(amount_nano, max(0, room.one_off_nano - history.one_off_nano))
+    left_nano = max(0, room.recurring_nano - sum(amount for _, amount in history.fees))
+    recurring_nano = min(amount_nano - one_off_nano, left_nano)
+    fees = list(history.fees)
+    if recurring_nano:
+        earlier_nano = fees.pop()[1] if fees and is_same_day(fees[-1][0], time_s) else 0
+        fees.append((time_s, earlier_nano + recurring_nano))
+    history = replace(history, fees=fees, one_off_nano=history.one_off_nano + one_off_nano)
+    return history, one_off_nano + recurring_nano
+
+
+def is_same_day(first_s: int, second_s: int) -> bool:
+    """Return whether two times share a UTC day. Rows of one day merge, which bounds the lists."""
+    return first_s // SECONDS_PER_DAY == second_s // SECONDS_PER_DAY
