@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from gridpact.node import LedgerStore
     from gridpact.node.signer.keyfile import SigningKey
     from gridpact.node.verification.audit_report import AuditReport, PredecessorAudit
+    from gridpact.node.verification.unusual_bookings import UnusualBooking
     from gridpact.simulation.runner.carbon_audit import CarbonAudit
 
 LedgerArgument = Annotated[
@@ -77,7 +78,7 @@ def audit(
 
     The audit checks signatures, nonces, payload hashes, block links, state roots and receipts, and
     that money, escrow and energy balance at each phase change. The exit code is 1 if anything
-    differs.
+    differs. With several validators it also names unusual bookings, which are no violations.
 
     Example: `gridpact audit out/demo/ledger --scenario rural-day`
     """
@@ -104,8 +105,10 @@ def audit(
             carbon_audit = _retrace_carbon(folder, scenario)
     if carbon_audit is not None:
         report.violations += carbon_audit.violations
+    unusual, currency = _find_unusual_bookings(folder) if report.ok else ([], "")
     if as_json:
-        print_json(_encode_report(report, carbon_audit, anchored_height))
+        encoded = {"unusual_bookings": [asdict(booking) for booking in unusual]}
+        print_json(_encode_report(report, carbon_audit, anchored_height) | encoded)
     else:
         for violation in report.violations[:VIOLATIONS_SHOWN]:
             typer.echo(f"violation: {violation}", err=True)
@@ -113,6 +116,8 @@ def audit(
         if count > VIOLATIONS_SHOWN:
             typer.echo(f"and {count - VIOLATIONS_SHOWN} more; --json has all", err=True)
         verdict = f"found {count} violation{'s' * (count > 1)}" if count else "ok"
+        if unusual:
+            verdict += f", but {len(unusual)} unusual booking{'s' * (len(unusual) > 1)}"
         blocks = report.height - report.first_height + 1
         how = _describe_coverage(report)
         typer.echo(f"audit {verdict}: {blocks} blocks, {report.transactions} transactions {how}")
@@ -132,8 +137,18 @@ def audit(
             typer.echo(f"anchored     up to block {anchored_height} of {report.height}")
         if carbon_audit is not None:
             typer.echo(_describe_retracing(carbon_audit))
+        for booking in unusual:
+            typer.echo(f"unusual      {booking.describe(currency)}")
     if not report.ok:
         sys.exit(EXIT_FAILED_CHECK)
+
+
+def _find_unusual_bookings(folder: Path) -> tuple[list[UnusualBooking], str]:
+    """Return a ledger's unusual bookings, and its currency."""
+    from gridpact.node.verification.unusual_bookings import BookingSearch
+
+    with open_ledger(folder) as store:
+        return BookingSearch(store.genesis).update(store), store.genesis.currency
 
 
 def _encode_report(
