@@ -6,8 +6,13 @@ from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.actions.issuance.cancellation import cancel, find_document
+from gridpact.community.actions.issuance.cancellation import (
+    cancel,
+    find_document,
+    plan_cancellation,
+)
 from gridpact.community.actions.issuance.close import close, preview
+from gridpact.community.actions.issuance.issue import plan_issue
 from gridpact.community.actions.issuance.period_facts import check_facts
 from gridpact.community.actions.types import (
     Action,
@@ -23,11 +28,13 @@ from gridpact.community.ledger_days import settled_day
 from gridpact.community.mail_server.failures import MailFailure
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, command_line
+from gridpact.community.payments.approvals import check_limit, has_limit
 from gridpact.community.payments.balances import dues, list_write_off_labels
 from gridpact.community.periods.design import Design, save_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters
 from gridpact.community.periods.tax_checks import check_taxes
+from gridpact.community.trading.market_days import project_billing
 from gridpact.community.views.checks import check_drafts
 from gridpact.community.views.office_copy import check_copied, read_status, require_copied
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
@@ -73,6 +80,9 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             *self._check(office, documents),
             *check_drafts(office, self.period, bills, today),
         ]
+        if has_limit(office):
+            billed, _ = project_billing(office, get_mode(office).plan_day_billing())
+            findings += check_limit(billed, plan_issue(billed, self.period, bills))
         return Plan(bills, findings, hash_documents(documents))
 
     def apply(self, session: Session, preview: list[ClosedBill]) -> Outcome[IssuedFiles]:
@@ -167,6 +177,7 @@ class CancelDocument(Action[None, Cancellation]):
                 "paid either, write that off."
             )
             findings.append(Finding("write_off_undone", Level.WARNING, text))
+        findings += check_limit(office, plan_cancellation(office, self.number))
         return Plan(None, findings, member=bill.member)
 
     def apply(self, session: Session, preview: None) -> Outcome[Cancellation]:

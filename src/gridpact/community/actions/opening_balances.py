@@ -9,9 +9,14 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
-from gridpact.community.database.opening_balances import post_opening_balance
+from gridpact.community.database.opening_balances import OPENING_BALANCE, post_opening_balance
 from gridpact.community.membership.directory import person_named, read_people
-from gridpact.community.payments.ledger_balances import update_ledger_balances
+from gridpact.community.payments.approvals import check_limit
+from gridpact.community.payments.ledger_balances import (
+    book_manually,
+    plan_manual_bookings,
+    update_ledger_balances,
+)
 from gridpact.community.payments.opening_balances import read_opening_balances
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
@@ -56,7 +61,8 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
             OpeningBalance(person.id, person.member.name, stored.get(person.id, 0), cents)
             for person, cents in _parse_balances(self.text, read_people(office.folder))
         ]
-        return Plan(balances, digest=compute_digest((balances, self.day)))
+        tasks = plan_manual_bookings(office, _sum_new_amounts(balances), OPENING_BALANCE)
+        return Plan(balances, check_limit(office, tasks), compute_digest((balances, self.day)))
 
     def apply(
         self, session: Session, preview: list[OpeningBalance]
@@ -64,7 +70,10 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
         """Post the differences."""
         office = session.office
         office.finish(session.key)
-        with write_database(office.folder) as db:
+        with (
+            book_manually(office, session.key, _sum_new_amounts(preview), OPENING_BALANCE),
+            write_database(office.folder) as db,
+        ):
             for member, _, old_cents, cents in preview:
                 if cents != old_cents:
                     post_opening_balance(db, member, cents - old_cents, self.day)
@@ -80,6 +89,15 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
             credits=credits_,
         )
         return Outcome(preview, summary)
+
+
+def _sum_new_amounts(balances: list[OpeningBalance]) -> dict[str, int]:
+    """Return the changes in the members' favour, except those that only take a balance back."""
+    return {
+        member: old_cents - cents
+        for member, _, old_cents, cents in balances
+        if not min(0, old_cents) <= cents <= max(0, old_cents)
+    }
 
 
 def _parse_balances(text: str, people: list[Person]) -> list[tuple[Person, int]]:

@@ -19,9 +19,10 @@ from gridpact.community.actions.types import (
     compute_digest,
 )
 from gridpact.community.banking import OpenItem, SepaFiles
-from gridpact.community.database.bank import PENDING, Entry
+from gridpact.community.database.bank import PENDING, WRITTEN_OFF, Entry
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import command_line
+from gridpact.community.payments.approvals import check_limit, has_limit
 from gridpact.community.payments.balances import (
     REMAINDER_MAX_CENTS,
     describe_late_payment,
@@ -29,9 +30,10 @@ from gridpact.community.payments.balances import (
     read_owners,
 )
 from gridpact.community.payments.batches import files_for_bank, prepare, take_back
-from gridpact.community.payments.cash import record_cash_payment
+from gridpact.community.payments.cash import add_cash_payment, record_cash_payment
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
 from gridpact.community.payments.imports import undo_import
+from gridpact.community.payments.ledger_balances import check_balances, plan_manual_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.restore import require_confirmed_restore, require_matched_entries
 from gridpact.community.views.checks import check_batches, check_statements
@@ -85,7 +87,7 @@ class BookPayments(Action[Draft, Report]):
         ):
             raise InputError([Problem("", OUTDATED)])
         decisions = [new for _, new in report.changes], [item.entry for item in report.unmatched]
-        return Plan(draft, digest=compute_digest(decisions))
+        return Plan(draft, check_balances(office, draft.books.entries), compute_digest(decisions))
 
     def apply(self, session: Session, preview: Draft) -> Outcome[Report]:
         """Write the bookings."""
@@ -157,7 +159,12 @@ class RecordCashPayment(Action[list[OpenItem], Entry]):
         """Find the open amount."""
         if self.day > today:
             raise InputError([Problem("day", Message("Enter a date up to {day}.", day=today))])
-        return _plan_items(office, [self.invoice])
+        plan = _plan_items(office, [self.invoice])
+        if not has_limit(office):
+            return plan
+        books = Reconciliation(office)
+        add_cash_payment(books, self.invoice, self.cents, self.day, self.text)
+        return replace(plan, findings=check_balances(office, books.entries))
 
     def apply(self, session: Session, preview: list[OpenItem]) -> Outcome[Entry]:
         """Book the payment."""
@@ -183,7 +190,8 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
 
     def plan(self, office: Office, today: date) -> Plan[list[OpenItem]]:
         """Find the open amounts, and ask about those that are more than a remainder."""
-        items = bookings.list_write_offs(Reconciliation(office), self.invoices)
+        books = Reconciliation(office)
+        items = bookings.list_write_offs(books, self.invoices)
         texts = (
             Message(
                 "{amount} on {number} of {name} will be neither collected nor paid out.",
@@ -195,6 +203,8 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
             if abs(item.open_cents) > REMAINDER_MAX_CENTS
         )
         findings = list_findings("large_write_off", Level.CONFIRM, texts)
+        cents = books.sum_by_member((item.reference, item.open_cents) for item in items)
+        findings += check_limit(office, plan_manual_bookings(office, cents, WRITTEN_OFF))
         return replace(_plan_items(office, self.invoices), findings=findings)
 
     def apply(self, session: Session, preview: list[OpenItem]) -> Outcome[list[Entry]]:

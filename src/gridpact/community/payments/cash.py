@@ -36,6 +36,14 @@ def require_at_rest(due: Due, name: str) -> None:
 def record_cash_payment(
     office: Office, name: str, cents: int, day: date, text: str, key: SigningKey
 ) -> Entry:
+    """Store a cash payment; the arguments and errors are those of `add_cash_payment`."""
+    books = Reconciliation(office)
+    entry = add_cash_payment(books, name, cents, day, text)
+    books.commit(key)
+    return entry
+
+
+def add_cash_payment(books: Reconciliation, name: str, cents: int, day: date, text: str) -> Entry:
     """Book cash on an invoice or a credit note, in the direction of its open amount.
 
     Args:
@@ -43,8 +51,7 @@ def record_cash_payment(
     Raises:
         InputError: the document is unknown, cancelled or in a SEPA file, or less is open.
     """
-    books = Reconciliation(office)
-    reference = books.find_reference(name)
+    office, reference = books.office, books.find_reference(name)
     for due in dues(office):
         if due.item.reference == reference:
             require_at_rest(due, name)
@@ -56,6 +63,4 @@ def record_cash_payment(
         )
         raise InputError([Problem("amount", message)])
     row = BankRow(day, cents if open_cents > 0 else -cents, text, place=CASH)
-    entry = books.add(State.BOOKED, Payment(row, ((reference, row.cents),)))
-    books.commit(key)
-    return entry
+    return books.add(State.BOOKED, Payment(row, ((reference, row.cents),)))

@@ -3,12 +3,21 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.bank import WRITTEN_OFF, State
+from gridpact.community.database.bank import WRITTEN_OFF, Entry, State
 from gridpact.community.database.opening_balances import OPENING_BALANCE
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.office import MARKET, Task
+from gridpact.community.payments.approvals import (
+    check_limit,
+    find_excesses,
+    has_limit,
+    request_approvals,
+    require_approval,
+    withdraw_requests,
+)
 from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.payments.opening_balances import read_opening_balances
 from gridpact.community.periods.issue_log import issued_documents
@@ -16,49 +25,102 @@ from gridpact.core.model import Clock
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import day_key
 from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.limits.types import Purpose, requests_key
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 from gridpact.ledger.supply.bills import parse_seller
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
+    from gridpact.community.findings import Finding
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
 BY_BANK = "by the community's bank account"
 IN_CASH = "in cash"
 DIRECTLY = "between buyer and seller"
+ADJUSTED = "adjustment"
 """Notes on the ledger's deposits and payouts that say how the money was paid."""
 
 
 def update_ledger_balances(office: Office, key: SigningKey) -> None:
-    """Write deposits and payouts so that ledger balances match the books; safe to repeat."""
-    office.write(list(_list_tasks(office)), key)
+    """Write deposits and payouts so that ledger balances match the books; safe to repeat.
+
+    Money that has moved is in the books whatever its size. If it exceeds a member's limit, only
+    that member's balance on the ledger waits, until a call after the approval.
+    """
+    tasks = list(_list_tasks(office, entries_of(office)))
+    excesses = find_excesses(office, tasks)
+    waiting = [Deposit(excess.member, 0) for excess in excesses]
+    office.write([task for task in tasks if task.body not in waiting], key)
+    request_approvals(office, key, excesses)
+    members = office.view.list_names(requests_key(""))
+    withdraw_requests(office, key, Purpose.PAYMENT, members, excesses)
 
 
-def _list_tasks(office: Office) -> Iterator[Task]:
+def check_balances(office: Office, entries: Mapping[int, Entry]) -> list[Finding]:
+    """Return a plan's findings about the approvals that these bank entries would need."""
+    return check_limit(office, list(_list_tasks(office, entries))) if has_limit(office) else []
+
+
+def plan_manual_bookings(office: Office, cents: Mapping[str, int], note: str) -> list[Task]:
+    """Return the tasks for write-offs or opening balances, given in the members' favour.
+
+    They are labelled so that they count against the limit. Without one, they need no own tasks.
+    """
+    return [
+        _make_task(office, member, amount * NANO_PER_CENT, note)
+        for member, amount in (cents.items() if has_limit(office) else ())
+        if amount and account_key(member) in office.entries
+    ]
+
+
+@contextmanager
+def book_manually(
+    office: Office, key: SigningKey, cents: Mapping[str, int], note: str
+) -> Iterator[None]:
+    """Let the caller store write-offs or opening balances, and then put them on the ledger.
+
+    Raises:
+        InputError: they wait for an approval, so the caller has not stored them.
+    """
+    require_approval(office, key, plan_manual_bookings(office, cents, note))
+    yield
+    office.write(plan_manual_bookings(office, cents, note), key)
+    purpose = Purpose.WRITE_OFF if note == WRITTEN_OFF else Purpose.OPENING_BALANCE
+    withdraw_requests(office, key, purpose, cents)
+
+
+def _make_task(office: Office, member: str, amount_nano: int, note: str) -> Task:
+    # The ledger books a reference once, and the phase differs after every booking.
+    phase = (office.value(CLOCK, Clock) or Clock(0, [])).phase
+    payload = MoneyPayload(abs(amount_nano), f"{note}, phase {phase}")
+    kind = Kind.DEPOSIT if amount_nano > 0 else Kind.PAYOUT
+    return Task(kind, Deposit(member, 0), payload, f"payment of {member}")
+
+
+def _list_tasks(office: Office, entries: Mapping[int, Entry]) -> Iterator[Task]:
     target_nano: dict[str, int] = dict.fromkeys(read_owners(office).values(), 0)
     notes: dict[str, str] = defaultdict(lambda: BY_BANK)
-    for member, cents, note in _list_payments(office):
+    for member, cents, note in _list_payments(office, entries):
         target_nano[member] = target_nano.get(member, 0) + cents * NANO_PER_CENT
         notes[member] = note
     for member, nano in _list_posted_bills(office):
         if member in target_nano:
             target_nano[member] += nano
-    phase = (office.value(CLOCK, Clock) or Clock(0, [])).phase
+    # With a limit these have their own tasks, so what remains here is a payment or a reversal.
+    counted = (WRITTEN_OFF, OPENING_BALANCE) if has_limit(office) else ()
     for member, nano in target_nano.items():
         account = office.value(account_key(member), Account)
         if account is None:
             continue
         if missing_nano := nano - account.available_nano - account.escrow_nano:
-            kind = Kind.DEPOSIT if missing_nano > 0 else Kind.PAYOUT
-            # The ledger books a reference once, and the phase differs after every booking.
-            payload = MoneyPayload(abs(missing_nano), f"{notes[member]}, phase {phase}")
-            yield Task(kind, Deposit(member, 0), payload, f"payment of {member}")
+            note = ADJUSTED if notes[member] in counted else notes[member]
+            yield _make_task(office, member, missing_nano, note)
 
 
-def _list_payments(office: Office) -> Iterator[tuple[str, int, str]]:
+def _list_payments(office: Office, entries: Mapping[int, Entry]) -> Iterator[tuple[str, int, str]]:
     """Yield each member, the cents that it has paid, and the note for them."""
     owners, sellers = read_owners(office), {}
     for member, balance in read_opening_balances(office.folder).items():
@@ -69,7 +131,7 @@ def _list_payments(office: Office) -> Iterator[tuple[str, int, str]]:
             if document.is_direct:  # Paid or not, it is never owed to the organiser.
                 yield buyer, document.owed_cents, DIRECTLY
                 yield seller, -document.owed_cents, DIRECTLY
-    for entry in entries_of(office).values():
+    for entry in entries.values():
         is_write_off = entry.state is State.WRITE_OFF
         note = WRITTEN_OFF if is_write_off else IN_CASH if entry.is_cash else BY_BANK
         for reference, cents in entry.payment.parts:

@@ -11,6 +11,7 @@ from gridpact.community.banking.duplicates import Likeness, find_duplicates
 from gridpact.community.banking.items import Payment
 from gridpact.community.banking.matching import Matcher, accept_two_of_three, booking_order
 from gridpact.community.database.bank import (
+    WRITTEN_OFF,
     Entry,
     State,
     save_entry,
@@ -27,7 +28,7 @@ from gridpact.community.payments.balances import (
     read_sales_accounts,
     read_set_offs,
 )
-from gridpact.community.payments.ledger_balances import update_ledger_balances
+from gridpact.community.payments.ledger_balances import book_manually, update_ledger_balances
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -217,7 +218,8 @@ class Reconciliation:
         Args:
             today: the day on which write-offs are undone.
         Raises:
-            InputError: a return would be left without its payment.
+            InputError: a return would be left without its payment, or a write-off waits for an
+                approval.
         """
         changes = [
             (old, new)
@@ -234,12 +236,28 @@ class Reconciliation:
                 raise InputError([Problem(reference, text)])
         self.office.finish(key)
         if changes or self._adopted:
-            with write_database(self.office.folder) as db:
+            written_off = self.sum_by_member(
+                part
+                for old, new in changes
+                if old is None and new.state is State.WRITE_OFF
+                for part in new.payment.parts
+            )
+            with (
+                book_manually(self.office, key, written_off, WRITTEN_OFF),
+                write_database(self.office.folder) as db,
+            ):
                 for batch in self._adopted:
                     insert_batch(db, batch)
                 for old, new in changes:
                     save_entry(db, old, new, today=today)
         update_ledger_balances(self.office, key)
+
+    def sum_by_member(self, parts: Iterable[tuple[str, int]]) -> dict[str, int]:
+        """Add up cents that are given by payment reference for each member's id."""
+        sums: dict[str, int] = defaultdict(int)
+        for reference, cents in parts:
+            sums[self._owners[reference]] += cents
+        return sums
 
     def _list_unmatched(self) -> list[Entry]:
         return [entry for entry in self.entries.values() if entry.state is State.UNMATCHED]

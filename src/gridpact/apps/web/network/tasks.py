@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.network import approvals
 from gridpact.apps.web.network.proposals import PATH
 from gridpact.apps.web.office.tasks import Task
+from gridpact.community.views.approvals import RequestSummary, read_requests
+from gridpact.community.views.members import read_people
 from gridpact.community.views.proposals import list_awaiting_vote
 from gridpact.core.text.translation import Message
 
@@ -16,10 +21,15 @@ _AUDIT_FAILED = Task(
     "alert",
     "bad",
 )
+_TONES: dict[str, Literal["ok", "wait", "bad"]] = {
+    "approved": "ok",
+    "waiting": "wait",
+    "rejected": "bad",
+}
 
 
 def list_tasks(folder: MarketFolder) -> list[Task]:
-    """List a failed audit, and the proposals that await this validator's vote."""
+    """List a failed audit, proposals that await this validator's vote, and bookings that wait."""
     audit = folder.audits.last
     tasks = [_AUDIT_FAILED] if audit and audit.violations else []
     for item in list_awaiting_vote(folder.path) if folder.node is not None else ():
@@ -29,4 +39,15 @@ def list_tasks(folder: MarketFolder) -> list[Task]:
         )
         path = f"{PATH}#proposal-{item.number}"
         tasks.append(Task(title, detail, Message("Review"), path, "network", "ok"))
+    if requests := read_requests(folder.path)[0] if folder.has_validators else []:
+        names = {person.id: person.member.name for person in read_people(folder.path)}
+        tasks += [_describe_request(item, names.get(item.member, "")) for item in requests]
     return tasks
+
+
+def _describe_request(request: RequestSummary, name: str) -> Task:
+    tone = _TONES[request.state]
+    path = f"{approvals.PATH}#request-{request.id}"
+    return Task(
+        request.describe(name), request.advise_office(), Message("Review"), path, "network", tone
+    )

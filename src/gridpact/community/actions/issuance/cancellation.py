@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING
 from msgspec import UNSET
 
 from gridpact.community.actions.bookings import undo
-from gridpact.community.actions.issuance.issue import issue_bills
+from gridpact.community.actions.issuance.issue import issue_bills, plan_issue
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.payments.approvals import require_approval
 from gridpact.community.payments.balances import list_write_off_labels
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.differences import record_cancellation
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.invoicing import Document
-    from gridpact.community.office import Office
+    from gridpact.community.office import Office, Task
     from gridpact.node.signer.keyfile import SigningKey
 
 
@@ -53,7 +54,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
     period, old, document = find_document(office, number)
     closed = {period: read_bills(office, period)}
     old = next(bill for bill in closed[period] if document in bill.documents)  # with its proofs
-    name = f"{name_bill(period, old.seller)}.cancelled-{document.number}"
+    name = _name_cancellation(period, old, document)
     bill = next((bill for bill in closed[period] if bill.bill == name), None)
     new_bills, changed = [], {}
     if bill is None:
@@ -63,6 +64,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             raise InputError([Problem(number, text)])
         require_issued(office)
         require_open_year(office.folder, today)
+        require_approval(office, key, plan_cancellation(office, number))
         # The cancellation takes back the debt and its VAT, so a write-off would count as a payment.
         if labels := list_write_off_labels(office, document.reference):
             undo(office, labels, key, today)
@@ -92,6 +94,20 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             changed[period] = record_cancellation(get_mode(office).read_facts(), period)
     issue_bills(office, period, new_bills, key, facts=changed)
     return office.folder / DOCUMENTS / period / f"{bill.documents[0].number}.pdf", period
+
+
+def plan_cancellation(office: Office, number: str) -> list[Task]:
+    """Return tasks with the amounts that a cancellation would post, to check them for size."""
+    period, old, document = find_document(office, number)
+    cancellation = dataclasses.replace(document, cancels=document.number)
+    name = _name_cancellation(period, old, document)
+    if any(bill.bill == name for bill in plans(office)[period]):
+        return plan_issue(office, period, ())
+    return plan_issue(office, period, [ClosedBill(old.member, 1, [cancellation], old.proof, name)])
+
+
+def _name_cancellation(period: str, bill: ClosedBill, document: Document) -> str:
+    return f"{name_bill(period, bill.seller)}.cancelled-{document.number}"
 
 
 def find_document(office: Office, number: str) -> tuple[str, ClosedBill, Document]:

@@ -17,6 +17,7 @@ from gridpact.community.findings import build_stop
 from gridpact.community.json_lists import write_list
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task, command_line
+from gridpact.community.payments.approvals import require_approval, withdraw_requests
 from gridpact.community.payments.ledger_balances import update_ledger_balances
 from gridpact.community.periods.issue_log import DOCUMENTS, PLAN, exclude_forgotten, read_bills
 from gridpact.community.periods.pdf_files import stage_pdfs
@@ -26,6 +27,7 @@ from gridpact.core.model import Bill
 from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import Charge, Issued, IssuedDocument, IssueDocuments
+from gridpact.ledger.limits.types import Purpose
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.transactions import Kind
 
@@ -54,9 +56,12 @@ def issue_bills(
     Returns:
         the PDFs of all documents of the period.
     Raises:
-        InputError: a document cannot be rendered, or its number was used before.
+        InputError: a document cannot be rendered, its number was used before, or a charge waits
+            for an approval.
     """
     _require_unused_numbers(office, new_bills)
+    # Numbers have no gaps, so one bill that waits holds up all, before any number is taken.
+    require_approval(office, key, plan_issue(office, period, new_bills))
     all_bills = [*read_bills(office, period), *new_bills]
     bills, folder = exclude_forgotten(office, all_bills), office.folder / DOCUMENTS / period
     with stage_pdfs(office, period, bills, progress):
@@ -74,16 +79,23 @@ def record_bills(
     facts: Mapping[str, PeriodFacts] | None = None,
 ) -> None:
     """Store new bills, and put all of a period's bills on the ledger that are not there yet."""
-    bills = exclude_forgotten(office, [*read_bills(office, period), *new_bills])
     with write_database(office.folder) as db:
         for bill in new_bills:
             insert_bill(db, period, bill)
         if facts:
             save_period_facts(db, facts)
-    pending = (bill for bill in bills if bill.issued_as(period) not in office.entries)
-    office.write([_make_task(office, period, bill) for bill in pending], key)
+    office.write(plan_issue(office, period, ()), key)
+    billed = {bill.member for bill in new_bills for item in bill.documents if not item.cancels}
+    withdraw_requests(office, key, Purpose.DOCUMENT, sorted(billed))
     if get_mode(office).issuer == "seller":  # No payment is ever booked for a direct invoice.
         update_ledger_balances(office, key)
+
+
+def plan_issue(office: Office, period: str, new_bills: Sequence[ClosedBill]) -> list[Task]:
+    """Return the tasks for a period's new bills, and for its stored ones that the ledger lacks."""
+    bills = exclude_forgotten(office, [*read_bills(office, period), *new_bills])
+    pending = (bill for bill in bills if bill.issued_as(period) not in office.entries)
+    return [_make_task(office, period, bill) for bill in pending]
 
 
 def total_nano(document: Document) -> int:

@@ -19,9 +19,11 @@ from gridpact.community.actions.monthly_run.approval import (
     ContinueRun,
     may_close_automatically,
 )
+from gridpact.community.actions.payments import BookPayments
 from gridpact.community.actions.types import Session
 from gridpact.community.invoicing import Party
 from gridpact.community.mail_server import Mailer, address_of
+from gridpact.community.views.approvals import read_requests
 from gridpact.community.views.monthly_run import is_backup, list_open_periods, read_runs
 from gridpact.community.views.periods import State
 from gridpact.core.errors import GridpactError, InputError
@@ -92,11 +94,15 @@ class RunWatcher:
         return self._site.folder.community
 
     def poll(self) -> None:
-        """Continue the approved runs, then look for periods to close or to announce."""
+        """Continue approved payments and runs, then look for periods to close or to announce."""
         folder, jobs = self._site.folder, self._community.jobs
         if not jobs.can_write or jobs.running or is_backup(folder.path):
             return
         now = self._read_time()
+        requests = read_requests(folder.path)[0] if folder.has_validators else []
+        if any(request.is_payment and not request.missing for request in requests):
+            with jobs.open_locked() as office:
+                perform(BookPayments(), self._open_session(office), Request("inbox", "server"))
         for run in read_runs(folder.path).values():
             if run.is_due(now):
                 self._continue(run.period)

@@ -1,0 +1,135 @@
+"""`approval`: list the office's manual bookings, and approve or reject those above the limit."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import Passphrase
+from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.output import print_json
+from gridpact.apps.cli.validators.proposals import Folder, Key, _open_key
+
+if TYPE_CHECKING:
+    from gridpact.community.views.approvals import BookingSummary, RequestSummary
+
+approval = typer.Typer(
+    name="approval", help="List the office's manual bookings, and approve those above the limit."
+)
+RequestId = Annotated[str, typer.Argument(help="The request as `list` names it, such as m2-1.")]
+
+
+@approval.command("list")
+def list_(folder: Folder, as_json: Json = False) -> None:
+    """Show the requests for approval, and the manual bookings of the last 100 days.
+
+    Example: `gridpact approval list stadtwerk`
+    """
+    from gridpact.community.views.approvals import summarize_bookings, summarize_requests
+    from gridpact.core.text.amounts import money_with_code
+    from gridpact.node.candidacy import require_started
+    from gridpact.node.client.submission import wait_until_current
+    from gridpact.node.replica.folders import LEDGER
+    from gridpact.operations.view import read_ledger
+
+    require_started(folder)
+    wait_until_current(folder / LEDGER)
+    with read_ledger(folder / LEDGER) as view:
+        requests, bookings = summarize_requests(view), summarize_bookings(view)
+    if as_json:
+        encoded = [*map(_encode_request, requests)], [*map(_encode_booking, bookings)]
+        print_json({"requests": encoded[0], "bookings": encoded[1]})
+        return
+    for request in requests:
+        _print_request(request)
+    if not requests:
+        typer.echo("no requests for approval")
+    typer.echo("manual bookings:" if bookings else "no manual bookings")
+    for item in bookings:
+        sides = (("credited", item.credit), ("debited", item.debit))
+        amounts = " and ".join(
+            f"{money_with_code(*amount)} {verb}" for verb, amount in sides if amount.amount_nano
+        )
+        basis = f"approved by {', '.join(item.approvals)}" if item.approvals else "within the limit"
+        typer.echo(f"  {item.time:%Y-%m-%d} {item.member}: {item.reason}, {amounts}, {basis}")
+
+
+@approval.command()
+def approve(folder: Folder, request: RequestId, key: Key = None, as_json: Json = False) -> None:
+    """Allow the office one booking of this amount. Ask the office for its evidence first.
+
+    Example: `gridpact approval approve stadtwerk m2-1`
+    """
+    _answer(folder, request, key, approves=True, as_json=as_json)
+
+
+@approval.command()
+def reject(folder: Folder, request: RequestId, key: Key = None, as_json: Json = False) -> None:
+    """Reject a request, or take your approval back. In the office's folder, withdraw a request.
+
+    Example: `gridpact approval reject stadtwerk m2-1`
+    """
+    _answer(folder, request, key, approves=False, as_json=as_json)
+
+
+@approval.command()
+def book(command: typer.Context, folder: Folder, passphrase_file: Passphrase = None) -> None:
+    """In the office's folder, put the approved payments on the ledger. `serve` does so by itself.
+
+    Example: `gridpact approval book sonnfeld`
+    """
+    from gridpact.apps.cli.office.runner import Runner
+    from gridpact.community.actions.payments import BookPayments
+    from gridpact.community.views.approvals import read_requests
+
+    Runner(command, folder, passphrase_file).run(BookPayments())
+    if not (payments := [request for request in read_requests(folder)[0] if request.is_payment]):
+        typer.echo("all payments are on the ledger")
+    for request in payments:
+        _print_request(request)
+
+
+def _answer(folder: Path, request: str, key: Path | None, *, approves: bool, as_json: bool) -> None:
+    from gridpact.community.actions.approvals import answer_request
+
+    summary = answer_request(folder, _open_key(folder, key), request, approves=approves)
+    if as_json:
+        print_json({"requests": [_encode_request(summary)] if summary else []})
+    elif summary is None:
+        typer.echo(f"request {request}: {'used' if approves else 'withdrawn'}")
+    else:
+        _print_request(summary)
+
+
+def _print_request(request: RequestSummary) -> None:
+    from gridpact.core.text.amounts import counted
+
+    needs = f", needs {counted(request.missing, 'more approval')}" if request.missing else ""
+    typer.echo(f"request {request.id}: {request.state}{needs}")
+    typer.echo(f"  {request.describe()}")
+    for name, validators in (("approved", request.approvals), ("rejected", request.rejections)):
+        if validators:
+            typer.echo(f"  {name}: {', '.join(validators)}")
+    typer.echo(f"  expires: {request.expires:%Y-%m-%d %H:%M}")
+
+
+def _encode_request(request: RequestSummary) -> dict[str, object]:
+    names = ("id", "member", "state", "missing", "approvals", "rejections", "undecided", "currency")
+    return {name: getattr(request, name) for name in names} | {
+        "purpose": request.booking.purpose.name.lower(),
+        "amount_nano": request.booking.amount_nano,
+        "expires": request.expires.isoformat(),
+    }
+
+
+def _encode_booking(booking: BookingSummary) -> dict[str, object]:
+    return {
+        "member": booking.member,
+        "time": booking.time.isoformat(),
+        "purpose": booking.purpose.name.lower(),
+        "credit_nano": booking.credit.amount_nano,
+        "debit_nano": booking.debit.amount_nano,
+        "approvals": booking.approvals,
+    }
