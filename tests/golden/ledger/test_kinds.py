@@ -20,6 +20,7 @@ from tests.support.community_cases import COMMUNITY_BODIES, COMMUNITY_VALUES
 from tests.support.erasure_cases import ERASURE_BODIES, ERASURE_VALUES
 from tests.support.governance_cases import GOVERNANCE_BODIES, GOVERNANCE_VALUES
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES, LIFECYCLE_VALUES
+from tests.support.limit_cases import LIMIT_BODIES, LIMIT_VALUES
 from tests.support.path_cases import PATH_BODIES, ROUTES, SENT
 from tests.support.seat_key_cases import SEAT_KEY_BODIES, SEAT_KEY_VALUES
 from tests.support.succession_cases import SUCCESSION_BODIES, SUCCESSION_VALUES
@@ -434,6 +435,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     **GOVERNANCE_BODIES,
     **SEAT_KEY_BODIES,
     **ERASURE_BODIES,
+    **LIMIT_BODIES,
     **SUCCESSION_BODIES,
     **SUPPLY_BODIES,
     Kind.BARRIER: (Barrier(12), None),
@@ -743,7 +745,7 @@ for stored in (
     *ERASURE_VALUES,
 ):
     case(stored)
-for stored in (*SUCCESSION_VALUES, *SUPPLY_VALUES):
+for stored in (*SUCCESSION_VALUES, *SUPPLY_VALUES, *LIMIT_VALUES):
     case(stored)
 case(Claim(Kind.DEPOSIT, TIME_MS, encode(Deposit("ann", TIME_MS)), encode(MoneyPayload(1, ""))))
 case(Endorsement([[b"val-1", encode(MovePhase("lv1", 7, Phase.CLOSED, SLOT, 1, SLOT))]]))

@@ -20,6 +20,7 @@ from tests.support import (
     erasure_cases,
     governance_cases,
     lifecycle_cases,
+    limit_cases,
     participation_cases,
     path_cases,
     seat_key_cases,
@@ -767,12 +768,12 @@ TABLE: list[tuple[str, list[Row]]] = [
     ("unit_limits", lifecycle_cases.list_limit_rows(row(Kind.UNIT_LIMITS), Odd(1))),
     *(
         (kind.name.lower(), rows(row(kind), Odd(1)))
-        for kind, rows in governance_cases.POLICY_ROWS.items()
+        for kind, rows in (governance_cases.POLICY_ROWS | limit_cases.ROWS).items()
     ),
     ("rotate_seat_key", seat_key_cases.list_rows(row(Kind.ROTATE_SEAT_KEY))),
 ]
 BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)
-BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases)
+BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases, limit_cases)
 WORLDS = {kind.name.lower(): part.world for part in BY_KIND for kind in part.ROWS}
 WORLDS |= dict.fromkeys(("request", "supply_offer"), request_world)
 WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_world)
@@ -830,6 +831,7 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     # archive/test_handlers.py
     elsewhere |= {Verdict.PERIOD_NOT_INVOICED, Verdict.DAY_IN_USE, Verdict.ALREADY_ARCHIVED}
     elsewhere |= {Verdict.CHAIN_FROZEN, Verdict.IMPORT_PENDING}  # tests/unit/ledger/succession
+    elsewhere.add(Verdict.APPROVAL_MISSING)  # tests/unit/ledger/limits
     elsewhere.add(Verdict.SUPPLY_LIMIT)  # tests/unit/ledger/supply
     elsewhere |= {Verdict.DUTY_KEY_FORBIDDEN, Verdict.NOT_DERIVED}  # test_duty_keys.py
     unseen = set(Verdict) - shown - set(verdicts) - set(told_later) - set(told_of_days) - elsewhere

@@ -47,6 +47,7 @@ PANELS = {
         "doctor": "gridpact.apps.cli.validators.doctor:doctor",
         "alerts": "gridpact.apps.cli.validators.node:alerts",
         "proposal": "gridpact.apps.cli.validators.proposals:proposal",
+        "approval": "gridpact.apps.cli.validators.approvals:approval",
         "join": "gridpact.apps.cli.validators.membership:join",
         "admit": "gridpact.apps.cli.validators.membership:admit",
         "signer": "gridpact.apps.cli.validators.node:signer",

@@ -499,6 +499,16 @@ class Verdict(IntEnum):
     TOO_MANY_ROTATIONS = 336
     """The seat has changed its signing key the maximum number of times."""
 
+    # 320 to 323: the limit on the office's bookings.
+    APPROVAL_MISSING = 320
+    """The booking exceeds the member's limit, and no approval covers it."""
+    APPROVAL_NEEDLESS = 321
+    """The ledger has no limit, or the request has no amount."""
+    APPROVAL_UNKNOWN = 322
+    """There is no such request, or it has been used, been withdrawn or expired."""
+    APPROVER_WRONG = 323
+    """Only an active validator that has never run the office may approve a booking."""
+
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193
     """A member may set only its own preference; the operator may set anyone's."""

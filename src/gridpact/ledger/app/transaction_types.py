@@ -22,6 +22,7 @@ from gridpact.ledger.goods.registry import Register
 from gridpact.ledger.goods.trading import BOOK_LEAVES, book_kinds
 from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS, GOVERNANCE_LEAVES
 from gridpact.ledger.kernel import Privacy
+from gridpact.ledger.limits.approvals import LIMIT_KINDS, LIMIT_LEAVES
 from gridpact.ledger.rules import (
     account_closure,
     cancellation,
@@ -216,6 +217,7 @@ REGISTER_KINDS = (
     ARCHIVE_KINDS,
     ERASURE_KINDS,
     GOVERNANCE_KINDS,
+    LIMIT_KINDS,
     SEAT_KEY_KINDS,
     SUCCESSION_KINDS,
     SUPPLY_KINDS,
@@ -238,6 +240,7 @@ REGISTER_LEAVES = (
     ARCHIVE_LEAVES,
     (ERASURE_LEAF,),
     GOVERNANCE_LEAVES,
+    LIMIT_LEAVES,
     (RETIRED_KEYS_LEAF,),
     SUCCESSION_LEAVES,
     SUPPLY_LEAVES,

@@ -125,6 +125,8 @@ class Claimed:
     """Salt of the deferred transaction's payload."""
     nonce: int = 0
     """Nonce of the deferred transaction."""
+    time_s: int = 0
+    """Header time of the barrier's block. Only the limit on bookings depends on it."""
 
 
 BeforeFinal = Callable[[Draft, Rules, Market, range], None]

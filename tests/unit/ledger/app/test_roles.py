@@ -34,6 +34,7 @@ from tests.support.ledger_harness import (
     with_one_seat,
 )
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
+from tests.support.limit_cases import LIMIT_BODIES
 from tests.support.path_cases import PATH_BODIES
 from tests.support.request_harness import request, supply
 from tests.support.seat_key_cases import SEAT_KEY_BODIES
@@ -173,6 +174,8 @@ OPEN_TO: dict[Kind, set[Role]] = {
     # These need a seat instead of a role.
     **{kind: set(Role) for kind in GOVERNANCE_BODIES | SEAT_KEY_BODIES},
     Kind.DECLARE_FEES: {Role.OPERATOR},
+    Kind.REQUEST_APPROVAL: {Role.OPERATOR},
+    Kind.DECIDE_APPROVAL: {Role.OPERATOR, Role.VALIDATOR},
 }
 """Permitted roles according to docs/reference/transactions.md."""
 ORDER = OrderPayload(Side.BID, 200_000, 1, 200_000, 0)
@@ -182,7 +185,7 @@ STEPS = [GreenStep([500], 10_000)]
 CERTIFICATE = Certificate(b"", b"", b"", b"", b"", [], [], [], [])
 WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | COMMUNITY_BODIES
 WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES | ERASURE_BODIES | SUCCESSION_BODIES
-WRITTEN |= SUPPLY_BODIES | SEAT_KEY_BODIES
+WRITTEN |= SUPPLY_BODIES | LIMIT_BODIES | SEAT_KEY_BODIES
 WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     Kind.REGISTER_PARTICIPANT: lambda bench, sender: bench.register(f"of-{sender}", sender=sender),
     Kind.REGISTER_METER: lambda bench, sender: bench.meter("ann", f"m-{sender}", sender=sender),
