@@ -12,6 +12,7 @@ import asyncio
 import time
 from collections import deque
 from collections.abc import Callable
+from dataclasses import replace
 
 from gridpact.consensus.protocol import Leadership, View
 from gridpact.consensus.state_machine import (
@@ -34,6 +35,7 @@ from gridpact.consensus.state_machine import (
     TimerFired,
 )
 from gridpact.core.log import get_logger
+from gridpact.node.guard.gate import Gate
 from gridpact.node.replica.idle_timers import IdleTimers
 from gridpact.node.replica.records import Records
 from gridpact.node.replica.trace import Recorder
@@ -77,6 +79,10 @@ class Host:
         self.recorder: Recorder | None = None
         """Records each step before its effects run, for replay."""
         self.idle_timers = IdleTimers()
+        self.gate: Gate | None = None
+        """Holds back events while the validator must not vote."""
+        self.before_write: Callable[[], None] = lambda: None
+        """Called before the effects of a step that persists or commits something."""
         self._view, self.records, self._send, self._tell = view, records, send, tell
         self._timers: dict[str, asyncio.TimerHandle] = {}
         weights = view.leadership().weights
@@ -100,6 +106,11 @@ class Host:
         for timer in self._timers.values():
             timer.cancel()
         self._timers.clear()
+
+    @property
+    def weights(self) -> dict[str, int]:
+        """The voters' weights, as far as the replica has reported."""
+        return dict(self._leadership.weights)
 
     def is_voter(self, name: str) -> bool:
         """Return whether a validator has a vote, as far as the replica has reported."""
@@ -129,10 +140,22 @@ class Host:
         if not isinstance(event, Received | TimerFired):
             self.wake()
         try:
-            self._execute(self._step(event))
+            effects = self.gate.intercept(event) if self.gate else None
+            self._execute(self._step(event) if effects is None else effects)
         except BaseException:
             self.stop()
             raise
+        self._feed_released()
+
+    def release(self) -> None:
+        """React to a change of the gate: report it, and deliver the events that it held back."""
+        if not self._ended:
+            self._report_changes()
+            self._feed_released()
+
+    def _feed_released(self) -> None:
+        for event in self.gate.release() if self.gate else ():
+            self.feed(event)
 
     def _step(self, event: Event | None) -> list[Effect]:
         """Step the replica with an event, or start it on None, and return its effects."""
@@ -148,6 +171,7 @@ class Host:
     def _execute(self, effects: list[Effect]) -> None:
         if any(isinstance(effect, Persist | Decide) for effect in effects):
             self.wake()  # first, because a later effect may cancel a timer that this resumes
+            self.before_write()
         todo = deque(effects)
         while todo:
             effect = todo.popleft()
@@ -209,6 +233,9 @@ class Host:
             later = asyncio.get_running_loop().call_later(ANNOUNCE_S, self._announce)
             self._timers[ANNOUNCE] = later
         leadership = self._view.leadership()
+        if self.gate is not None and not self.gate.is_open:
+            # The engine must neither propose nor rely on a view that may be long past.
+            leadership = replace(leadership, leader="", ready=False)
         if leadership != self._leadership:
             self._leadership = leadership
             self.wake()

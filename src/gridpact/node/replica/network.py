@@ -16,8 +16,13 @@ from gridpact.core.errors import InputError
 from gridpact.core.log import get_logger
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.genesis import Genesis
+from gridpact.node.guard.messages import GUARD_CHANNEL
+from gridpact.node.guard.readers import make_reader
+from gridpact.node.guard.service import GuardService
+from gridpact.node.guard.validators import RosterValidators
 from gridpact.node.p2p import Mesh
 from gridpact.node.replica.folders import LINK_KEY, SIGNER, wal_path
+from gridpact.node.replica.guard import ReplicaGuard
 from gridpact.node.replica.host import Host
 from gridpact.node.replica.idle_timers import IdleTimers
 from gridpact.node.replica.records import Records
@@ -38,7 +43,7 @@ from gridpact.node.signer.replica_signer import Begun, Status
 
 LINK_VERSION = 1
 REPLICA = 1
-"""Channel of consensus messages; all other channels belong to the application."""
+"""Channel of consensus messages; the others belong to the guard and the application."""
 _OTHER_ADDRESS = "name another one of this machine in listen_host and listen_port"
 
 _log = get_logger(__name__)
@@ -77,12 +82,25 @@ async def make_network(
         origin = _origin(settings, roster.others, stored, chain)
         keys = roster.list_keys()
         verifier = Ed25519Verifier(keys)
-        recorder = Recorder(home, origin, signer, verifier) if settings.trace else None
-        replica = protocol.replica(origin, recorder or signer, recorder or verifier)
-        if recorder is not None:
-            stack.callback(recorder.close, replica)
         shortened = partial(protocol.shortened, first)
         durable = Records(wal, signer, protocol.promises, position, shortened)
+        guard = None
+        if reader := make_reader(chain, protocol.promises):
+            name, folder = settings.name, home / SIGNER
+            validators = RosterValidators(
+                name, settings.engine, folder, roster, lambda: host.weights
+            )
+            record = reader.list_record(begun.position, position)
+            service = GuardService(
+                name, folder, reader, validators, record, must_ask=thread.must_ask
+            )
+            stack.callback(service.close)
+            guard = thread.guard = ReplicaGuard(service, reader, signer, lambda: durable.position)
+        gated = signer if guard is None else guard.gate
+        recorder = Recorder(home, origin, gated, verifier) if settings.trace else None
+        replica = protocol.replica(origin, recorder or gated, recorder or verifier)
+        if recorder is not None:
+            stack.callback(recorder.close, replica)
 
         def send_frame(peer: str, channel: int, data: bytes) -> None:
             # Send nothing to a removed voter. The replica can learn of the removal long before the
@@ -91,8 +109,8 @@ async def make_network(
                 mesh.send(peer, channel, data)
 
         def send(peer: str, data: bytes) -> None:
-            """Send a frame of the replica, unless the signer withheld its signature."""
-            if begun.status is not Status.CATCHING_UP or not is_withheld(data):
+            """Send a frame of the replica, unless its signature was withheld."""
+            if not is_withheld(data):
                 send_frame(peer, REPLICA, data)
 
         host = Host(replica, protocol.view(replica), durable, send, thread.tell)
@@ -103,6 +121,11 @@ async def make_network(
         def on_frame(peer: str, channel: int, data: bytes) -> None:
             if channel == REPLICA:
                 host.received(peer, data)
+                if guard is not None:
+                    guard.service.flush()
+            elif channel == GUARD_CHANNEL:
+                if guard is not None:
+                    guard.service.receive(peer, data)
             else:
                 thread.received(peer, channel, data)
 
@@ -119,6 +142,8 @@ async def make_network(
         )
         thread.links, mesh.statuses = mesh.counts, thread.statuses
         stack.push_async_callback(mesh.close)
+        if guard is not None:
+            guard.start(host, mesh)
         with listening_on(own.host, own.port, home / NODE, _OTHER_ADDRESS):
             await mesh.start()
 

@@ -33,6 +33,11 @@ class Records:
         self._wal, self._signer, self._promises = wal, signer, promises
         self._position, self._shortened = position, shortened
 
+    @property
+    def position(self) -> Position:
+        """The sign state that the durable records imply."""
+        return self._position
+
     def persist(self, records: tuple[bytes, ...]) -> None:
         """Append records to the log and advance the signer; both are durable on return.
 

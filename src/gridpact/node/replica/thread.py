@@ -14,12 +14,16 @@ from collections import Counter, deque
 from collections.abc import Callable, Collection, Coroutine
 from concurrent.futures import Future
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from gridpact.consensus.state_machine import Event
+from gridpact.node.guard.report import SigningReport
 from gridpact.node.p2p import Counts
 from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.replica.host import Host, ReplicaOutput
+
+if TYPE_CHECKING:
+    from gridpact.node.replica.guard import ReplicaGuard
 
 AT_ONCE = 16
 """Calls that the application's loop runs before it yields; each may execute a block."""
@@ -59,6 +63,10 @@ class NetworkThread:
         """Counters of the peer connections, once they are set up."""
         self.statuses = StatusExchange(lambda: 0)
         """Replaced before `start` by the exchange that reports the ledger's height."""
+        self.must_ask = False
+        """Set before `start`: whether the replica waits for its peers' answers before it signs."""
+        self.guard: ReplicaGuard | None = None
+        """The signing guard, once it is set up."""
         self.voters: Collection[str] = ()
         """The voters according to the ledger, which is behind the replica while it catches up."""
         self._queued: Counter[str] = Counter()
@@ -82,7 +90,16 @@ class NetworkThread:
         """Number of messages that exceeded the protocol's delay bound."""
         return 0 if self._host is None else self._host.late
 
+    def report_signing(self) -> SigningReport:
+        """Return the state of the signing guard."""
+        return SigningReport() if self.guard is None else self.guard.report()
+
     # Called from the application's loop
+
+    def forget_blocks(self) -> None:
+        """Schedule the removal of all transactions from the signing guard."""
+        if self.guard is not None:
+            self._call_thread(self.guard.service.forget_blocks)
 
     async def start(self) -> None:
         """Start the thread and return once the listener and the replica are running.

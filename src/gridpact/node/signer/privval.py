@@ -27,6 +27,7 @@ from gridpact.node.signer.cometbft_signer import (
     Time,
 )
 from gridpact.node.signer.errors import SignerRefusedError
+from gridpact.node.signer.guard_link import check_guard, tell_guard
 from gridpact.node.signer.privval_messages import (
     PRECOMMIT_TYPE,
     PREVOTE_TYPE,
@@ -62,7 +63,7 @@ class CometbftService:
     """Serves one CometBFT process and reconnects when the connection ends.
 
     Args:
-        path: the Unix socket on which CometBFT listens.
+        path: the Unix socket on which CometBFT listens, in the signer's folder.
         chain_id: CometBFT's chain ID.
     """
 
@@ -180,7 +181,9 @@ class CometbftService:
             stated,
             lambda time: covered(chain_id, with_time(time)),
         )
+        check_guard(self._path.parent, request.height)
         signature, time = self._signer.sign(request)
+        tell_guard(self._path.parent, signature + request.covered(time))
         return replace(with_time(time), signature=signature)
 
     def _check_chain_id(self, chain_id: str) -> None:

@@ -1,6 +1,6 @@
 """Markers that a node was restored from an older copy, and that an operator let it resume.
 
-They are two human-readable files beside the sign state, which itself never moves back.
+They are human-readable files beside the sign state, which itself never moves back.
 """
 
 from __future__ import annotations
@@ -14,9 +14,11 @@ import msgspec
 
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, sync_folder, write_atomically
+from gridpact.node.guard.statements import Floor
 
 BEHIND = "behind.json"
 ALLOWED = "allowed.json"
+ROLLBACK = "rollback.json"
 
 Place = tuple[int, int]
 """(term, last index) of a Raft log, or (height, round) of CometBFT; later compares greater."""
@@ -43,7 +45,28 @@ class Permission(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     reach: Place
 
 
-_Mark = TypeVar("_Mark", Behind, Permission)
+class Rollback(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Marker that peers hold later signatures than the sign state, which was itself restored."""
+
+    shown: Floor | None = None
+    """The signatures that keep the validator silent, until an operator accepts them."""
+    floor: Floor | None = None
+    """The accepted signatures. Nothing is ever signed at or below them again."""
+    position: str = ""
+    """The furthest of them, in words."""
+
+
+_Mark = TypeVar("_Mark", Behind, Permission, Rollback)
+
+
+def read_rollback(folder: Path) -> Rollback:
+    """Return what peers have shown to a signer; raise StoreError if the file is damaged."""
+    return _read(folder / ROLLBACK, Rollback) or Rollback()
+
+
+def write_rollback(folder: Path, rollback: Rollback) -> None:
+    """Store what peers have shown to a signer; raise StoreError if the write fails."""
+    _write(folder / ROLLBACK, rollback)
 
 
 def system_ms() -> int:
@@ -67,13 +90,19 @@ class Recovery:
         _write(self._folder / BEHIND, self.behind)
 
     def allow(self) -> Permission:
-        """Allow the last rejected start.
+        """Allow the last rejected start, or else end the silence after a rollback.
 
         Raises:
             InputError: no start was rejected.
             StoreError: the write failed.
         """
         if self.behind is None:
+            rollback = read_rollback(self._folder)
+            if (shown := rollback.shown) is not None:
+                write_rollback(self._folder, Rollback(None, shown, rollback.position))
+                # On CometBFT the first number of a point is the height.
+                reach = (shown.point[0], shown.height)
+                return Permission(self._now_ms(), reach, reach)
             text = "no start was refused, so there is nothing to allow"
             raise InputError([Problem(str(self._folder), text)])
         self.allowed = Permission(self._now_ms(), self.behind.stated, self.behind.reach)
@@ -109,5 +138,5 @@ def _read(path: Path, mark_type: type[_Mark]) -> _Mark | None:
         raise StoreError(text) from error
 
 
-def _write(path: Path, mark: Behind | Permission) -> None:
+def _write(path: Path, mark: Behind | Permission | Rollback) -> None:
     write_atomically(path, msgspec.json.format(msgspec.json.encode(mark)) + b"\n", OWNER_ONLY)

@@ -1,0 +1,162 @@
+"""The signing guard of a CometBFT validator.
+
+Votes travel on CometBFT's own connections, where the node does not see them. Each node therefore
+sends its own signatures to its peers. CometBFT itself detects and proves duplicate votes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import socket
+import struct
+from collections.abc import Callable, Mapping
+from pathlib import Path
+
+from gridpact.node.cometbft.protobuf import WireError, encode_bytes_field, read_varint
+from gridpact.node.guard.service import GuardService
+from gridpact.node.guard.state_machine import Phase
+from gridpact.node.guard.statements import Mark, Statement
+from gridpact.node.guard.validators import RosterValidators
+from gridpact.node.guard.witness import Evidence
+from gridpact.node.p2p import Mesh
+from gridpact.node.replica.roster import Roster
+from gridpact.node.runtime.ports import unix_address
+from gridpact.node.signer.cometbft_signer import PRECOMMIT, PREVOTE, PROPOSE, CometbftPosition
+from gridpact.node.signer.folder import POSITION, read_settings
+from gridpact.node.signer.guard_link import ASKING, GUARD_SOCKET, REFUSED
+from gridpact.node.signer.privval_messages import PRECOMMIT_TYPE, PREVOTE_TYPE, PROPOSAL_TYPE
+from gridpact.node.signer.sign_state import read_position
+from gridpact.node.storage.errors import store_errors
+
+_LANE = 0
+_SIGNATURE_BYTES = 64
+_DATAGRAM_MAX = 4096
+_STEPS = {PROPOSAL_TYPE: PROPOSE, PREVOTE_TYPE: PREVOTE, PRECOMMIT_TYPE: PRECOMMIT}
+_HEAD = struct.Struct("<BBBq")
+"""Start of canonical sign bytes: the key and value of the type, and those of the height."""
+_ROUND = struct.Struct("<Bq")
+_TYPE_KEY, _HEIGHT_KEY, _ROUND_KEY = 0x08, 0x11, 0x19
+
+
+class CometbftReader:
+    """Reads the canonical sign bytes of votes and proposals. Points are (height, round, step)."""
+
+    def __init__(self, chain_id: str) -> None:
+        self._chain_id = chain_id.encode()
+
+    def read(self, signer: str, data: bytes) -> Mark | None:
+        """Return the meaning of untrusted sign bytes; see `Reader`."""
+        try:
+            _, start = read_varint(data, 0) or (0, len(data))
+            type_key, kind, height_key, height = _HEAD.unpack_from(data, start)
+            round_key, round_number = _ROUND.unpack_from(data, start + _HEAD.size)
+        except (WireError, struct.error):
+            return None
+        chain_field = encode_bytes_field(7 if kind == PROPOSAL_TYPE else 6, self._chain_id)
+        is_vote = (type_key, height_key) == (_TYPE_KEY, _HEIGHT_KEY) and kind in _STEPS
+        if not is_vote or not data.endswith(chain_field):
+            return None
+        # Protocol buffers omit a round of 0.
+        round_number = round_number if round_key == _ROUND_KEY else 0
+        return Mark(_LANE, (height, round_number, _STEPS[kind]), height)
+
+    def describe(self, point: tuple[int, ...]) -> str:
+        """Return the height and the round."""
+        return f"height {point[0]}, round {point[1]}"
+
+
+class CometbftGuard:
+    """Connects a guard to CometBFT's signer.
+
+    Args:
+        folder: the signer's folder.
+        read_weights: returns the voters' weights.
+    """
+
+    def __init__(
+        self,
+        folder: Path,
+        roster: Roster,
+        read_weights: Callable[[], Mapping[str, int]],
+        *,
+        must_ask: bool,
+    ) -> None:
+        settings = read_settings(folder)
+        self._folder, self._name = folder, settings.name
+        self._reader = CometbftReader(settings.chain_id)
+        self._validators = RosterValidators(self._name, "cometbft", folder, roster, read_weights)
+        self._record = self._read_position()
+        record = {_LANE: self._record.point}
+        self.service = GuardService(
+            self._name, folder, self._reader, self._validators, record, must_ask=must_ask
+        )
+        self._restart: Callable[[], None] = lambda: None
+        self._was_refused = False
+        self._settled = asyncio.Event()
+        self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+
+    def start(self, mesh: Mesh, restart: Callable[[], None]) -> None:
+        """Start before the mesh and the signer; `restart` restarts CometBFT."""
+        self._restart, self.service.changed = restart, self._on_change
+        path = self._folder / GUARD_SOCKET
+        with store_errors(self._folder), unix_address(path) as address:
+            (self._folder / ASKING).touch()
+            path.unlink(missing_ok=True)
+            self._socket.bind(address)
+        self._socket.setblocking(False)
+        asyncio.get_running_loop().add_reader(self._socket, self._read_signer)
+        self.service.start(mesh)
+        self._on_change()
+
+    def close(self) -> None:
+        """Close the socket and the files, after the mesh."""
+        asyncio.get_running_loop().remove_reader(self._socket)
+        self._socket.close()
+        (self._folder / GUARD_SOCKET).unlink(missing_ok=True)
+        self.service.close()
+
+    async def until_settled(self) -> None:
+        """Wait until the asking has ended or is overdue; CometBFT never repeats a refused vote."""
+        await self._settled.wait()
+
+    def receive(self, peer: str, data: bytes) -> None:
+        """Handle a message of a peer's guard."""
+        # A peer may show a vote that it got from CometBFT before the signer's datagram is read.
+        if (current := self._read_position()) != self._record:
+            self.service.guard.on_signed(self._record)
+            self.service.guard.on_signed(current)
+        self.service.receive(peer, data)
+        self.service.write_statements()
+
+    def note_misbehavior(self, validator: str, height: int) -> None:
+        """Keep a duplicate vote that CometBFT has verified and committed in a block."""
+        key = self._validators.get_key(validator)
+        self.service.guard.witness.add(Evidence(validator, key, f"height {height}"))
+        self.service.flush()
+
+    def _read_position(self) -> Mark:
+        position = read_position(self._folder / POSITION, CometbftPosition)
+        return Mark(_LANE, position.place, position.height)
+
+    def _read_signer(self) -> None:
+        with contextlib.suppress(BlockingIOError):
+            datagram = self._socket.recv(_DATAGRAM_MAX)
+            if datagram == REFUSED:
+                self._was_refused = True
+                self._on_change()
+                return
+            signature, data = datagram[:_SIGNATURE_BYTES], datagram[_SIGNATURE_BYTES:]
+            self.service.guard.share([Statement(self._name, data, signature)])
+            self.service.flush()
+
+    def _on_change(self) -> None:
+        phase = self.service.guard.phase
+        if phase is not Phase.ASKING or self.service.is_overdue:
+            self._settled.set()
+        if phase is Phase.CLEARED:
+            with store_errors(self._folder):
+                (self._folder / ASKING).unlink(missing_ok=True)
+            if self._was_refused:
+                self._was_refused = False
+                self._restart()  # it then replays its log and asks for the votes again

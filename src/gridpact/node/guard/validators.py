@@ -1,0 +1,72 @@
+"""The validators and keys against which a running guard counts answers and checks signatures."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from itertools import count, takewhile
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from gridpact.node.guard.statements import Statement
+from gridpact.node.monitoring import has_quorum
+from gridpact.node.signer.client import Ed25519Verifier
+from gridpact.node.signer.folder import read_settings
+from gridpact.node.signer.keyfile import key_path, public_key
+
+if TYPE_CHECKING:
+    from gridpact.node.replica.roster import Roster
+
+
+class RosterValidators:
+    """Implements `Validators` for a node.
+
+    Retired keys never count, because their thief could otherwise silence or frame a validator.
+
+    Args:
+        folder: the signer's folder.
+        read_weights: returns the voters' weights, as far as the node knows them.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        engine: str,
+        folder: Path,
+        roster: Roster,
+        read_weights: Callable[[], Mapping[str, int]],
+    ) -> None:
+        self._name, self._engine, self._folder = name, engine, folder
+        self._roster, self._read_weights = roster, read_weights
+
+    def list_peers(self) -> list[str]:
+        """Return the names of the other validators."""
+        return list(self._roster.others)
+
+    def is_quorum(self, names: Collection[str]) -> bool:
+        """Return whether these validators are a quorum of the voters, or else of the seats.
+
+        The seats count too, because a newcomer knows only the founders' votes until it has caught
+        up, and they may have left.
+        """
+        seats = {seat.name: 1 for seat in self._roster.list_live()}
+        groups = (self._read_weights(), seats)
+        return any(weights and has_quorum(self._engine, weights, names) for weights in groups)
+
+    def get_key(self, name: str) -> bytes:
+        """Return the current key of a validator that has a seat, and otherwise b""."""
+        for seat in self._roster.list_live():
+            if seat.name == name:
+                return seat.consensus_key or self._roster.list_keys().get(name, b"")
+        return b""
+
+    def find_key(self, statement: Statement) -> bytes | None:
+        """Return the signer's current public key if it verifies the statement."""
+        is_own = statement.signer == self._name
+        keys = self._list_own_keys() if is_own else [self.get_key(statement.signer)]
+        verify = Ed25519Verifier({}).verify_key
+        return next((key for key in keys if verify(key, statement.data, statement.signature)), None)
+
+    def _list_own_keys(self) -> list[bytes]:
+        """Return the active key and its successors, which a rolled-back folder may have used."""
+        paths = (key_path(self._folder, n) for n in count(read_settings(self._folder).key))
+        return [public_key(path) for path in takewhile(Path.exists, paths)]

@@ -1,0 +1,141 @@
+"""A validator's memory of what the others have signed, and the evidence that follows from it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Annotated
+
+import msgspec
+from msgspec import Meta
+
+from gridpact.node.guard.statements import Mark, Reader, Statement
+
+SLOTS_MAX = 1024
+"""Number of each validator's recent votes that are kept in memory to detect a second one."""
+BLOCKS_MAX = 4
+"""Number of those votes that may be proposals, which contain a whole block."""
+STORED_BYTES_MAX = 2**16
+"""Size up to which a statement is stored; a view change of 100 validators needs a quarter."""
+EVIDENCE_PER_KEY = 4
+
+FindKey = Callable[[Statement], bytes | None]
+"""Returns the signer's current public key if it verifies a statement, and otherwise None."""
+
+
+class Evidence(msgspec.Struct, frozen=True):
+    """A verified case of double signing."""
+
+    validator: str
+    key: bytes
+    """The public key that signed twice."""
+    position: str
+    """The position with two signatures, in words."""
+    statements: Annotated[tuple[Statement, ...], Meta(max_length=2)] = ()
+    """Both statements. Empty if CometBFT's block holds them, or an erasure has removed them."""
+
+
+class Witness:
+    """Keeps each validator's latest statements, and compares its recent votes.
+
+    Statements are verified only when they accuse somebody. The others arrive on their signer's own
+    authenticated link, where a false one weakens nobody's protection but the sender's.
+
+    Args:
+        stored: the results of `list_stored` from before a restart, in any order.
+    """
+
+    def __init__(
+        self,
+        reader: Reader,
+        find_key: FindKey,
+        stored: Iterable[Statement] = (),
+        evidence: Iterable[Evidence] = (),
+    ) -> None:
+        self._reader, self._find_key = reader, find_key
+        self._latest: dict[str, dict[int, tuple[Mark, Statement]]] = {}
+        self._votes: dict[str, dict[tuple[int, ...], tuple[Mark, Statement]]] = {}
+        self._proposed: dict[str, list[tuple[int, ...]]] = {}
+        """The slots in `_votes` that were filled with a whole block, oldest first."""
+        self.evidence = tuple(evidence)
+        """It is replaced whole, because other threads read it."""
+        self.version = 0
+        """Increases whenever `list_stored` changes."""
+        for statement in stored:
+            if mark := reader.read(statement.signer, statement.data):
+                self.remember(statement, mark)
+
+    def remember(self, statement: Statement, mark: Mark) -> None:
+        """Keep a statement that came from its signer."""
+        lanes = self._latest.setdefault(statement.signer, {})
+        if mark.lane not in lanes or lanes[mark.lane][0].point < mark.point:
+            lanes[mark.lane] = (mark, statement)
+            self.version += not mark.has_block
+        if not mark.slot:
+            return
+        votes = self._votes.setdefault(statement.signer, {})
+        known = votes.get(mark.slot)
+        if known is None and mark.has_block:
+            proposed = self._proposed.setdefault(statement.signer, [])
+            proposed.append(mark.slot)
+            old = proposed.pop(0) if len(proposed) > BLOCKS_MAX else ()
+            if old in votes and votes[old][0].has_block:
+                del votes[old]
+        # A short vote replaces the proposal for the same block, since it proves as much.
+        if known is None or (known[0].has_block and known[0].choice == mark.choice):
+            votes[mark.slot] = (mark, statement)
+        if len(votes) > SLOTS_MAX:
+            del votes[next(iter(votes))]
+
+    def find_conflict(self, statement: Statement, mark: Mark) -> Statement | None:
+        """Return a different vote of the same signer in the same slot, not yet verified."""
+        known = self._votes.get(statement.signer, {}).get(mark.slot)
+        return known[1] if known is not None and known[0].choice != mark.choice else None
+
+    def accuse(self, first: Statement, second: Statement) -> Evidence | None:
+        """Verify two untrusted statements as evidence; keep and return it if it is new."""
+        one, other = (self._reader.read(s.signer, s.data) for s in (first, second))
+        if one is None or other is None or first.signer != second.signer:
+            return None
+        if not one.slot or one.slot != other.slot or one.choice == other.choice:
+            return None
+        key = self._find_key(first)
+        if key is None or key != self._find_key(second):
+            return None
+        return self.add(
+            Evidence(first.signer, key, self._reader.describe(one.slot), (first, second))
+        )
+
+    def add(self, evidence: Evidence) -> Evidence | None:
+        """Keep verified evidence and return it, unless it is known or the key has enough."""
+        positions = [known.position for known in self.evidence if known.key == evidence.key]
+        if evidence.position in positions or len(positions) >= EVIDENCE_PER_KEY:
+            return None
+        self.evidence = (*self.evidence, evidence)
+        return evidence
+
+    def list_latest(self, signer: str) -> list[Statement]:
+        """Return a validator's latest statement of each lane."""
+        return [statement for _, statement in self._latest.get(signer, {}).values()]
+
+    def list_stored(self) -> list[Statement]:
+        """Return the latest statements that belong on disk: the short ones without transactions."""
+        return [
+            statement
+            for lanes in self._latest.values()
+            for mark, statement in lanes.values()
+            if not mark.has_block and len(statement.data) <= STORED_BYTES_MAX
+        ]
+
+    def forget_blocks(self) -> None:
+        """Drop every statement that contains transactions, because a member is being erased."""
+        for entries in (*self._latest.values(), *self._votes.values()):
+            for place in [place for place, (mark, _) in entries.items() if mark.has_block]:
+                del entries[place]  # type: ignore[arg-type]
+        self.evidence = tuple(
+            msgspec.structs.replace(known, statements=()) if self._has_block(known) else known
+            for known in self.evidence
+        )
+
+    def _has_block(self, evidence: Evidence) -> bool:
+        marks = (self._reader.read(s.signer, s.data) for s in evidence.statements)
+        return any(mark is None or mark.has_block for mark in marks)

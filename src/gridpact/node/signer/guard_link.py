@@ -1,0 +1,47 @@
+"""The link between the signer of a CometBFT validator and the guard in its node.
+
+CometBFT talks to the signer directly, so the node cannot filter its requests. The signer therefore
+reads the guard's verdict from files, and reports each signature to the node's datagram socket.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import socket
+from pathlib import Path
+
+from gridpact.node.runtime.ports import unix_address
+from gridpact.node.signer.errors import SignerRefusedError
+from gridpact.node.signer.recovery import read_rollback
+
+ASKING = "asking"
+"""File that exists while no quorum has answered the node."""
+GUARD_SOCKET = "guard.sock"
+REFUSED = b"refused"
+"""Datagram for a request that came during the asking. Any other is a signature and its data."""
+
+
+def check_guard(folder: Path, height: int) -> None:
+    """Raise SignerRefusedError if the guard forbids a signature at a height."""
+    # Read first: the node removes this file only after it has written any rollback.
+    is_asking = (folder / ASKING).exists()
+    rollback = read_rollback(folder)
+    if rollback.shown is not None:
+        raise SignerRefusedError(
+            f"a peer holds a later signature, for {rollback.position}; an operator must run "
+            "`gridpact signer allow`"
+        )
+    if is_asking:
+        tell_guard(folder, REFUSED)
+        raise SignerRefusedError("no quorum has told this validator yet what it signed last")
+    # A lock binds for a whole height, so no later round of that height is safe either.
+    if rollback.floor is not None and height <= rollback.floor.height:
+        raise SignerRefusedError(f"height {height} may have been signed before the rollback")
+
+
+def tell_guard(folder: Path, datagram: bytes) -> None:
+    """Send a datagram to the node, unless it is absent or busy."""
+    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+        sender.setblocking(False)
+        with unix_address(folder / GUARD_SOCKET) as address:
+            sender.sendto(datagram, address)
