@@ -10,6 +10,7 @@ from time import perf_counter
 from gridpact.consensus.raft import Profile
 from gridpact.lab.simulator.byzantine import with_twins
 from gridpact.lab.simulator.levels import LevelsTrial
+from gridpact.lab.simulator.rollbacks import RollbackTrial, with_rollbacks
 from gridpact.lab.simulator.schedule import CHAINS_NAME, SEATS_NAME, Plan, plan_of, traits_of
 from gridpact.lab.simulator.seats import SeatsTrial
 from gridpact.lab.simulator.subjects import MakeReplica
@@ -38,16 +39,21 @@ class Request:
     """End of the fault period, in simulated milliseconds."""
     twins: bool = False
     """Whether one voter runs twice with the same key."""
+    rollbacks: bool = False
+    """Whether four validators run with signing guards, and one of them is rolled back."""
 
     def plan(self, seed: int) -> Plan:
         """Return the group, network, workload and faults that a seed determines."""
-        return plan_of(self.protocol, self.profile, seed, self.kinds)
+        plan = plan_of(self.protocol, self.profile, seed, self.kinds)
+        return with_rollbacks(plan) if self.rollbacks else plan
 
     def run(self, seed: int, replica: MakeReplica | None = None) -> Outcome:
         """Simulate the protocol under the faults that a seed determines, and return the outcome."""
         plan = with_twins(self.plan(seed)) if self.twins else self.plan(seed)
         kind = {CHAINS_NAME: LevelsTrial, SEATS_NAME: SeatsTrial}.get(self.protocol, Trial)
-        return run_plan(plan, self.keep, self.stop_ms, replica, kind)
+        return run_plan(
+            plan, self.keep, self.stop_ms, replica, RollbackTrial if self.rollbacks else kind
+        )
 
     def replay(
         self, seed: int, keep: Collection[int] | None = None, stop_ms: int | None = None
@@ -59,6 +65,8 @@ class Request:
             words += ["--faults", ",".join(self.kinds)]
         if self.twins:
             words.append("--twins")
+        if self.rollbacks:
+            words.append("--rollbacks")
         keep = self.keep if keep is None else keep
         if keep is not None:
             words += ["--keep", ",".join(map(str, keep)) or "none"]
@@ -105,6 +113,8 @@ class Report:
     removals: int = 0
     seeds_with_both: int = 0
     """Number of seeds in which a validator joined and one was removed."""
+    rollbacks: int = 0
+    """Number of times that a rolled-back validator fell silent."""
 
 
 def shrink(request: Request, seed: int, rule: str, replica: MakeReplica | None = None) -> Request:
@@ -172,6 +182,7 @@ def simulate(
         report.decided += outcome.decided
         report.acknowledged += outcome.acknowledged
         report.healed_units_max = max(report.healed_units_max, outcome.healed_units)
+        report.rollbacks += outcome.rollbacks
         report.joins += outcome.joins
         report.removals += outcome.removals
         report.seeds_with_both += bool(outcome.joins and outcome.removals)

@@ -20,7 +20,7 @@ from gridpact.consensus.pbft.messages import Answer, Proof
 from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.raft import Profile, RaftMessage, RaftReplica, Rules, recover
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
-from gridpact.consensus.state_machine import Replica, Verifier
+from gridpact.consensus.state_machine import Replica, Signer, Verifier
 from gridpact.lab.simulator.commit_invariants import DecisionWatch, ProofWatch
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.keys import Keyring
@@ -64,6 +64,8 @@ class Subject(ABC):
         self._first = configuration_of(0, plan.weights)
         self.named: Callable[[bytes], bytes] = lambda payload: sha256(payload).digest()
         """Maps a payload to the application's digest of it, to which its commit proof refers."""
+        self.signers: dict[str, Signer] = {}
+        """Signers that replace a replica's plain key at its next start, by name."""
         self.watch = self._watch(by_name)
 
     def _watch(self, _: Mapping[str, Sequence[Host]]) -> DecisionWatch:
@@ -79,7 +81,7 @@ class Subject(ABC):
         return self._names
 
     def _framing(self, host: Host, grammar: object) -> Framing[Any]:
-        signer = self._keys.signer(host.name)
+        signer = self.signers.get(host.name) or self._keys.signer(host.name)
         return Framing(self._plan.chain, host.name, grammar, signer, self._keys)
 
 
