@@ -10,16 +10,20 @@ import asyncio
 import contextlib
 import socket
 import struct
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from pathlib import Path
 
+from gridpact.core.files import OWNER_ONLY
+from gridpact.node.cometbft.adapter import Adapter
+from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.protobuf import WireError, encode_bytes_field, read_varint
-from gridpact.node.guard.service import GuardService
+from gridpact.node.guard.messages import GUARD_CHANNEL
+from gridpact.node.guard.report import SigningReport
+from gridpact.node.guard.service import GuardService, must_ask
 from gridpact.node.guard.state_machine import Phase
 from gridpact.node.guard.statements import Mark, Statement
 from gridpact.node.guard.validators import RosterValidators
 from gridpact.node.guard.witness import Evidence
-from gridpact.node.p2p import Mesh
 from gridpact.node.replica.roster import Roster
 from gridpact.node.runtime.ports import unix_address
 from gridpact.node.signer.cometbft_signer import PRECOMMIT, PREVOTE, PROPOSE, CometbftPosition
@@ -67,92 +71,100 @@ class CometbftReader:
 
 
 class CometbftGuard:
-    """Connects a guard to CometBFT's signer.
+    """Connects a guard to CometBFT's signer, the application and the payload connections.
 
     Args:
         folder: the signer's folder.
-        read_weights: returns the voters' weights.
     """
 
-    def __init__(
-        self,
-        folder: Path,
-        roster: Roster,
-        read_weights: Callable[[], Mapping[str, int]],
-        *,
-        must_ask: bool,
-    ) -> None:
-        settings = read_settings(folder)
-        self._folder, self._name = folder, settings.name
-        self._reader = CometbftReader(settings.chain_id)
-        self._validators = RosterValidators(self._name, "cometbft", folder, roster, read_weights)
-        self._record = self._read_position()
-        record = {_LANE: self._record.point}
-        self.service = GuardService(
-            self._name, folder, self._reader, self._validators, record, must_ask=must_ask
-        )
-        self._restart: Callable[[], None] = lambda: None
+    def __init__(self, folder: Path, roster: Roster, adapter: Adapter, link: PayloadLink) -> None:
+        self._folder, self._roster, self._adapter, self._link = folder, roster, adapter, link
         self._was_refused = False
         self._settled = asyncio.Event()
-        self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self._cleanup = contextlib.ExitStack()
+        self.report: Callable[[], SigningReport] = SigningReport
+        """Returns the current state."""
 
-    def start(self, mesh: Mesh, restart: Callable[[], None]) -> None:
-        """Start before the mesh and the signer; `restart` restarts CometBFT."""
-        self._restart, self.service.changed = restart, self._on_change
-        path = self._folder / GUARD_SOCKET
-        with store_errors(self._folder), unix_address(path) as address:
-            (self._folder / ASKING).touch()
-            path.unlink(missing_ok=True)
-            self._socket.bind(address)
-        self._socket.setblocking(False)
-        asyncio.get_running_loop().add_reader(self._socket, self._read_signer)
-        self.service.start(mesh)
+    def start(self, restart: Callable[[], None]) -> None:
+        """Start after the signer, but before the mesh and CometBFT, which `restart` restarts."""
+        folder, adapter, settings = self._folder, self._adapter, read_settings(self._folder)
+        self._name, self._restart, self._record = settings.name, restart, self._read_position()
+        self._validators = RosterValidators(
+            settings.name, settings.kind, folder, self._roster, self._read_weights
+        )
+        self._service = GuardService(
+            settings.name,
+            folder,
+            CometbftReader(settings.chain_id),
+            self._validators,
+            {_LANE: self._record.point},
+            must_ask=must_ask(adapter.application),
+        )
+        self._cleanup.callback(self._service.close)
+        self._listen(folder / GUARD_SOCKET)
+        self._service.changed, self.report = self._on_change, self._service.report
+        self._link.handlers[GUARD_CHANNEL] = self._receive
+        adapter.misbehaved = self._note_misbehavior
+        self._service.start(self._link.mesh)
         self._on_change()
 
     def close(self) -> None:
         """Close the socket and the files, after the mesh."""
-        asyncio.get_running_loop().remove_reader(self._socket)
-        self._socket.close()
-        (self._folder / GUARD_SOCKET).unlink(missing_ok=True)
-        self.service.close()
+        self._cleanup.close()
 
     async def until_settled(self) -> None:
         """Wait until the asking has ended or is overdue; CometBFT never repeats a refused vote."""
         await self._settled.wait()
 
-    def receive(self, peer: str, data: bytes) -> None:
+    def _receive(self, peer: str, data: bytes) -> None:
         """Handle a message of a peer's guard."""
         # A peer may show a vote that it got from CometBFT before the signer's datagram is read.
         if (current := self._read_position()) != self._record:
-            self.service.guard.on_signed(self._record)
-            self.service.guard.on_signed(current)
-        self.service.receive(peer, data)
-        self.service.write_statements()
+            self._service.guard.on_signed(self._record)
+            self._service.guard.on_signed(current)
+        self._service.receive(peer, data)
+        self._service.write_statements()
 
-    def note_misbehavior(self, validator: str, height: int) -> None:
+    def _note_misbehavior(self, validator: str, height: int) -> None:
         """Keep a duplicate vote that CometBFT has verified and committed in a block."""
         key = self._validators.get_key(validator)
-        self.service.guard.witness.add(Evidence(validator, key, f"height {height}"))
-        self.service.flush()
+        self._service.guard.witness.add(Evidence(validator, key, f"height {height}"))
+        self._service.flush()
+
+    def _listen(self, path: Path) -> None:
+        """Forbid signatures until `_on_change`, and receive the signer's datagrams."""
+        listener = self._cleanup.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        with store_errors(self._folder), unix_address(path) as address:
+            (self._folder / ASKING).touch(OWNER_ONLY)
+            path.unlink(missing_ok=True)
+            listener.bind(address)
+        self._cleanup.callback(path.unlink, missing_ok=True)
+        listener.setblocking(False)
+        loop = asyncio.get_running_loop()
+        loop.add_reader(listener, self._read_signer, listener)
+        self._cleanup.callback(loop.remove_reader, listener)
+
+    def _read_weights(self) -> dict[str, int]:
+        return dict(self._adapter.application.engine_state.validators)
 
     def _read_position(self) -> Mark:
         position = read_position(self._folder / POSITION, CometbftPosition)
         return Mark(_LANE, position.place, position.height)
 
-    def _read_signer(self) -> None:
+    def _read_signer(self, listener: socket.socket) -> None:
         with contextlib.suppress(BlockingIOError):
-            datagram = self._socket.recv(_DATAGRAM_MAX)
+            datagram = listener.recv(_DATAGRAM_MAX)
             if datagram == REFUSED:
                 self._was_refused = True
                 self._on_change()
                 return
             signature, data = datagram[:_SIGNATURE_BYTES], datagram[_SIGNATURE_BYTES:]
-            self.service.guard.share([Statement(self._name, data, signature)])
-            self.service.flush()
+            self._service.guard.share([Statement(self._name, data, signature)])
+            self._service.flush()
 
     def _on_change(self) -> None:
-        phase = self.service.guard.phase
-        if phase is not Phase.ASKING or self.service.is_overdue:
+        phase = self._service.guard.phase
+        if phase is not Phase.ASKING or self._service.is_overdue:
             self._settled.set()
         if phase is Phase.CLEARED:
             with store_errors(self._folder):

@@ -22,10 +22,10 @@ from gridpact.node.guard.witness import FindKey, Witness
 
 
 class ImpatientGuard(Guard):
-    """Is content with the first answer."""
+    """Does not wait for any answer."""
 
     def _count_answers(self) -> None:
-        self._is_waiting = len(self._answered) < 2
+        self._is_waiting = False
 
 
 class DemandingGuard(Guard):
@@ -86,7 +86,9 @@ class GuardMutant:
 
 _REPEATS = (STAYS_SILENT, NEVER_AGAIN, CATCHES_UP)
 BROKEN_GUARDS = {
-    "one answer is enough": GuardMutant(GuardParts(guard=ImpatientGuard), (ASKS_FIRST,), 0),
+    "it does not wait for a quorum": GuardMutant(
+        GuardParts(guard=ImpatientGuard), (ASKS_FIRST,), 0
+    ),
     "it does not count itself": GuardMutant(GuardParts(guard=DemandingGuard), (LIVENESS,), 0),
     "no answer while silent": GuardMutant(GuardParts(guard=MuteGuard), (LIVENESS,), 0),
     "proofs are ignored": GuardMutant(
