@@ -176,7 +176,9 @@ def test_isolated_validator_reports_its_unreachable_peers(run: Run) -> None:
         missing = "; ".join(
             f"{name} at {where}: Connection refused" for name, where in others.items()
         )
-        assert health_of(validator) == (False, f"no leader is known; {missing}")
+        silence = validator.report_signing().silence
+        assert "val-2, val-3" in silence
+        assert health_of(validator) == (False, f"{silence}; {missing}")
         await network.start("val-2")
         await until(lambda: validator.health().is_well)
         third = f"val-3 at {others['val-3']}: Connection refused"

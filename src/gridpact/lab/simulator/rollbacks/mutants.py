@@ -86,22 +86,20 @@ class GuardMutant:
 
 _REPEATS = (STAYS_SILENT, NEVER_AGAIN, CATCHES_UP)
 BROKEN_GUARDS = {
-    "it does not wait for a quorum": GuardMutant(
-        GuardParts(guard=ImpatientGuard), (ASKS_FIRST,), 0
-    ),
+    "no quorum is awaited": GuardMutant(GuardParts(guard=ImpatientGuard), (ASKS_FIRST,), 1),
     "it does not count itself": GuardMutant(GuardParts(guard=DemandingGuard), (LIVENESS,), 0),
     "no answer while silent": GuardMutant(GuardParts(guard=MuteGuard), (LIVENESS,), 0),
     "proofs are ignored": GuardMutant(
         GuardParts(guard=with_parts(Guard, _is_forgotten=lambda *_: False)), _REPEATS, 0
     ),
     "proofs are not verified": GuardMutant(
-        GuardParts(guard=with_parts(Guard, _is_authentic=lambda *_: True)), (NO_FALSE_ALARM,), 0
+        GuardParts(guard=with_parts(Guard, _is_authentic=lambda *_: True)), (NO_FALSE_ALARM,), 1
     ),
-    "statements are not stored": GuardMutant(GuardParts(witness=ForgetfulWitness), _REPEATS, 0),
+    "statements are not stored": GuardMutant(GuardParts(witness=ForgetfulWitness), _REPEATS, 2),
     "evidence is not verified": GuardMutant(
-        GuardParts(witness=GullibleWitness), (NO_FALSE_ALARM,), 0
+        GuardParts(witness=GullibleWitness), (NO_FALSE_ALARM,), 1
     ),
     "it votes before it has caught up": GuardMutant(GuardParts(gate=HastyGate), _REPEATS, 0),
-    "the floor is ignored": GuardMutant(GuardParts(gate=FloorlessGate), (NEVER_AGAIN,), 0),
+    "the floor is ignored": GuardMutant(GuardParts(gate=FloorlessGate), (NEVER_AGAIN,), 7),
 }
 """Mutants, keyed by a description of the bug."""
