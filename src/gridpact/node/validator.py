@@ -10,6 +10,7 @@ from pathlib import Path
 
 from gridpact.core.log import get_logger
 from gridpact.node.engine.local import LocalEngine
+from gridpact.node.guard.report import SigningReport
 from gridpact.node.monitoring import read_ledger_gauges, read_peer_gauges
 from gridpact.node.office_copy.exchange import CopyExchange, open_exchange
 from gridpact.node.p2p import Counts as LinkCounts
@@ -49,6 +50,10 @@ class Validator(ABC):
     @abstractmethod
     def health(self) -> Health:
         """Report whether this validator can accept transactions, and if not, why."""
+
+    def report_signing(self) -> SigningReport:
+        """Return whether this validator is silent, and who has signed twice or runs twice."""
+        return SigningReport()
 
     @abstractmethod
     def _counts(self) -> Counts: ...

@@ -11,7 +11,14 @@ from gridpact.consensus.raft import Profile
 from gridpact.lab.simulator.byzantine import with_twins
 from gridpact.lab.simulator.levels import LevelsTrial
 from gridpact.lab.simulator.rollbacks import RollbackTrial, with_rollbacks
-from gridpact.lab.simulator.schedule import CHAINS_NAME, SEATS_NAME, Plan, plan_of, traits_of
+from gridpact.lab.simulator.schedule import (
+    CHAINS_NAME,
+    KEYS_NAME,
+    SEATS_NAME,
+    Plan,
+    plan_of,
+    traits_of,
+)
 from gridpact.lab.simulator.seats import SeatsTrial
 from gridpact.lab.simulator.subjects import MakeReplica
 from gridpact.lab.simulator.trial import LIVENESS, Outcome, Trial, run_plan
@@ -50,10 +57,9 @@ class Request:
     def run(self, seed: int, replica: MakeReplica | None = None) -> Outcome:
         """Simulate the protocol under the faults that a seed determines, and return the outcome."""
         plan = with_twins(self.plan(seed)) if self.twins else self.plan(seed)
-        kind = {CHAINS_NAME: LevelsTrial, SEATS_NAME: SeatsTrial}.get(self.protocol, Trial)
-        return run_plan(
-            plan, self.keep, self.stop_ms, replica, RollbackTrial if self.rollbacks else kind
-        )
+        kinds = {CHAINS_NAME: LevelsTrial, SEATS_NAME: SeatsTrial, KEYS_NAME: SeatsTrial}
+        kind = RollbackTrial if self.rollbacks else kinds.get(self.protocol, Trial)
+        return run_plan(plan, self.keep, self.stop_ms, replica, kind)
 
     def replay(
         self, seed: int, keep: Collection[int] | None = None, stop_ms: int | None = None
@@ -111,6 +117,7 @@ class Report:
     """Longest recovery time after healing, in minimum election timeouts."""
     joins: int = 0
     removals: int = 0
+    rotations: int = 0
     seeds_with_both: int = 0
     """Number of seeds in which a validator joined and one was removed."""
     rollbacks: int = 0
@@ -185,6 +192,7 @@ def simulate(
         report.rollbacks += outcome.rollbacks
         report.joins += outcome.joins
         report.removals += outcome.removals
+        report.rotations += outcome.rotations
         report.seeds_with_both += bool(outcome.joins and outcome.removals)
         if outcome.rule:
             _record_finding(report, outcome)

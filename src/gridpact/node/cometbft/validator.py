@@ -20,6 +20,8 @@ from gridpact.node.cometbft.process import CometbftProcess, find_program
 from gridpact.node.cometbft.reconnection import Reconnection
 from gridpact.node.cometbft.server import AbciServer
 from gridpact.node.cometbft.state_sync import StateSync
+from gridpact.node.guard.cometbft import CometbftGuard
+from gridpact.node.guard.report import SigningReport
 from gridpact.node.monitoring import has_quorum
 from gridpact.node.office_copy.exchange import CHANNELS as COPY_CHANNELS
 from gridpact.node.p2p import Counts as LinkCounts
@@ -93,6 +95,7 @@ class CometbftValidator(Validator):
         self.server = AbciServer(self.adapter.answer, self._on_failure)
         self._signer: SignerProcess | None = None
         self._key = b""
+        self._guard = CometbftGuard(home / SIGNER, self._roster, self.adapter, self.link)
         rpc = open_rpc(home, settings)
         self._calls = PeerCalls(self.adapter, self.link, rpc)
         self._seats = SeatFollower(settings, self._roster, self.adapter, self.link.mesh)
@@ -128,11 +131,12 @@ class CometbftValidator(Validator):
         settings = validator._settings
         own = settings.listening
         try:
+            await validator._start_signer(home / SIGNER, passphrase_file)
+            validator._guard.start(validator.process.restart)
             with listening_on(own.host, own.port, home / NODE, _OTHER_ADDRESS):
                 await validator.link.mesh.start()
             validator._seats.start(validator._on_failure)
             await validator.server.start(home / APPLICATION)
-            await validator._start_signer(home / SIGNER, passphrase_file)
             validator.process.start()
             await validator._start_serving(home, settings.metrics_host, settings.metrics_port)
         except BaseException:
@@ -151,11 +155,12 @@ class CometbftValidator(Validator):
         await self.server.close()
         await self.engine.close()
         await self.link.mesh.close()
+        self._guard.close()
         self.adapter.close()
 
     def health(self) -> Health:
         """Report whether the validator is running and CometBFT accepts transactions."""
-        trouble = self._sync.trouble or self.process.trouble
+        trouble = self.report_signing().silence or self._sync.trouble or self.process.trouble
         if self._roster.is_waiting and not self.link.mesh.counts.reached:
             trouble = self._roster.describe_wait()
         reason = str(self.failure or trouble or self.engine.describe_clock_problem())
@@ -163,6 +168,10 @@ class CometbftValidator(Validator):
         reached = {self._settings.name, *self.link.mesh.counts.reached}
         is_quorate = has_quorum(self.engine.ledger.engine, weights, reached)
         return Health(is_well=not reason, reason=reason, has_quorum=is_quorate)
+
+    def report_signing(self) -> SigningReport:
+        """Return the state of the signing guard."""
+        return self._guard.report()
 
     async def purge_log(self, height: int) -> bool:
         """Remove old payloads and snapshots. CometBFT's own blocks hold only envelopes."""
@@ -173,6 +182,7 @@ class CometbftValidator(Validator):
 
     async def _prepare_start(self) -> dict[str, str]:
         """Return the settings that override `config.toml` at CometBFT's next start."""
+        await self._guard.until_settled()
         self._follow_key()
         overrides = {}
         if self._settings.node_port:

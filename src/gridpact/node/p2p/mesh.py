@@ -81,6 +81,10 @@ class Mesh:
         """If set before `start`, it gets the frames of `STATUS_CHANNEL` and answers probes."""
         self.dismissed: Callable[[str], None] = lambda _peer: None
         """Called with each peer that reports that this validator was removed."""
+        self.connected: Callable[[str], None] = lambda _peer: None
+        """Called with the peer of each new outbound connection."""
+        self.introduced: Callable[[str, int], None] = lambda _peer, _rules: None
+        """Called after each status, with the peer and the newest rules that it can execute."""
         self._own = own
         self._limits = limits or Limits()
         invariant(self._limits.frame_bytes_max <= FRAME_BYTES_MOST, "frame limit above 16 MiB")
@@ -341,6 +345,7 @@ class Mesh:
         self.counts.bytes_in += HEAD_BYTES + len(data)
         if channel == STATUS_CHANNEL and self.statuses is not None:
             self.statuses.receive(peer, data)
+            self.introduced(peer, self.statuses.peers[peer].status.rules)
         else:
             self._received(peer, channel, data)
 
@@ -376,6 +381,7 @@ class Mesh:
             self.counts.connected += 1
             if self.statuses is not None:
                 self.statuses.on_connected(peer.name)
+            self.connected(peer.name)
             up_at_s = loop.time()
             error = await connection.ended
             if isinstance(error, LinkError):

@@ -25,6 +25,7 @@ from gridpact.node.replica.folders import LINK_KEY, SIGNER, wal_path
 from gridpact.node.replica.guard import ReplicaGuard
 from gridpact.node.replica.host import Host
 from gridpact.node.replica.idle_timers import IdleTimers
+from gridpact.node.replica.keys import SwitchingSigner
 from gridpact.node.replica.records import Records
 from gridpact.node.replica.roster import Peers, Roster
 from gridpact.node.replica.settings import NODE, ReplicaSettings
@@ -33,7 +34,6 @@ from gridpact.node.replica.trace import Recorder
 from gridpact.node.replica.wal import WriteAheadLog
 from gridpact.node.runtime.ports import listening_on
 from gridpact.node.signer import (
-    Ed25519Verifier,
     SignerClient,
     SignerProcess,
     SignerRefusedError,
@@ -81,7 +81,7 @@ async def make_network(
             stored, position = protocol.recover(first, [*records, *owed])
         origin = _origin(settings, roster.others, stored, chain)
         keys = roster.list_keys()
-        verifier = Ed25519Verifier(keys)
+        verifier = roster.make_verifier(keys)
         shortened = partial(protocol.shortened, first)
         durable = Records(wal, signer, protocol.promises, position, shortened)
         guard = None
@@ -98,7 +98,8 @@ async def make_network(
             guard = thread.guard = ReplicaGuard(service, reader, signer, lambda: durable.position)
         gated = signer if guard is None else guard.gate
         recorder = Recorder(home, origin, gated, verifier) if settings.trace else None
-        replica = protocol.replica(origin, recorder or gated, recorder or verifier)
+        switching = SwitchingSigner(recorder or gated, home / SIGNER, settings)
+        replica = protocol.replica(origin, switching, recorder or verifier)
         if recorder is not None:
             stack.callback(recorder.close, replica)
 

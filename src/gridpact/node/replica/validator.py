@@ -13,6 +13,8 @@ from gridpact.core.codec import Wire
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.ledger.rules.voting import FIXED
+from gridpact.node.guard.report import SigningReport
+from gridpact.node.guard.service import must_ask
 from gridpact.node.monitoring import has_quorum
 from gridpact.node.office_copy.exchange import CHANNELS as COPY_CHANNELS
 from gridpact.node.p2p import Counts as LinkCounts
@@ -91,6 +93,7 @@ class ReplicaValidator(Validator):
             self._on_frame,
             self._on_failure,
         )
+        self._network.must_ask = must_ask(self.ledger.application)
         self.engine = ReplicaEngine(
             self.settings.name,
             self.ledger,
@@ -157,6 +160,7 @@ class ReplicaValidator(Validator):
         if self.engine.is_catching_up:
             return False
         compact = self.engine.retained.latest
+        self._network.forget_blocks()
         return await self._network.ask(partial(purge_log, self._home, height, compact))
 
     def _follow_seats(self) -> None:
@@ -188,6 +192,8 @@ class ReplicaValidator(Validator):
         away = [f"{name} at {reason}" for name, reason in sorted(missing.items())]
         if self.roster.is_waiting:
             fact = self.roster.describe_wait()
+        elif silence := self.report_signing().silence:
+            fact = silence
         elif not self.engine.leadership.leader:
             fact = "no leader is known"
         elif self.engine.is_catching_up:
@@ -197,6 +203,10 @@ class ReplicaValidator(Validator):
         elif not (fact := self.engine.describe_clock_problem()):
             return Health(is_well=True, reason="; ".join(away), voters=sorted(weights))
         return Health(False, "; ".join([fact, *away]), sorted(weights), is_quorate)
+
+    def report_signing(self) -> SigningReport:
+        """Return the state of the signing guard."""
+        return self._network.report_signing()
 
     def _get_peers(self) -> tuple[LinkCounts, StatusExchange]:
         return self._network.links or LinkCounts(), self.engine.statuses
