@@ -17,6 +17,7 @@ from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.node import SimulatedKeys
 from gridpact.node.replica import ReplicaValidator, write_homes
@@ -31,9 +32,11 @@ from gridpact.node.verification.audit import audit_ledger
 class Network:
     """The running validators, by name."""
 
-    def __init__(self, folder: Path) -> None:
-        self.bench = Bench(genesis_with(SimulatedKeys(7)))
-        homes = write_homes(folder / "net", self.bench.genesis, engine="weighted-raft")
+    def __init__(
+        self, folder: Path, genesis: Genesis | None = None, engine: str = "weighted-raft"
+    ) -> None:
+        self.bench = Bench(genesis or genesis_with(SimulatedKeys(7)))
+        homes = write_homes(folder / "net", self.bench.genesis, engine=engine)
         self.homes = {home.name: home for home in homes}
         self.running: dict[str, ReplicaValidator] = {}
 

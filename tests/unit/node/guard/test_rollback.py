@@ -1,0 +1,71 @@
+"""A rollback among four PBFT validators in this process, with real signers, files and links."""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+from pathlib import Path
+
+from msgspec.structs import replace
+from tests.support.ledger_harness import genesis_with
+from tests.support.waiting import HANG_S
+from tests.unit.node.replica.test_validator import Network, until
+
+from gridpact.core.model import Role
+from gridpact.ledger.rules.genesis import Genesis, Validator
+from gridpact.node import SimulatedKeys
+from gridpact.node.guard.report import read_report
+from gridpact.node.replica.folders import SIGNER
+from gridpact.node.signer import allow, show
+
+
+def make_genesis() -> Genesis:
+    genesis = genesis_with(SimulatedKeys(7), parties=[("val-4", Role.VALIDATOR)])
+    return replace(genesis, validators=[*genesis.validators, Validator("val-4", 1)])
+
+
+async def roll_back(network: Network, folder: Path) -> None:
+    names, home = list(network.homes), network.homes["val-3"]
+    await network.start(*names)
+    await network.decide(network.bench.register("ann"), at="val-3")
+    await network.stop("val-3")
+    shutil.copytree(home, folder / "snapshot")
+    await network.start("val-3")
+    await network.stop("val-2")  # from now on every block needs the signature of val-3
+    await network.decide(network.bench.register("bob"), at="val-3")
+    # The peers restart too, so the proof must come from their disks.
+    await network.stop(*network.running)
+    shutil.rmtree(home)
+    (folder / "snapshot").rename(home)
+    before = show(home / SIGNER).position
+    await network.start(*names)
+    restored = network.running["val-3"]
+    await until(lambda: restored.report_signing().is_rolled_back)
+    assert not restored.health().is_well
+    assert f"gridpact signer allow {home}" in restored.health().reason
+    await network.decide(network.bench.register("cyd"), at="val-1")
+    await network.stop("val-3")
+    assert show(home / SIGNER).position == before
+    assert read_report(home / SIGNER).is_rolled_back
+
+    allow(home / SIGNER)
+    await network.start("val-3")
+    await until(lambda: network.running["val-3"].health().is_well)
+    await network.stop("val-2")
+    await network.decide(network.bench.register("dan"), at="val-3")
+    await network.agreed()
+    for validator in network.running.values():
+        report = validator.report_signing()
+        assert (report.silence, list(report.evidence), list(report.copies)) == ("", [], [])
+
+
+def test_restored_validator_is_silent_until_allowed(tmp_path: Path) -> None:
+    async def run() -> None:
+        network = Network(tmp_path, make_genesis(), "pbft")
+        try:
+            async with asyncio.timeout(HANG_S):
+                await roll_back(network, tmp_path)
+        finally:
+            await network.stop(*network.running)
+
+    asyncio.run(run())
