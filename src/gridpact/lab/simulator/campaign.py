@@ -10,7 +10,7 @@ from time import perf_counter
 from gridpact.consensus.raft import Profile
 from gridpact.lab.simulator.byzantine import with_twins
 from gridpact.lab.simulator.levels import LevelsTrial
-from gridpact.lab.simulator.rollbacks import RollbackTrial, with_rollbacks
+from gridpact.lab.simulator.rollbacks import RollbackOutcome, RollbackTrial, with_rollbacks
 from gridpact.lab.simulator.schedule import (
     CHAINS_NAME,
     KEYS_NAME,
@@ -189,7 +189,7 @@ def simulate(
         report.decided += outcome.decided
         report.acknowledged += outcome.acknowledged
         report.healed_units_max = max(report.healed_units_max, outcome.healed_units)
-        report.rollbacks += outcome.rollbacks
+        report.rollbacks += outcome.rollbacks if isinstance(outcome, RollbackOutcome) else 0
         report.joins += outcome.joins
         report.removals += outcome.removals
         report.rotations += outcome.rotations

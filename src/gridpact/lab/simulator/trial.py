@@ -46,8 +46,6 @@ class Outcome:
     removals: int = 0
     rotations: int = 0
     """Number of signing keys that were replaced."""
-    rollbacks: int = 0
-    """Number of times that a rolled-back validator fell silent; counted by `RollbackTrial`."""
 
 
 class Trial:

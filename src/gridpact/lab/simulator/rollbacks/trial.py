@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from functools import partial
 from random import Random
 from typing import Any, cast
@@ -56,6 +56,14 @@ class GuardParts:
     guard: type[Guard] = Guard
     gate: type[Gate] = Gate
     witness: type[Witness] = Witness
+
+
+@dataclass(frozen=True, slots=True)
+class RollbackOutcome(Outcome):
+    """The result of a run with a rollback."""
+
+    rollbacks: int = 0
+    """Number of times that the rolled-back validator fell silent."""
 
 
 def with_rollbacks(plan: Plan) -> Plan:
@@ -135,9 +143,9 @@ class RollbackTrial(Trial):
         world.at(snapshot_us, self._take_snapshot, rollback_us)
         world.at(0, self._operate)
 
-    def run(self) -> Outcome:
+    def run(self) -> RollbackOutcome:
         """Run the simulation, and count the rollbacks that were detected."""
-        return replace(super().run(), rollbacks=self.rollbacks)
+        return RollbackOutcome(**asdict(super().run()), rollbacks=self.rollbacks)
 
     # Validators
 
