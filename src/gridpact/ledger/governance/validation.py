@@ -12,6 +12,7 @@ from gridpact.ledger.governance.types import NO_CHANGES, ChangeProposal, Changes
 from gridpact.ledger.rules.essential_roles import find_vacated_role
 from gridpact.ledger.rules.genesis import Seat, list_seat_problems
 from gridpact.ledger.rules.interfaces import Rules, rules_version
+from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.ledger.rules.seats import Seats, compute_threshold, get_seats
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.terms_changes import list_terms_problems, validate_start
@@ -86,7 +87,7 @@ def find_obstacle(
         return Obstacle(Verdict.RULES_VERSION_WRONG, text)
     for obstacles in (
         _check_terms(rules, state, changes),
-        _check_seats(seats, parties, changes),
+        _check_seats(state, seats, parties, changes),
         _check_parties(seats, parties, changes),
     ):
         if (obstacle := next(obstacles, None)) is not None:
@@ -126,7 +127,7 @@ def _check_terms(rules: Rules, state: StateReader, changes: Changes) -> Iterator
 
 
 def _check_seats(
-    seats: Seats, parties: Mapping[str, Party], changes: Changes
+    state: StateReader, seats: Seats, parties: Mapping[str, Party], changes: Changes
 ) -> Iterator[Obstacle]:
     for name in changes.remove:
         if name not in seats.list_connected():
@@ -137,10 +138,15 @@ def _check_seats(
         yield Obstacle(Verdict.SEAT_WRONG, "no validator would be left; admit another one first")
     if changes.admit and len(after.list_connected()) > SEATS_MAX:
         yield Obstacle(Verdict.SEAT_WRONG, f"a network has at most {SEATS_MAX} validators")
+    retired = {item.key for item in list_retired_keys(state)}
     for admission in changes.admit:
-        if admission.seat.name in parties:
-            text = f"the name {admission.seat.name} is or was in use; choose another one"
+        name = admission.seat.name
+        if name in parties:
+            text = f"the name {name} is or was in use; choose another one"
             yield Obstacle(Verdict.ALREADY_REGISTERED, text)
+        if admission.seat.consensus_key in retired:
+            text = f"{name} has a key that was retired; create its candidate in a new folder"
+            yield Obstacle(Verdict.SEAT_WRONG, text)
     count = len(changes.admit)
     for index in range(len(after.joining) - count, len(after.joining)):
         others = [*after.active, *after.joining[:index]]

@@ -23,6 +23,7 @@ _CHAIN_NAMESPACES = frozenset(
         "policy",
         "policy-proposals",
         "takeovers",
+        "retired-keys",
         "bookings",
         "approvals",
         "erasure",

@@ -64,7 +64,10 @@ _CATEGORIES = (
             "REPORT_OFFICIAL EXPIRE_CERTIFICATES CERTIFICATE_PREMIUM"
         ),
     ),
-    (Message("Proposals"), "PROPOSE VOTE ENACT TAKE_SEAT PROPOSE_POLICY DECLARE_FEES"),
+    (
+        Message("Proposals"),
+        "PROPOSE VOTE ENACT TAKE_SEAT PROPOSE_POLICY DECLARE_FEES ROTATE_SEAT_KEY",
+    ),
     (Message("Other transactions"), ""),
 )
 _CATEGORY_OF = {
