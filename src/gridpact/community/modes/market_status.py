@@ -11,6 +11,7 @@ from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.governance.seats import list_awaiting_vote
 from gridpact.community.membership.keys import describe_pending_keys
 from gridpact.community.office import LEDGER, MARKET, OFFICE, node_command
+from gridpact.community.payments.approval_summaries import read_requests
 from gridpact.community.trading.unit_limits import lacks_limits
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
@@ -58,9 +59,20 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
             f"! proposal {item.number} by {item.proposer} needs your vote before "
             f"{item.expires:%Y-%m-%d %H:%M}; read it: {command}"
         )
+    yield from _describe_requests(office, people)
     for what, since_s, responsible in list_overdue_work(office, people):
         since = f" since {format_time(since_s)}" if since_s else ""
         yield f"! overdue{since}: {what}; responsible: {responsible}"
+
+
+def _describe_requests(office: Office, people: Sequence[Person]) -> Iterator[str]:
+    names = {person.id: person.member.name for person in people}
+    for request in read_requests(office.folder)[0]:
+        advice = str(request.advise_office())
+        if request.is_payment and not request.missing:
+            command = shlex.join(["gridpact", "approval", "book", str(office.folder)])
+            advice += f" To book it now: {command}"
+        yield f"! request {request.id}: {request.describe(names.get(request.member, ''))}. {advice}"
 
 
 def _describe_network(office: Office) -> Iterator[str]:

@@ -29,6 +29,7 @@ from tests.support.ledger_harness import (
 )
 from tests.support.lifecycle_cases import apply, pass_barrier
 from tests.support.timetables import TERMS, with_terms
+from tests.unit.ledger import test_seat_keys
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.errors import StoreError
@@ -358,3 +359,15 @@ def test_no_sequence_of_proposals_leaves_the_market_without_an_operator_or_a_quo
         parties = [bench.application.party(name) for name in (OPERATOR, PRICES, METERING, *"ae")]
         for role in (Role.OPERATOR, Role.PRICE_AUTHORITY, Role.METERING_OPERATOR):
             assert any(party and party.roles & role for party in parties)
+
+
+def test_a_retired_signing_key_cannot_be_admitted():
+    bench = test_seat_keys.make_bench()
+    own = test_seat_keys.OWN
+    bench.application.engine = engine_of(bench.genesis, "pbft")
+    bench.accept(test_seat_keys.rotate(bench, own, "second"))
+    newcomer = admission(bench, "e")
+    seat = replace(newcomer.seat, consensus_key=test_seat_keys.key(own).public)
+    stolen = changes(admit=[replace(newcomer, seat=seat)])
+    assert bench.told(propose(bench, own, stolen)) == [Verdict.SEAT_WRONG]
+    bench.accept(propose(bench, own, changes(admit=[newcomer])))

@@ -38,7 +38,7 @@ _CATEGORIES = (
         "SETTLE_DAY SETTLE_TIMED_DAY BILL_DAY END_DAY ARCHIVE_PERIOD ARCHIVE_DAY",
     ),
     (Message("Invoices"), "ISSUE_DOCUMENTS"),
-    (Message("Payments"), "DEPOSIT WITHDRAW PAYOUT"),
+    (Message("Payments"), "DEPOSIT WITHDRAW PAYOUT REQUEST_APPROVAL DECIDE_APPROVAL"),
     (Message("Prices"), "TARIFF DAY_TARIFF MARKET_TERMS"),
     (Message("Members' instructions"), "STANDING_INSTRUCTIONS PREFERENCE"),
     (
