@@ -1,0 +1,296 @@
+"""The partners' copy in a consortium: what it holds, what waits for it, and the takeover."""
+
+import json
+import re
+import shutil
+import sqlite3
+import time
+from contextlib import closing
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+from tests.support import trading_invoices
+from tests.support.erasure_cases import find_files
+from tests.support.monthly_run import open_session, serve_mail
+from tests.support.node_runs import advance, at, count_verdicts
+from tests.support.partner_copies import Partners, found_partners
+from tests.support.sepa_office import ADA_IBAN, configure
+from tests.support.trading_community import admit, day, run
+from tests.unit.apps.cli.small_run import call
+from tests.unit.apps.web.office_client import clicking, press
+
+from gridpact.apps.cli.office import office_copy as commands
+from gridpact.community.actions.backups import takeover
+from gridpact.community.actions.backups.copier import update_copy
+from gridpact.community.actions.backups.records import is_record, stamp_records
+from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
+from gridpact.community.actions.node_key import NodeKey
+from gridpact.community.actions.office_key import recovered, replace_key
+from gridpact.community.actions.payments import CreateBankFiles
+from gridpact.community.agents import may_sign_for, open_author
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import KEY, Office
+from gridpact.community.payments.balances import dues
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.office_copy import list_held_back, open_store, read_status
+from gridpact.core.errors import InputError
+from gridpact.node.office_copy.status import STALE_AFTER_S
+from gridpact.node.signer.keyfile import unlock, unlock_with
+
+pytestmark = pytest.mark.usefixtures("quick_keys")
+PERIOD, BACKUPS = "2026-11", "/office/settings/backups"
+NOT_COPIED = {
+    *("ledger/", "office-key.json", "recovery-key.json", "duty-key.json", "node.json"),
+    *("office-copy/", "deputy-key.json", "retired-records-N/", "address-test.json"),
+    *("last-backup.json", "last-audit.json", "backup-schedule.json", "backup-failure.json"),
+}
+"""The ledger, keys, and what holds only for one computer."""
+
+
+@pytest.fixture(scope="module")
+def founded(tmp_path_factory):
+    parent = tmp_path_factory.mktemp("partners")
+    return parent, found_partners(parent)
+
+
+@pytest.fixture
+def partners(founded, tmp_path, monkeypatch):
+    monkeypatch.setattr(commands, "_ask_code", lambda: founded[1])
+    # Typesetting would take most of the time.
+    write_pdf = lambda document, **_: f"%PDF {document.member.name}".encode()  # noqa: E731
+    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", write_pdf)
+    return Partners(shutil.copytree(founded[0], tmp_path / "all"), monkeypatch)
+
+
+def list_codes(*arguments):
+    return {item["code"] for item in json.loads(run("community", *arguments, "--json"))["findings"]}
+
+
+def read_records(folder):
+    """Return the content of each record; for a database, its rows."""
+    records = {}
+    for name in stamp_records(folder):
+        if name.endswith(".sqlite"):
+            with closing(sqlite3.connect(folder / name)) as db:
+                records[name] = list(db.iterdump())
+        else:
+            records[name] = (folder / name).read_bytes()
+    return records
+
+
+def extract(folder, target, *options):
+    run("community", "copy", folder, "--extract", target, *options)
+    return target
+
+
+def list_numbers(folder):
+    return [item.document.number for item in issued_documents(Office.open(folder))]
+
+
+def go_offline(partners):
+    partners.offline = partners.folders.keys() - {"operator"}
+    partners.exchange()
+
+
+def test_every_file_of_the_manual_is_copied_or_left_out_on_purpose():
+    page = Path(__file__).parents[4] / "docs/reference/community-folder.md"
+    table = page.read_text("utf-8").partition("## Errors")[0]
+    names = set(re.findall("`(.*?)`", " ".join(re.findall(r"(?m)^\| (.*?) \|", table))))
+    assert {name for name in names if not is_record(name.rstrip("/"))} <= NOT_COPIED
+    assert not any(map(is_record, ["documents/../node.json", "/etc", "inbox//a", "signer/key"]))
+
+
+def test_the_deputy_continues_after_the_loss_of_the_office(partners, tmp_path):
+    office, deputy = partners.office, partners.deputy
+    partners.name_deputy(deputy)
+    node_key = NodeKey(deputy, None)
+    with clicking(office):  # creates the logins
+        (office / "passphrase.txt").write_text("secret")
+    partners.offline = {"validator-2", "validator-4"}
+    assert not {"copy_behind", "backup_needed"} & list_codes("close", office, PERIOD)
+    numbers, owed, records = list_numbers(office), dues(Office.open(office)), read_records(office)
+    old_key, old_people = unlock(office / KEY), read_people(office)
+    lost = shutil.move(office, tmp_path / "lost")
+
+    partners.offline = set()
+    partners.exchange()
+    needles = [b"Moser", ADA_IBAN.encode(), b"ada@example", b"2026-0001", b"office.sqlite"]
+    assert all(find_files(lost, [needle]) for needle in needles[:4])
+    for folder in list(partners.folders.values())[1:]:
+        assert find_files(folder, needles) == []
+        assert all(re.fullmatch("[0-9a-f]{64}", name) for name in open_store(folder).list_stored())
+    del records["accounts.sqlite"]
+    readable = extract(deputy, tmp_path / "read")
+    assert read_records(readable) == records
+    assert sum(path.is_file() for path in readable.rglob("*")) == len(records)
+    assert call("community", "copy", partners.third, "--extract", tmp_path / "no").code == 2
+    assert "--hand-over" in call("community", "takeover", deputy).err
+
+    partners.adopt("--hand-over")
+    code = re.search(r"recovery code: (\S+)", run("community", "takeover", deputy))[1]
+    new, key = Office.open(deputy), unlock_with(deputy / KEY)
+    assert recovered(deputy, code).public == key.public == node_key.refresh().public
+    assert dues(new) == owed
+    for old, person in zip(old_people, read_people(deputy), strict=True):
+        assert (person.member, may_sign_for(new, old)) == (old.member, False)
+        assert may_sign_for(new, person)
+        assert open_author(old, old_key).sign(b"") != open_author(person, key).sign(b"")
+    assert call("community", "takeover", deputy).code == 2
+
+    orders = count_verdicts(deputy)
+    assert not advance(deputy, at(32, 1), node_key.list_agents)
+    assert set(count_verdicts(deputy) - orders) == {0}
+    trading_invoices.report(deputy, 31)
+    assert not advance(deputy, at(33, 1), node_key.list_agents)
+    trading_invoices.close(Office.open(deputy), "2026-12", key, trading_invoices.JANUARY)
+    serials = [int(number[-4:]) for number in list_numbers(deputy)]
+    assert serials == list(range(1, 2 * len(numbers) + 1))
+    assert update_copy(deputy, key)
+    partners.exchange()
+    assert read_status(deputy).holders == ["validator-3", "validator-4"]
+    with patch.object(commands, "_ask_code", lambda: code):
+        copy = extract(partners.third, tmp_path / "next", "--recover")
+    assert read_records(copy) == read_records(deputy)
+
+    shutil.move(lost, office)  # The old office comes back.
+    assert not update_copy(office, old_key)
+    partners.exchange()
+    assert open_store(office).read_head() == open_store(deputy).read_head()
+    assert read_status(office).state == "replaced"
+    assert call("community", "send", office, PERIOD).code == 2
+
+
+def test_the_recovery_code_alone_restores_the_office_and_can_be_repeated(partners):
+    office, new = partners.office, partners.third
+    with clicking(office):
+        run("community", "close", office, PERIOD)
+    logins, numbers = read_records(office)["accounts.sqlite"], list_numbers(office)
+    partners.offline = {"operator"}
+    with patch.object(commands, "_ask_code", lambda: "AAAA"):
+        assert call("community", "takeover", new, "--recover").code == 2
+    with patch.object(takeover, "new_code", side_effect=InputError([])):
+        assert call("community", "takeover", new, "--recover").code == 2
+    assert "retired-records-1" in run("community", "takeover", new, "--recover")
+    assert (list_numbers(new), read_records(new)["accounts.sqlite"]) == (numbers, logins)
+    assert all(may_sign_for(Office.open(new), person) for person in read_people(new))
+    assert read_status(new).state == "current"
+    # The lost computer may turn up again, and must then collect nothing.
+    with pytest.raises(InputError) as error:
+        perform(CreateBankFiles(), open_session(office), Request("command", "old"))
+    assert error.value.problems[0].code == "office_replaced"
+
+
+def test_the_copy_follows_a_new_key_and_a_new_deputy(partners, tmp_path):
+    office = partners.office
+    for folder in (partners.deputy, partners.third):
+        partners.name_deputy(folder)
+        assert not read_status(office).is_open_to_deputy
+        assert update_copy(office, unlock(office / KEY))
+        partners.exchange()
+        extract(folder, tmp_path / folder.name)
+    assert call("community", "copy", partners.deputy, "--extract", tmp_path / "former").code == 2
+    before = open_store(partners.third).list_stored()
+    code = replace_key(Office.open(office), unlock(office / KEY), b"new")
+    assert not before & open_store(partners.third).list_stored()
+    assert call("community", "copy", partners.third, "--extract", tmp_path / "a", "--recover").code
+    with patch.object(commands, "_ask_code", lambda: code):
+        extract(partners.deputy, tmp_path / "b", "--recover")
+
+
+@pytest.mark.parametrize("remedy", ["takeover", "replace"])
+def test_an_older_folder_replaces_the_copy_only_on_request(partners, tmp_path, remedy):
+    office, key = partners.office, unlock(partners.office / KEY)
+    update_copy(office, key)
+    partners.exchange()
+    older = shutil.copytree(office, tmp_path / "older", symlinks=True)
+    (office / "launch-dismissed").touch()
+    update_copy(office, key)
+    partners.exchange()
+    good = open_store(partners.third).read_head()
+    shutil.rmtree(office)
+    older.rename(office)
+    for number in range(3):
+        (office / "news.json").write_text("[]" + " " * number)
+        assert update_copy(office, key)
+    partners.exchange()
+    assert open_store(partners.third).read_head() == good
+    assert (read_status(office).state, update_copy(office, key)) == ("diverged", False)
+    run("community", *{"takeover": ["takeover"], "replace": ["copy", "--replace"]}[remedy], office)
+    assert read_status(office).state == "current"
+    assert (office / "launch-dismissed").exists() == (remedy == "takeover")
+    assert open_store(partners.third).read_head() == open_store(office).read_head() != good
+
+
+def test_nothing_leaves_without_a_copy_unless_a_person_releases_it(partners):
+    office = partners.office
+    go_offline(partners)
+    done = call("community", "close", office, PERIOD, "--strict")
+    assert (done.code, "documents" in done.out, len(list_held_back(office))) == (2, False, 4)
+    assert "copy_unconfirmed" in list_codes(
+        "close", office, PERIOD
+    )  # A script only gets a warning.
+    status = read_status(office)
+    assert [status.is_stale(time.time() + s) for s in (0, STALE_AFTER_S + 9)] == [False, True]
+    assert read_status(partners.third).state == "missing"
+    assert "held back" in run("community", "status", office)
+    with serve_mail() as server:
+        configure(Office.open(office), server='"127.0.0.1"', port=server.server_address[1])
+        assert call("community", "send", office, PERIOD, "--strict").code == 2
+        (office / "payments").mkdir()
+        (office / "payments/debits.xml").write_text("<debits/>")
+        downloads = ["/documents/2026-0001.pdf", "/office/payments/files/debits.xml"]
+        downloads.append(f"/office/closing/{PERIOD}/documents.zip")
+        with clicking(office) as client:
+            press(client, client.get(f"/office/closing/{PERIOD}"), "Send by e-mail")
+            assert all(client.get(path).is_error for path in downloads)
+            assert not server.taken
+            page = client.get(BACKUPS)
+            (office / "payments/unseen.xml").touch()
+            assert press(client, page, "Release without a copy").is_error
+            press(client, client.get(BACKUPS), "Release without a copy")
+            assert all(client.get(path).is_success for path in downloads)
+    (office / "payments/debits.xml").write_text("<other-debits/>")
+    assert list_held_back(office) == [office / "payments/debits.xml"]
+    partners.offline = set()
+    update_copy(office, unlock(office / KEY))
+    partners.exchange()
+    assert (list_held_back(office), read_status(partners.third).state) == ([], "current")
+
+
+def test_the_monthly_run_sends_once_a_partner_is_back(partners):
+    office, request = partners.office, lambda: Request("inbox", "server")
+    go_offline(partners)
+    with serve_mail() as server:
+        sender = {"server": '"127.0.0.1"', "port": server.server_address[1]}
+        configure(Office.open(office), email='"kasse@example.org"', **sender)
+        report = perform(ApproveRun(PERIOD), open_session(office, day(31)), request()).result
+        assert (report.run.pending, server.taken) == (("send",), [])
+        partners.offline = set()
+        partners.exchange()
+        report = perform(ContinueRun(PERIOD), open_session(office, day(31)), request()).result
+        assert (report.run.pending, len(server.taken)) == ((), 1)
+
+
+def test_after_an_erasure_every_copy_holds_only_what_the_office_retains(partners, tmp_path):
+    office, address = partners.office, b"eva@example.org"
+    table = f"{trading_invoices.TABLE}Eva Lang;;;;;;;;{address.decode()}\n"
+    admit(office, table)
+    update_copy(office, unlock(office / KEY))
+    partners.exchange()
+    before = open_store(partners.third).list_stored()
+    assert find_files(extract(partners.third, tmp_path / "before", "--recover"), [address])
+    partners.offline = {"validator-4"}
+    run("community", "forget", office, "Eva Lang")
+    partners.offline = set()
+    partners.exchange()
+    retained = open_store(office).list_stored()
+    assert before - retained
+    for name, folder in partners.folders.items():
+        copy = extract(folder, tmp_path / name, "--recover")
+        assert (find_files(copy, [address, b"Eva"]), open_store(folder).list_stored()) == (
+            [],
+            retained,
+        )
+        assert read_records(copy) == read_records(office)

@@ -1,0 +1,177 @@
+"""The exchange of the office's copy: its cost, its interruptions, and the copies it rejects."""
+
+import io
+import random
+from itertools import count
+
+import pytest
+from msgspec.structs import replace
+from tests.support.copy_exchange import exchange_copies
+
+from gridpact.core.codec import decode, encode
+from gridpact.core.errors import StoreError
+from gridpact.core.model import Party
+from gridpact.node.office_copy import exchange, store
+from gridpact.node.office_copy.encryption import CopyWriter, read_copy, seal_box
+from gridpact.node.office_copy.heads import Head, SignedHead, encode_for_signing
+from gridpact.node.office_copy.store import CHUNK_BYTES, CopyStore
+from gridpact.node.signer.keyfile import SigningKey
+
+CHAIN = bytes(32)
+KEY, OTHER_KEY = (SigningKey(bytes([number]) * 32) for number in (1, 2))
+OFFICE, NEXT_OFFICE = (Party(key.public, 1, 0, 0) for key in (KEY, OTHER_KEY))
+FILES = {"office.sqlite": random.Random(1).randbytes(20 * CHUNK_BYTES), "empty": b""}
+
+
+@pytest.fixture
+def stores(tmp_path):
+    for name in ("office", "a", "b"):
+        (tmp_path / name).mkdir()
+    return {name: CopyStore(tmp_path / name, CHAIN) for name in ("office", "a", "b")}
+
+
+def seal(own, files, key=KEY, **changes):
+    last = own.read_head()
+    writer = CopyWriter(own, key, last and last.head)
+    for name, data in files.items():
+        writer.add_file(name, "", io.BytesIO(data), is_office_only=False)
+    root = writer.write_index(files)
+    ancestors = [] if last is None else [last.position.id, *last.head.ancestors]
+    readers = [(key.public, seal_box(root.key, key.public))]
+    head = Head(CHAIN, 0, len(ancestors) + 1, ancestors, 0, 0, key.public, root.id, readers, b"")
+    head = replace(head, **changes)
+    own.commit(SignedHead(head, key.sign(encode_for_signing(head))))
+
+
+def read(own, key=KEY):
+    files = {}
+    for name, piece in read_copy(own, own.read_head().head, key):
+        files[name] = files.get(name, b"") + piece
+    return files
+
+
+def select(stores, *names):
+    return {name: stores[name] for name in names}
+
+
+def test_a_change_costs_its_own_size_and_superseded_parts_go(stores):
+    files = FILES | {f"documents/{number}.pdf": b"%d" % number * 500 for number in range(300)}
+    pair = select(stores, "office", "a")
+    seal(pair["office"], files)
+    first = exchange_copies(pair, OFFICE)
+    del files["documents/7.pdf"]
+    files["office.sqlite"] = b"x" + files["office.sqlite"][1:]
+    seal(pair["office"], files)
+    assert exchange_copies(pair, OFFICE) < 2 * CHUNK_BYTES < first / 10
+    assert read(pair["a"]) == files
+    levels = pair["a"].list_levels(pair["a"].read_head().head.root)
+    assert pair["a"].list_stored() == {part.hex() for level in levels for part in level}
+    assert pair["office"].read_peers().held == {"a": pair["office"].read_head().position}
+    with pytest.raises(StoreError):
+        read(pair["a"], OTHER_KEY)
+
+
+def test_an_interrupted_transfer_confirms_nothing_and_resumes_from_another_partner(stores):
+    seal(stores["office"], {"old": b"old"})
+    exchange_copies(stores, OFFICE)
+    seal(stores["office"], FILES)
+    whole, responses = exchange_copies(select(stores, "office", "b"), OFFICE), count()
+
+    def lose_the_end(_, channel, data):
+        return None if channel == exchange.RESPONSE and next(responses) >= 4 else data
+
+    exchange_copies(select(stores, "office", "a"), OFFICE, interfere=lose_the_end)
+    assert read(stores["a"]) == {"old": b"old"}
+    assert stores["office"].read_peers().held["a"].serial == 1
+    assert exchange_copies(select(stores, "a", "b"), OFFICE) < whole / 2
+    assert read(stores["a"]) == FILES
+
+
+def test_a_crash_before_the_sweep_leaves_no_superseded_part(stores, monkeypatch):
+    seal(stores["a"], {"erased": b"Ben"})
+    old = stores["a"].list_stored()
+    with monkeypatch.context() as patch:
+        patch.setattr(CopyStore, "sweep", lambda *_: None)
+        seal(stores["a"], {"kept": b"Ada"})
+    exchange_copies(select(stores, "a"), OFFICE)
+    assert (stores["a"].list_stored() & old, read(stores["a"])) == (set(), {"kept": b"Ada"})
+
+
+@pytest.mark.parametrize("fault", ["key", "signature", "chain", "epoch", "rollback", "older"])
+def test_a_forged_or_older_copy_replaces_no_good_one(stores, fault):
+    good, bad = stores["a"], stores["b"]
+    seal(good, {"file": b"first"})
+    exchange_copies(select(stores, "a", "b"), OFFICE)
+    seal(good, {"file": b"good"})
+    if fault == "rollback":  # An old backup has the right key, and soon a higher number.
+        for number in range(3):
+            seal(bad, {"file": b"%d" % number})
+    elif fault != "older":
+        changes = {"epoch": 11 if fault == "epoch" else 5}
+        seal(bad, {"file": b"bad"}, OTHER_KEY if fault in {"key", "signature"} else KEY, **changes)
+
+    def alter(sender, channel, data):
+        if sender == "b" and channel == exchange.ANNOUNCE and fault in {"signature", "chain"}:
+            signed = decode(SignedHead, data)
+            head = replace(signed.head, office_key=KEY.public)
+            if fault == "signature":
+                return encode(replace(signed, head=head))
+            head = replace(head, chain=b"1" * 32)
+            return encode(SignedHead(head, KEY.sign(encode_for_signing(head))))
+        return data
+
+    exchange_copies(select(stores, "a", "b"), OFFICE, interfere=alter)
+    assert read(good) == {"file": b"good"}
+
+
+def test_a_former_keys_copy_needs_two_witnesses_and_yields_to_the_next_office(stores):
+    seal(stores["office"], FILES, epoch=9)
+    exchange_copies(select(stores, "office", "a"), NEXT_OFFICE)
+    assert stores["a"].read_head() is None
+    exchange_copies(select(stores, "office", "b"), OFFICE)
+    exchange_copies(stores, NEXT_OFFICE)
+    assert read(stores["a"]) == FILES
+    seal(stores["a"], {"file": b"next"}, OTHER_KEY, epoch=10)
+    exchange_copies(stores, NEXT_OFFICE)
+    assert [read(own, OTHER_KEY) for own in stores.values()] == [{"file": b"next"}] * 3
+
+
+@pytest.mark.parametrize("parts", [[], [b"wrong"], None])
+def test_a_peer_that_delivers_nothing_useful_holds_nobody_up(stores, parts):
+    seal(stores["office"], {"file": b"good"})
+    exchange_copies(select(stores, "office", "a"), OFFICE)
+
+    def spoil(sender, channel, data):
+        if sender != "a" or channel != exchange.RESPONSE:
+            return data
+        return (
+            encode(replace(decode(exchange.Response, data), parts=parts))
+            if parts is not None
+            else b"?"
+        )
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(exchange, "RESPONSE_S", 0.001)
+        exchange_copies(select(stores, "a", "b", "office"), OFFICE, interfere=spoil)
+    assert read(stores["b"]) == {"file": b"good"}
+
+
+@pytest.mark.parametrize(
+    ("limit", "value"), [("PARTS_MAX", 10), ("LEAF_BYTES_MAX", 100), ("FREE_BYTES_MIN", 2**62)]
+)
+def test_a_copy_beyond_the_limits_is_not_stored(stores, monkeypatch, limit, value):
+    seal(stores["office"], FILES)
+    monkeypatch.setattr(exchange, limit, value)
+    exchange_copies(select(stores, "office", "a"), OFFICE)
+    assert (stores["a"].read_head(), len(stores["a"].list_stored()) < 5) == (None, True)
+
+
+def test_a_damaged_part_is_fetched_again(stores):
+    seal(stores["office"], FILES)
+    exchange_copies(stores, OFFICE)
+    parts = (stores["a"].folder / store.PARTS).iterdir()
+    max(parts, key=lambda path: path.stat().st_size).write_bytes(b"damaged")
+    with pytest.raises(StoreError):
+        read(stores["a"])
+    exchange_copies(stores, OFFICE)
+    assert read(stores["a"]) == FILES
