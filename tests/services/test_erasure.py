@@ -19,6 +19,7 @@ from tests.support.trading_community import admit, init, run
 from gridpact.community.office import LEDGER, MARKET, Office
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.trading.validators import locate_local_validators
+from gridpact.community.views.office_copy import read_status
 from gridpact.core.model import Phase, SlotState
 from gridpact.ledger.governance.types import list_proposals
 from gridpact.ledger.kernel.envelope import SALT_BYTES
@@ -143,6 +144,10 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
     processes.start("validator-4")
     processes.wait_until(lambda: len(list_confirmed(office)) == 4)
     assert "rasure" not in run("community", "status", office)
+    serial = read_status(office).head.head.serial
+    (office / "news.json").write_text("[]")  # The node's copy follows a change without a command.
+    processes.wait_until(lambda: read_status(office).has_confirmed(serial + 1))
+    processes.wait_until(lambda: len(read_status(office).holders) == 3)
 
     nodes["coop"], candidate = tmp_path / "coop", tmp_path / "coop.candidate"
     options = ["--name", "coop", "--engine", engine, "--port", *free_ports("127.0.0.1", 1)]
@@ -161,7 +166,7 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
         assert find_files(folder, ben) == []
         assert [n for n in find_files(folder, bens_bills) if not n.startswith(INVOICES)] == []
         assert find_files(folder, ada)
-        assert folder == office or find_files(folder, [BEN.lower().encode()]) == []
+        assert folder == office or find_files(folder, [BEN.lower().encode(), b"Moser"]) == []
         report = json.loads(run("audit", folder / LEDGER, "--json"))
         assert report["ok"]
         proof = tmp_path / f"{folder.name}.proof"

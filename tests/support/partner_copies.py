@@ -19,6 +19,7 @@ from gridpact.node.office_copy import status
 from gridpact.operations.view import read_ledger
 
 NAMES = {"operator": "c"} | {f"validator-{n}": f"c-validators/validator-{n}" for n in (2, 3, 4)}
+TABLE = trading_invoices.TABLE.replace("01.12.2026", "03.12.2026")
 
 
 def found_partners(parent):
@@ -28,12 +29,12 @@ def found_partners(parent):
         folder = init(parent, "auction", "--local-validators", 4, *options)
     for path in NAMES.values():
         (parent / path / "node.json").unlink()
-    admit(folder, trading_invoices.TABLE)
+    admit(folder, TABLE)
     configure(Office.open(folder), language='"en"', creditor_id='"AT61ZZZ01234567890"')
     for number in (29, 30):
         trading_invoices.trade(folder, number + 1)
         trading_invoices.report(folder, number)
-    trading_invoices.trade(folder, 31, 1)
+    trading_invoices.trade(folder, 32, 1)
     return new_code(folder / KEY, None)
 
 
@@ -45,7 +46,6 @@ class Partners:
         self.office, self.deputy, self.third, _ = self.folders.values()
         self.offline = set()
         self._ledger = shutil.move(self.office / LEDGER, parent / LEDGER)
-        self._proposals = 0
         for folder in self.folders.values():
             (folder / LEDGER).symlink_to(self._ledger)
         monkeypatch.setattr(status, "NODE", CANDIDATE)
@@ -70,10 +70,10 @@ class Partners:
 
     def adopt(self, *options):
         """Let the three partners adopt a proposal."""
-        run("proposal", "new", self.deputy, *options)
-        self._proposals += 1
+        number = run("proposal", "new", self.deputy, *options).split()[1]
         for name in ("validator-3", "validator-4"):
-            run("proposal", "approve", self.folders[name], self._proposals)
+            output = run("proposal", "approve", self.folders[name], number)
+        assert "enacted" in output, output
 
     def name_deputy(self, folder):
         self.adopt("--deputy", run("community", "deputy", folder).split()[-1])

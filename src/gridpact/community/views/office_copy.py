@@ -39,7 +39,7 @@ def read_status(folder: Path) -> CopyStatus | None:
 
 def list_outgoing(folder: Path) -> list[Path]:
     """Return all invoices and SEPA files."""
-    return [*folder.glob(f"{DOCUMENTS}/*/*.pdf"), *folder.glob(f"{PAYMENTS}/*.xml")]
+    return [*folder.glob(f"{DOCUMENTS}/[!.]*/[!.]*.pdf"), *folder.glob(f"{PAYMENTS}/[!.]*.xml")]
 
 
 def identify_file(folder: Path, path: Path) -> str:
@@ -63,7 +63,7 @@ def list_held_back(folder: Path, paths: Iterable[Path] | None = None) -> list[Pa
         path
         for path in (list_outgoing(folder) if paths is None else paths)
         if (name := identify_file(folder, path)) not in released
-        and not 0 < serials.get(name, 0) <= status.confirmed_serial
+        and not status.has_confirmed(serials.get(name, 0))
     )
 
 

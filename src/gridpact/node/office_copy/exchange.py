@@ -47,6 +47,8 @@ FREE_BYTES_MIN = 2**28
 OFFICE_POLL_S, PARTNER_POLL_S = 0.25, 2.0
 """Intervals of looking for new peers, and in the office's folder for a new head."""
 RESPONSE_S, RETRY_S = 15.0, 5.0
+TURN_S = 30.0
+"""Time after which another holder is asked, so that a slow one cannot hold up the copy."""
 TARGET = "target.json"
 """File with the root that was fetched last, whose parts survive a restart."""
 
@@ -244,7 +246,9 @@ class CopyExchange:
                 missing = (await asyncio.to_thread(store.list_missing, root, PARTS_MAX))[level]
                 if size_max == LEAF_BYTES_MAX:
                     await asyncio.to_thread(self._drop_abandoned, root)
-                await self._fetch_parts(peer, list(dict.fromkeys(missing)), size_max)
+                if not await self._fetch_parts(peer, list(dict.fromkeys(missing)), size_max):
+                    self._retry_at[peer] = asyncio.get_running_loop().time()
+                    return
             await asyncio.to_thread(self._commit, offer, before)
             self._retry_at.pop(peer, None)
             self._last_error = ""
@@ -259,9 +263,13 @@ class CopyExchange:
             self._fetching, self._awaited, self._stamp = None, None, None
             self._news.set()
 
-    async def _fetch_parts(self, peer: str, missing: list[bytes], size_max: int) -> None:
+    async def _fetch_parts(self, peer: str, missing: list[bytes], size_max: int) -> bool:
+        """Fetch and store parts; return False if the peer's turn ends first."""
         loop, done = asyncio.get_running_loop(), 0
+        end_s = loop.time() + TURN_S
         while ids := missing[done : done + REQUEST_PARTS]:
+            if loop.time() > end_s:
+                return False
             self._number += 1
             self._awaited = peer, self._number, loop.create_future()
             self._send(peer, REQUEST, encode(Request(self._number, ids)))
@@ -272,6 +280,7 @@ class CopyExchange:
                 raise StoreError(f"{peer} announced a copy with oversized parts")
             await asyncio.to_thread(self._write_parts, parts)
             done += len(parts)
+        return True
 
     def _write_parts(self, parts: list[bytes]) -> None:
         if shutil.disk_usage(self._store.folder).free < FREE_BYTES_MIN:

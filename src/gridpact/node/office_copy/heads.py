@@ -43,6 +43,8 @@ class Head(Wire, frozen=True):
     """Number of the copy, which grows by one with each change."""
     ancestors: Annotated[list[HeadId], Meta(max_length=ANCESTORS_MAX)]
     """Ids of the preceding heads of this epoch, the latest first."""
+    base: Annotated[list[Position], Meta(max_length=1)]
+    """The latest of its predecessors that a partner had confirmed, if there is one."""
     made_s: Annotated[int, Meta(ge=0, le=2**34)]
     """The office's wall clock in Unix seconds, which is shown but decides nothing."""
     nonce: Natural
@@ -87,18 +89,22 @@ class SignedHead(Wire, frozen=True):
         distance, ancestors = self.head.serial - other.serial, self.head.ancestors
         if distance == 0:
             return self.position == other
-        return 0 < distance <= len(ancestors) and ancestors[distance - 1] == other.id
+        is_recent = 0 < distance <= len(ancestors)
+        return other in self.head.base or (is_recent and ancestors[distance - 1] == other.id)
 
     def supersedes(self, other: Position) -> bool:
         """Return whether this copy may replace `other`.
 
         A higher number is not enough, because an office that was rolled back counts on from an
-        old state. Only a holder that is too far behind to check the descent relies on the number.
+        old state. A holder that is too far behind to check the descent relies on the partner that
+        has confirmed a later copy than its own.
         """
         if self.head.epoch != other.epoch:
             return self.head.epoch > other.epoch
         distance = self.head.serial - other.serial
-        return distance > ANCESTORS_MAX or (distance > 0 and self.includes(other))
+        if distance > ANCESTORS_MAX and any(base.serial > other.serial for base in self.head.base):
+            return True
+        return distance > 0 and self.includes(other)
 
 
 def encode_for_signing(head: Head) -> bytes:

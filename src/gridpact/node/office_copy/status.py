@@ -13,7 +13,7 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import RULES, RulesInForce, party_key
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, get_seats
 from gridpact.ledger.rules.terms import StateReader
-from gridpact.node.office_copy.heads import OFFICE, SignedHead
+from gridpact.node.office_copy.heads import OFFICE, Position, SignedHead
 from gridpact.node.office_copy.store import CopyStore
 from gridpact.node.replica.settings import NODE
 from gridpact.node.signer.keyfile import public_key
@@ -40,13 +40,17 @@ class CopyStatus(NamedTuple):
     """The copy in this folder."""
     holders: list[str]
     """The other validators that have confirmed that copy."""
-    confirmed_serial: int
-    """The number of the newest version of that copy which another validator has confirmed, or 0."""
+    confirmed: Position | None
+    """The newest version of that copy which another validator has confirmed."""
     since_s: int
     """Wall clock time since which the state has not been `current`; 0 if it is unknown."""
     deputy: str
     """The deputy that the ledger names, or an empty text."""
     is_open_to_deputy: bool
+
+    def has_confirmed(self, serial: int) -> bool:
+        """Return whether another validator holds the copy with this number, or a later one."""
+        return self.confirmed is not None and 0 < serial <= self.confirmed.serial
 
     def is_stale(self, now_s: float) -> bool:
         """Return whether a loss of the office would now lose more than its last minutes."""
@@ -105,7 +109,7 @@ def read_copy_status(home: Path, genesis: Genesis, state: StateReader) -> CopySt
         is_office,
         signed,
         holders,
-        max((position.serial for position in held.values()), default=0),
+        max(held.values(), key=lambda position: position.serial, default=None),
         since_s,
         "" if deputy is None else deputy.name,
         deputy is not None and deputy.public_key in readers,

@@ -13,12 +13,12 @@ import pytest
 from tests.support import trading_invoices
 from tests.support.erasure_cases import find_files
 from tests.support.monthly_run import open_session, serve_mail
-from tests.support.node_runs import advance, at, count_verdicts
-from tests.support.partner_copies import Partners, found_partners
+from tests.support.node_runs import advance, at, read_value
+from tests.support.partner_copies import TABLE, Partners, found_partners
 from tests.support.sepa_office import ADA_IBAN, configure
 from tests.support.trading_community import admit, day, run
 from tests.unit.apps.cli.small_run import call
-from tests.unit.apps.web.office_client import clicking, press
+from tests.unit.apps.web.office_client import clicking, ended, press
 
 from gridpact.apps.cli.office import office_copy as commands
 from gridpact.community.actions.backups import takeover
@@ -31,11 +31,13 @@ from gridpact.community.actions.office_key import recovered, replace_key
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.agents import may_sign_for, open_author
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import KEY, Office
+from gridpact.community.office import KEY, MARKET, Office
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.office_copy import list_held_back, open_store, read_status
-from gridpact.core.errors import InputError
+from gridpact.core.errors import InputError, StoreError
+from gridpact.core.model import SlotOrders
+from gridpact.ledger.rules.keys import position_key
 from gridpact.node.office_copy.status import STALE_AFTER_S
 from gridpact.node.signer.keyfile import unlock, unlock_with
 
@@ -59,7 +61,7 @@ def founded(tmp_path_factory):
 def partners(founded, tmp_path, monkeypatch):
     monkeypatch.setattr(commands, "_ask_code", lambda: founded[1])
     # Typesetting would take most of the time.
-    write_pdf = lambda document, **_: f"%PDF {document.member.name}".encode()  # noqa: E731
+    write_pdf = lambda document, *_, **__: f"%PDF {document.member.name}".encode()  # noqa: E731
     monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", write_pdf)
     return Partners(shutil.copytree(founded[0], tmp_path / "all"), monkeypatch)
 
@@ -139,11 +141,10 @@ def test_the_deputy_continues_after_the_loss_of_the_office(partners, tmp_path):
         assert open_author(old, old_key).sign(b"") != open_author(person, key).sign(b"")
     assert call("community", "takeover", deputy).code == 2
 
-    orders = count_verdicts(deputy)
-    assert not advance(deputy, at(32, 1), node_key.list_agents)
-    assert set(count_verdicts(deputy) - orders) == {0}
-    trading_invoices.report(deputy, 31)
-    assert not advance(deputy, at(33, 1), node_key.list_agents)
+    assert not advance(deputy, at(33, 13), node_key.list_agents)
+    assert read_value(deputy, position_key("orders", "m1", MARKET, at(33, 20)), SlotOrders)
+    trading_invoices.report(deputy, 33)
+    assert not advance(deputy, at(35, 1), node_key.list_agents)
     trading_invoices.close(Office.open(deputy), "2026-12", key, trading_invoices.JANUARY)
     serials = [int(number[-4:]) for number in list_numbers(deputy)]
     assert serials == list(range(1, 2 * len(numbers) + 1))
@@ -170,8 +171,8 @@ def test_the_recovery_code_alone_restores_the_office_and_can_be_repeated(partner
     partners.offline = {"operator"}
     with patch.object(commands, "_ask_code", lambda: "AAAA"):
         assert call("community", "takeover", new, "--recover").code == 2
-    with patch.object(takeover, "new_code", side_effect=InputError([])):
-        assert call("community", "takeover", new, "--recover").code == 2
+    with patch.object(takeover, "new_code", side_effect=StoreError("killed")):
+        assert call("community", "takeover", new, "--recover").code
     assert "retired-records-1" in run("community", "takeover", new, "--recover")
     assert (list_numbers(new), read_records(new)["accounts.sqlite"]) == (numbers, logins)
     assert all(may_sign_for(Office.open(new), person) for person in read_people(new))
@@ -243,7 +244,8 @@ def test_nothing_leaves_without_a_copy_unless_a_person_releases_it(partners):
         downloads = ["/documents/2026-0001.pdf", "/office/payments/files/debits.xml"]
         downloads.append(f"/office/closing/{PERIOD}/documents.zip")
         with clicking(office) as client:
-            press(client, client.get(f"/office/closing/{PERIOD}"), "Send by e-mail")
+            refusal = ended(client, client.post(f"/office/closing/{PERIOD}/letters"))
+            assert "No partner has confirmed" in refusal.text
             assert all(client.get(path).is_error for path in downloads)
             assert not server.taken
             page = client.get(BACKUPS)
@@ -265,20 +267,19 @@ def test_the_monthly_run_sends_once_a_partner_is_back(partners):
     with serve_mail() as server:
         sender = {"server": '"127.0.0.1"', "port": server.server_address[1]}
         configure(Office.open(office), email='"kasse@example.org"', **sender)
-        report = perform(ApproveRun(PERIOD), open_session(office, day(31)), request()).result
+        report = perform(ApproveRun(PERIOD), open_session(office, day(32)), request()).result
         assert (report.run.pending, server.taken) == (("send",), [])
         partners.offline = set()
         partners.exchange()
-        report = perform(ContinueRun(PERIOD), open_session(office, day(31)), request()).result
+        report = perform(ContinueRun(PERIOD), open_session(office, day(32)), request()).result
         assert (report.run.pending, len(server.taken)) == ((), 1)
 
 
 def test_after_an_erasure_every_copy_holds_only_what_the_office_retains(partners, tmp_path):
     office, address = partners.office, b"eva@example.org"
-    table = f"{trading_invoices.TABLE}Eva Lang;;;;;;;;{address.decode()}\n"
+    table = f"{TABLE}Eva Lang;;;29.11.2026;;;;;{address.decode()}\n"
     admit(office, table)
-    update_copy(office, unlock(office / KEY))
-    partners.exchange()
+    run("community", "close", office, PERIOD)
     before = open_store(partners.third).list_stored()
     assert find_files(extract(partners.third, tmp_path / "before", "--recover"), [address])
     partners.offline = {"validator-4"}

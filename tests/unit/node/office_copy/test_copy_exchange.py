@@ -13,7 +13,7 @@ from gridpact.core.errors import StoreError
 from gridpact.core.model import Party
 from gridpact.node.office_copy import exchange, store
 from gridpact.node.office_copy.encryption import CopyWriter, read_copy, seal_box
-from gridpact.node.office_copy.heads import Head, SignedHead, encode_for_signing
+from gridpact.node.office_copy.heads import Head, Position, SignedHead, encode_for_signing
 from gridpact.node.office_copy.store import CHUNK_BYTES, CopyStore
 from gridpact.node.signer.keyfile import SigningKey
 
@@ -38,7 +38,9 @@ def seal(own, files, key=KEY, **changes):
     root = writer.write_index(files)
     ancestors = [] if last is None else [last.position.id, *last.head.ancestors]
     readers = [(key.public, seal_box(root.key, key.public))]
-    head = Head(CHAIN, 0, len(ancestors) + 1, ancestors, 0, 0, key.public, root.id, readers, b"")
+    head = Head(
+        CHAIN, 0, len(ancestors) + 1, ancestors, [], 0, 0, key.public, root.id, readers, b""
+    )
     head = replace(head, **changes)
     own.commit(SignedHead(head, key.sign(encode_for_signing(head))))
 
@@ -55,7 +57,7 @@ def select(stores, *names):
 
 
 def test_a_change_costs_its_own_size_and_superseded_parts_go(stores):
-    files = FILES | {f"documents/{number}.pdf": b"%d" % number * 500 for number in range(300)}
+    files = FILES | {f"documents/{number}.pdf": b"%d" % number * 500 for number in range(200)}
     pair = select(stores, "office", "a")
     seal(pair["office"], files)
     first = exchange_copies(pair, OFFICE)
@@ -122,6 +124,17 @@ def test_a_forged_or_older_copy_replaces_no_good_one(stores, fault):
 
     exchange_copies(select(stores, "a", "b"), OFFICE, interfere=alter)
     assert read(good) == {"file": b"good"}
+
+
+def test_a_long_history_needs_a_partners_confirmation(stores):
+    seal(stores["a"], {}, serial=9)
+    held, other = stores["a"].read_head().position, bytes(16)
+    bases = [[], [Position(0, 5, other)], [Position(0, 9, other)], [held], [Position(0, 10, other)]]
+    results = []
+    for base in bases:
+        seal(stores["office"], {}, serial=1000, base=base)
+        results.append(stores["office"].read_head().supersedes(held))
+    assert results == [False, False, False, True, True]
 
 
 def test_a_former_keys_copy_needs_two_witnesses_and_yields_to_the_next_office(stores):

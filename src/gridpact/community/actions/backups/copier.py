@@ -8,7 +8,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from threading import Event, Thread
+from typing import NamedTuple
 
+from msgspec.structs import replace
 from nacl.exceptions import CryptoError
 
 from gridpact.community.actions.backups.records import OFFICE_ONLY, stamp_records
@@ -30,7 +32,7 @@ from gridpact.core.log import get_logger
 from gridpact.ledger.governance.policy import get_deputy
 from gridpact.node.office_copy.encryption import CopyWriter, Reference, seal_box
 from gridpact.node.office_copy.heads import ANCESTORS_MAX, Head, SignedHead, encode_for_signing
-from gridpact.node.office_copy.status import keeps_copies, read_revision
+from gridpact.node.office_copy.status import keeps_copies, read_copy_status, read_revision
 from gridpact.node.office_copy.store import SEALED, CopyStore, Sealing
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
@@ -39,14 +41,21 @@ from gridpact.node.storage.backup import copy_database
 from gridpact.operations.view import read_ledger
 
 RECOVERY = "recovery-key.json"
-UNCONFIRMED_MAX = ANCESTORS_MAX // 2
-"""Copies that are made without a confirmation. It keeps a partner able to check their descent."""
 ATTEMPTS = 5
-POLL_S, SCAN_S = 1.0, 20.0
+POLL_S, SCAN_S = 1.0, 60.0
 """Intervals of the node's look at the top of the folder, and at every file and the ledger."""
+RETRY_S = 5.0
 CONFIRMATION_S = 60.0
 
 _log = get_logger(__name__)
+
+
+class _Snapshot(NamedTuple):
+    root: Reference
+    stamps: dict[str, str]
+    outgoing: list[str]
+    """The invoices and SEPA files, as `identify_file` names them."""
+    revision: str
 
 
 def update_copy(folder: Path, key: SigningKey, *, is_decided: bool = False) -> bool:
@@ -71,54 +80,46 @@ def _update(folder: Path, store: CopyStore, key: SigningKey, *, is_decided: bool
     with read_ledger(folder / LEDGER) as view:
         office, deputy = view.party(OFFICE), get_deputy(view.genesis, view)
         is_needed, height = keeps_copies(folder, view.genesis, view), view.store.height()
+        status = read_copy_status(folder, view.genesis, view)
     if not is_needed or office is None or office.public_key != key.public:
         return False
-    last, sealing, status = store.read_head(), store.read_sealing(), read_status(folder)
-    is_foreign = last is not None and (sealing is None or last.position not in sealing.heads)
-    if (folder / MARK).exists() or (is_foreign and not is_decided):
+    last, sealing = store.read_head(), store.read_sealing()
+    if last is None or sealing is None or last.position not in sealing.heads or is_decided:
+        sealing = None
+    if (folder / MARK).exists() or (last is not None and sealing is None and not is_decided):
         return False
     readers = [key.public] if deputy is None else [*dict.fromkeys([key.public, deputy.public_key])]
     recovery = (folder / RECOVERY).read_bytes() if (folder / RECOVERY).is_file() else b""
-    serial, serials = 1 if last is None else last.head.serial + 1, {}
-    is_confirmed = status is not None and bool(status.holders)
-    epoch, ancestors, now_s = height if is_decided else 0, [], int(time.time())
-    pending_since_s = now_s
 
     def compute_fingerprint(stamps: dict[str, str]) -> str:
         return compute_digest([sorted(stamps.items()), readers, recovery, office.nonce])
 
-    if last is not None and sealing is not None and not is_decided:
-        if sealing.heads[0] == last.position:
-            with suppress(FileNotFoundError):
-                is_same = sealing.fingerprint == compute_fingerprint(stamp_records(folder))
-                if is_same and _is_complete(store, last):
-                    return True
-        # Partners accept no copy of a former key, so waiting for them would never end.
-        is_ahead = serial - (status.confirmed_serial if status else 0) > UNCONFIRMED_MAX
-        if is_ahead and last.head.office_key == key.public and _is_complete(store, last):
-            return False
-        epoch, ancestors = last.head.epoch, [last.position.id, *last.head.ancestors]
-        serials = sealing.first_serials
-        pending_since_s = now_s if is_confirmed else sealing.pending_since_s
-    snapshot = _write_records(folder, store, CopyWriter(store, key, last and last.head))
-    if snapshot is None:
+    if last is not None and sealing is not None and sealing.heads[0] == last.position:
+        with suppress(FileNotFoundError):
+            is_same = sealing.fingerprint == compute_fingerprint(stamp_records(folder))
+            if is_same and not any(store.list_missing(last.head.root)):
+                return True
+    writer = CopyWriter(store, key, None if last is None else last.head)
+    if (snapshot := _write_records(folder, store, writer)) is None:
         return False
-    root, stamps, outgoing, revision = snapshot
+    now_s, serial = int(time.time()), 1 if last is None else last.head.serial + 1
     head = Head(
-        *(store.chain, epoch, serial, ancestors[:ANCESTORS_MAX], now_s, office.nonce, key.public),
-        *(root.id, list(_seal_for(readers, root.key)), recovery),
+        *(store.chain, height if is_decided else 0, serial, [], [], now_s, office.nonce),
+        *(key.public, snapshot.root.id, list(_seal_for(readers, snapshot.root.key)), recovery),
     )
+    serials, pending_since_s = dict.fromkeys(snapshot.outgoing, serial), now_s
+    if last is not None and sealing is not None:
+        ancestors = [last.position.id, *last.head.ancestors][:ANCESTORS_MAX]
+        base = [status.confirmed] if status and status.confirmed else last.head.base
+        head = replace(head, epoch=last.head.epoch, ancestors=ancestors, base=base)
+        serials = {name: sealing.first_serials.get(name, serial) for name in serials}
+        pending_since_s = now_s if status and status.holders else sealing.pending_since_s
     signed = SignedHead(head, key.sign(encode_for_signing(head)))
     heads = [signed.position] if last is None else [signed.position, last.position]
-    serials = {name: min(serials.get(name, serial), serial) for name in outgoing}
-    fingerprint = compute_fingerprint(stamps)
-    store.write_state(SEALED, Sealing(heads, fingerprint, revision, serials, pending_since_s))
+    note = compute_fingerprint(snapshot.stamps), snapshot.revision, serials, pending_since_s
+    store.write_state(SEALED, Sealing(heads, *note))
     store.commit(signed)
     return True
-
-
-def _is_complete(store: CopyStore, signed: SignedHead) -> bool:
-    return not any(store.list_missing(signed.head.root))
 
 
 def _seal_for(readers: list[bytes], root_key: bytes) -> Iterator[tuple[bytes, bytes]]:
@@ -127,15 +128,10 @@ def _seal_for(readers: list[bytes], root_key: bytes) -> Iterator[tuple[bytes, by
             yield reader, seal_box(root_key, reader)
 
 
-def _write_records(
-    folder: Path, store: CopyStore, writer: CopyWriter
-) -> tuple[Reference, dict[str, str], list[str], str] | None:
+def _write_records(folder: Path, store: CopyStore, writer: CopyWriter) -> _Snapshot | None:
     """Store the records as they were at one moment; return None if they keep changing.
 
     That needs no lock, since every command copes with the state that a crash at any moment leaves.
-
-    Returns:
-        The root, the files' stamps, the invoices and SEPA files, and the database's revision.
     """
     for _ in range(ATTEMPTS):
         with suppress(FileNotFoundError):
@@ -151,7 +147,7 @@ def _write_records(
                     with _take_snapshot(folder / name, store) as path, path.open("rb") as file:
                         writer.add_file(name, stamp, file, is_office_only=name in OFFICE_ONLY)
             if _select_coupled(stamp_records(folder)) == _select_coupled(stamps):
-                return writer.write_index(stamps), stamps, outgoing, revision
+                return _Snapshot(writer.write_index(stamps), stamps, outgoing, revision)
     return None
 
 
@@ -199,9 +195,7 @@ def secure_records(folder: Path, key: SigningKey | None) -> list[Finding]:
                     continue
             except StoreError as error:  # The action itself has succeeded.
                 errors.append(str(error))
-        is_held = (
-            status.state == "current" if key is None else 0 < serial <= status.confirmed_serial
-        )
+        is_held = status.state == "current" if key is None else status.has_confirmed(serial)
         if is_held and not check_copied(folder):
             return []
         can_arrive = store.read_peers().linked and is_listening(door_path(folder))
@@ -229,7 +223,7 @@ def follow_records(folder: Path, find_key: Callable[[], SigningKey | None]) -> I
                 if stamps != seen or time.monotonic() - scanned_s > SCAN_S:
                     seen, scanned_s = stamps, time.monotonic()
                     if not update_copy(folder, key):
-                        scanned_s -= SCAN_S - 3 * POLL_S
+                        scanned_s -= SCAN_S - RETRY_S
                     last_error = ""
             except Exception as error:  # noqa: BLE001 - an unattended node tries again
                 if str(error) != last_error:

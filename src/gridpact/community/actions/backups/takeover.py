@@ -20,7 +20,7 @@ from gridpact.community.actions.backups.records import OFFICE_ONLY, SHARED, is_r
 from gridpact.community.actions.office_key import new_code, recovered
 from gridpact.community.agents import may_sign_for
 from gridpact.community.creation import require_empty
-from gridpact.community.findings import Finding, build_stop
+from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.mail_password import reseal_mail_password
 from gridpact.community.membership.directory import read_people, with_new_key, write_people
@@ -49,6 +49,10 @@ NEW_KEY = "takeover-key.json"
 """The office's next key during a recovery, until the records are in place."""
 STAGING = ".takeover"
 WAIT_S = 30.0
+_INCOMPLETE = (
+    "The office has written to the ledger since this copy was made. Check its last changes with "
+    "`community status` and `community history`."
+)
 
 
 class Takeover(NamedTuple):
@@ -90,7 +94,7 @@ def find_key_file(folder: Path) -> Path | None:
 
 def find_reader_file(folder: Path, head: Head) -> Path:
     """Return the folder's file with a key that opens a copy, or raise InputError."""
-    for path in (folder / DEPUTY_KEY, folder / KEY):
+    for path in (folder / KEY, folder / DEPUTY_KEY):
         if path.is_file() and public_key(path) in dict(head.readers):
             return path
     text = "has no key that opens the copy; add --recover, and enter the office's recovery code"
@@ -200,6 +204,12 @@ def take_over(
             head = read_own_copy(folder)
             retired = _install_records(folder, store, head, reader)
         office = Office.open(folder, may_lack_members=True)
+        party = office.view.party(OFFICE)
+        findings = list_findings(
+            "copy_incomplete",
+            Level.WARNING,
+            [_INCOMPLETE] if party and party.nonce > head.nonce else [],
+        )
         if renews_key:
             rotation = Task(Kind.ROTATE_KEY, RotateKey(key.public, 0), None, "the office's new key")
             office.write([rotation], reader)
@@ -211,7 +221,7 @@ def take_over(
         confirm_restore(office)
         replace_copy(office, key)
         (folder / NEW_KEY).unlink(missing_ok=True)
-        return Takeover(head, code, renewed, retired, secure_records(folder, key))
+        return Takeover(head, code, renewed, retired, findings + secure_records(folder, key))
 
 
 def require_key_file(folder: Path) -> Path:
