@@ -118,7 +118,9 @@ class GuardService:
             )
         # A case is closed once its key has been rotated or its validator removed.
         get_key = self._validators.get_key
-        evidence = [known for known in self._evidence if known.key == get_key(known.validator)]
+        evidence = [
+            known for known in self._evidence if known.key == (get_key(known.validator) or None)
+        ]
         return SigningReport(
             silence, phase is Phase.SILENT, evidence, self.guard.list_copies(_now_ms())
         )

@@ -16,6 +16,7 @@ BLOCKS_MAX = 4
 """Number of those votes that may be proposals, which contain a whole block."""
 STORED_BYTES_MAX = 2**16
 """Size up to which a statement is stored; a view change of 100 validators needs a quarter."""
+SIGNATURE_BYTES = 64
 EVIDENCE_PER_KEY = 4
 
 FindKey = Callable[[Statement], bytes | None]
@@ -37,8 +38,8 @@ class Evidence(msgspec.Struct, frozen=True):
 class Witness:
     """Keeps each validator's latest statements, and compares its recent votes.
 
-    Statements are verified only when they accuse somebody. The others arrive on their signer's own
-    authenticated link, where a false one weakens nobody's protection but the sender's.
+    One vote per slot is verified, so that a forgery cannot take its place in the comparison. The
+    latest statements are not: they come from their signer, and a false one harms only the sender.
 
     Args:
         stored: the results of `list_stored` from before a restart, in any order.
@@ -66,28 +67,38 @@ class Witness:
 
     def remember(self, statement: Statement, mark: Mark) -> None:
         """Keep a statement that came from its signer."""
+        # An oversized statement would spoil the file and the messages that carry the others.
+        is_long = not mark.has_block and len(statement.data) > STORED_BYTES_MAX
+        if is_long or len(statement.signature) != SIGNATURE_BYTES:
+            return
         lanes = self._latest.setdefault(statement.signer, {})
         if mark.lane not in lanes or lanes[mark.lane][0].point < mark.point:
             lanes[mark.lane] = (mark, statement)
             self.version += not mark.has_block
-        if not mark.slot:
-            return
+        if mark.slot:
+            self._remember_vote(statement, mark)
+
+    def _remember_vote(self, statement: Statement, mark: Mark) -> None:
         votes = self._votes.setdefault(statement.signer, {})
         known = votes.get(mark.slot)
-        if known is None and mark.has_block:
+        # A short vote replaces the proposal for the same block, since it proves as much.
+        is_wanted = known is None or (
+            known[0].has_block and not mark.has_block and known[0].choice == mark.choice
+        )
+        if not is_wanted or self._find_key(statement) is None:
+            return
+        votes[mark.slot] = (mark, statement)
+        if mark.has_block:
             proposed = self._proposed.setdefault(statement.signer, [])
             proposed.append(mark.slot)
             old = proposed.pop(0) if len(proposed) > BLOCKS_MAX else ()
             if old in votes and votes[old][0].has_block:
                 del votes[old]
-        # A short vote replaces the proposal for the same block, since it proves as much.
-        if known is None or (known[0].has_block and known[0].choice == mark.choice):
-            votes[mark.slot] = (mark, statement)
         if len(votes) > SLOTS_MAX:
             del votes[next(iter(votes))]
 
     def find_conflict(self, statement: Statement, mark: Mark) -> Statement | None:
-        """Return a different vote of the same signer in the same slot, not yet verified."""
+        """Return a different vote of the same signer in the same slot."""
         known = self._votes.get(statement.signer, {}).get(mark.slot)
         return known[1] if known is not None and known[0].choice != mark.choice else None
 
@@ -107,8 +118,9 @@ class Witness:
 
     def add(self, evidence: Evidence) -> Evidence | None:
         """Keep verified evidence and return it, unless it is known or the key has enough."""
-        positions = [known.position for known in self.evidence if known.key == evidence.key]
-        if evidence.position in positions or len(positions) >= EVIDENCE_PER_KEY:
+        cases = [known for known in self.evidence if known.validator == evidence.validator]
+        is_known = any(known.position == evidence.position for known in cases)
+        if is_known or sum(known.key == evidence.key for known in cases) >= EVIDENCE_PER_KEY:
             return None
         self.evidence = (*self.evidence, evidence)
         return evidence
@@ -118,12 +130,12 @@ class Witness:
         return [statement for _, statement in self._latest.get(signer, {}).values()]
 
     def list_stored(self) -> list[Statement]:
-        """Return the latest statements that belong on disk: the short ones without transactions."""
+        """Return the latest statements that belong on disk: those without transactions."""
         return [
             statement
             for lanes in self._latest.values()
             for mark, statement in lanes.values()
-            if not mark.has_block and len(statement.data) <= STORED_BYTES_MAX
+            if not mark.has_block
         ]
 
     def forget_blocks(self) -> None:

@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from gridpact.consensus.engines import protocol_of
-from gridpact.consensus.frames import Framing, signed
+from gridpact.consensus.frames import Frame, Framing, signed
 from gridpact.consensus.pbft.messages import Commit, Prepare, PrePrepare, Question, ViewChange
 from gridpact.consensus.pbft.sign_state import PbftPosition
 from gridpact.consensus.raft.messages import AppendReply, VoteReply
@@ -228,6 +228,19 @@ def test_evidence_is_bounded_and_holds_no_transactions_after_an_erasure() -> Non
     remaining = (validator.witness.evidence, validator.witness.list_latest("d"))
     assert b"Ada" not in encode_message(remaining)
     assert len(validator.witness.evidence) == EVIDENCE_PER_KEY
+
+
+def test_junk_neither_hides_a_vote_nor_spoils_the_memory() -> None:
+    validator = Validator()
+    junk = [msgspec.structs.replace(vote("d", 3), signature=bytes(size)) for size in (2**19, 64)]
+    for statement in junk:
+        body = statement.data.removeprefix(signed(CHAIN, "d", "a"))
+        frame = Frame(1, CHAIN[:8], "d", body, statement.signature)
+        validator.gate.intercept(Received("d", encode_message(frame)))
+        assert all(len(kept.signature) == 64 for kept in validator.witness.list_stored())
+    for digest in (RED, BLUE):
+        validator.receive("d", Prepare(0, 3, digest, b"block"))
+    assert len(validator.witness.evidence) == 1
 
 
 def test_a_second_copy_is_reported_but_a_restart_is_not() -> None:
