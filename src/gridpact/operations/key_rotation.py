@@ -25,6 +25,8 @@ from gridpact.node.client.submission import send, wait_until_current
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER, read_genesis
+from gridpact.node.rpc import door_path
+from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.folder import list_keys, read_settings, unlock_successor
 from gridpact.node.signer.key_ring import find_key
 from gridpact.operations.view import read_ledger
@@ -58,6 +60,9 @@ def rotate_signing_key(home: Path, passphrase: bytes | None) -> bytes:
         StoreError: the network committed nothing in time.
     """
     require_started(home)
+    if not is_listening(door_path(home)):
+        text = f"its validator must run while its key changes; start it: gridpact node {home}"
+        raise InputError([Problem(str(home), text)])
     wait_until_current(home / LEDGER)
     name = read_settings(home / SIGNER).name
     with read_ledger(home / LEDGER) as view:

@@ -99,8 +99,8 @@ def test_the_commands_for_networks_without_seats_explain_what_replaces_them(netw
     assert_refused(network, "--admit", "admit", network / "c", network / "gemeinde.candidate")
 
 
-def test_the_key_of_a_seat_is_not_rotated(network):
-    assert_refused(network, "--admit", "signer", "rotate", network / "c", "-o", network / "r.json")
+def test_the_key_of_a_seat_rotates_only_while_its_validator_runs(network):
+    assert_refused(network, "gridpact node", "signer", "rotate", network / "c")
 
 
 def test_a_newcomer_is_told_that_it_needs_a_proposal(network):

@@ -24,6 +24,7 @@ from tests.support.erasure_cases import ERASURE_BODIES
 from tests.support.governance_cases import GOVERNANCE_BODIES
 from tests.support.ledger_harness import MARKET, SLOT, TARIFF, Bench, genesis_with
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
+from tests.support.limit_cases import LIMIT_BODIES
 from tests.support.path_cases import PATH_BODIES
 from tests.support.request_harness import request, supply
 from tests.support.seat_key_cases import SEAT_KEY_BODIES
@@ -219,6 +220,7 @@ def bodies() -> dict[Kind, Wire]:
         *(bench.write("ann", kind, *written) for kind, written in LIFECYCLE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in GOVERNANCE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SEAT_KEY_BODIES.items()),
+        *(bench.write("ann", kind, *written) for kind, written in LIMIT_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SUCCESSION_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in ERASURE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SUPPLY_BODIES.items()),
