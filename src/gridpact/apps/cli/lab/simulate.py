@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -60,6 +60,13 @@ def simulate(
             "--twins", help="Run one voter twice with the same key, so that it equivocates."
         ),
     ] = False,
+    rollbacks: Annotated[
+        bool,
+        typer.Option(
+            "--rollbacks",
+            help="Restore one of four validators from an older copy, while another lies about it.",
+        ),
+    ] = False,
     orders: Annotated[
         int | None,
         typer.Option(
@@ -77,6 +84,7 @@ def simulate(
     if orders is not None:
         others = {"--seeds": seeds != ALL_SEEDS, "--faults": faults is not None}
         others |= {"--keep": keep is not None, "--stop-ms": stop_ms is not None, "--twins": twins}
+        others["--rollbacks"] = rollbacks
         _explore_orderings(
             protocol, profile, orders, [name for name, is_set in others.items() if is_set], as_json
         )
@@ -84,6 +92,8 @@ def simulate(
     from gridpact.lab.simulator import simulate as run_seeds
 
     request, first, end = _parse_request(protocol, profile, seeds, faults, keep, stop_ms, twins)
+    if rollbacks:
+        request = _add_rollbacks(request)
     with progress_bar("simulating", quiet=as_json) as progress:
         report = run_seeds(request, first, end, progress=progress)
     if as_json:
@@ -176,6 +186,17 @@ def _parse_request(
     return Request(protocol, Profile(profile), kinds, numbers, stop_ms, twins), first, end
 
 
+def _add_rollbacks(request: Request) -> Request:
+    """Return the request with rollbacks; raise InputError if it cannot have them."""
+    from gridpact.consensus.raft import Profile
+    from gridpact.lab.simulator.rollbacks import GUARDED
+
+    if request.protocol not in GUARDED or request.profile is not Profile.HARDENED or request.twins:
+        text = f"needs one of {', '.join(GUARDED)}, without --profile and --twins"
+        raise InputError([Problem("--rollbacks", text)])
+    return replace(request, rollbacks=True)
+
+
 def _parse_seed_range(seeds: str, problems: list[Problem]) -> tuple[int, int]:
     first, colon, end = seeds.partition(":")
     if not (colon and first.isdecimal() and end.isdecimal() and first.isascii() and end.isascii()):
@@ -208,6 +229,7 @@ def _encode_report(report: Report) -> dict[str, object]:
         "violations": list(map(asdict, report.violations)),
         "liveness_failures": list(map(asdict, report.liveness_failures)),
         "outside_model": list(map(asdict, report.outside_model)),
+        "rollbacks_detected": report.rollbacks,
         "joins": report.joins,
         "removals": report.removals,
         "rotations": report.rotations,
@@ -223,6 +245,8 @@ def _print_report(report: Report) -> None:
         f"{report.elections:,} elections, {report.decided:,} decided, "
         f"{report.acknowledged:,} acknowledged"
     )
+    if request.rollbacks:
+        typer.echo(f"a rolled-back validator fell silent {report.rollbacks:,} times")
     if report.joins or report.removals:
         typer.echo(
             f"{report.joins:,} validators joined and {report.removals:,} were removed; "

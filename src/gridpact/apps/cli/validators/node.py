@@ -179,6 +179,7 @@ def show(
 
     Example: `gridpact signer show out/devnet/validator-2`
     """
+    from gridpact.node.guard.report import read_report
     from gridpact.node.signer import show as show_signer
 
     shown = show_signer(_signer_folder(home))
@@ -189,6 +190,7 @@ def show(
         "position": plain(shown.position),
         "behind": plain(shown.behind),
         "allowed": plain(shown.allowed),
+        "silent": read_report(_signer_folder(home)).silence or None,
     }
     if as_json:
         print_json(facts)
