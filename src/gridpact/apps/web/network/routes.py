@@ -8,12 +8,13 @@ from typing import Any, NamedTuple
 from litestar import Response, get
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.network import audit, lookup, proposals, records
+from gridpact.apps.web.network import approvals, audit, lookup, proposals, records
 from gridpact.apps.web.network.contents import list_blocks, summarize_block
 from gridpact.apps.web.network.validators import read_validators
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
+from gridpact.community.views.approvals import list_waiting_approvals
 from gridpact.community.views.proposals import summarize_proposals
 from gridpact.consensus.engines import ENGINES
 from gridpact.ledger.rules.seats import get_seats
@@ -52,6 +53,7 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         latest_filled = summarize_block(view.store, (view.store.last_filled() or (0,))[0], zone)
         summaries, voter = summarize_proposals(view), proposals.find_voter(request, view)
         runners, exposure = list_market_runners(view), find_exposure(view)
+        requests = list_waiting_approvals(view) if is_auditor else []
         joining, erasures = get_seats(view.genesis, view).joining, _list_erasures(view, zone)
     is_replicated = ENGINES[validators.engine].network
     return render(
@@ -69,6 +71,7 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         overdue=records.list_overdue_work(context) if is_auditor else None,
         proposals=summaries,
         voter=voter,
+        requests=requests,
         joining=joining,
         runners=runners,
         exposure=exposure if is_auditor else None,
@@ -112,6 +115,8 @@ NETWORK = Part(
         proposals.show_form,
         proposals.propose,
         proposals.vote,
+        approvals.show_approvals,
+        approvals.answer,
         audit.show_audit,
         audit.show_audit_details,
         audit.start_audit,
