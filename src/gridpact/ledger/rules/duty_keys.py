@@ -178,11 +178,11 @@ DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     Kind.VOTE: None,
     Kind.ENACT: None,
     Kind.REQUEST_KEY: None,
-    221: None,  # DECIDE_APPROVAL
-    235: None,  # ROTATE_SEAT_KEY
+    Kind.DECIDE_APPROVAL: None,
     # A validator's statements about itself and its work.
     Kind.TAKE_SEAT: None,
     Kind.ROTATE_KEY: None,
+    Kind.ROTATE_SEAT_KEY: None,
     Kind.CONFIRM_ERASURE: None,
     Kind.PARTICIPATION: None,
     Kind.CARBON_REPORT: None,
