@@ -112,9 +112,11 @@ class PbftReader(FrameReader):
 
     def list_points(self, position: PbftPosition) -> dict[int, Point]:
         """Return the last vote, which is a commit if the block was locked."""
-        slot = (position.view, position.height)
-        step = _LOCKED if slot == (position.locked_view, position.locked_height) else _VOTED
-        return dict.fromkeys((ELECTION, PROGRESS, PROPOSAL), (*slot, step))
+        # SDBFT adopts later locks without voting, and they replace the lock of the last vote.
+        lock = (position.locked_height, position.locked_view)
+        step = _LOCKED if lock >= (position.height, position.view) else _VOTED
+        point = (position.view, position.height, step)
+        return dict.fromkeys((ELECTION, PROGRESS, PROPOSAL), point)
 
     def has_reached(self, log: PbftPosition, floor: Floor) -> bool:
         """Return whether the height is committed, so that a forgotten lock no longer matters."""

@@ -127,6 +127,12 @@ def test_only_its_own_later_signature_silences_a_validator(
     assert validator.signs(Prepare(2, 9, RED, b"block")) != is_silent
 
 
+def test_a_later_lock_does_not_make_the_last_commit_look_forgotten() -> None:
+    validator = Validator(log=PbftPosition(0, 9, RED, 10, 10, 0), engine="sdbft", must_ask=False)
+    validator.show("b", sign("a", Commit(0, 9, RED, b"block")))
+    assert validator.guard.phase is Phase.CLEARED
+
+
 def test_a_signature_of_the_running_process_is_no_proof() -> None:
     validator = Validator(must_ask=False)
     assert validator.signs(Prepare(0, 1, RED, b"block"))
