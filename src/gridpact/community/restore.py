@@ -15,13 +15,17 @@ from msgspec.structs import replace
 
 from gridpact.community.database.bank import PENDING, select_entries
 from gridpact.community.database.batches import select_batches
+from gridpact.community.database.cache import cache_query
 from gridpact.community.database.connection import read_database, write_database
+from gridpact.community.database.consistency import list_unknown_members
 from gridpact.community.database.invoices import (
     ClosedBill,
     reserve_serial,
     select_documents,
     select_last_numbers,
 )
+from gridpact.community.database.ledger_bills import LedgerBills
+from gridpact.community.database.members import select_members
 from gridpact.community.findings import build_stop
 from gridpact.community.invoicing.references import NUMBER, parse_issuer, parse_serial
 from gridpact.community.json_lists import read_list, write_list
@@ -29,6 +33,7 @@ from gridpact.community.office import command_line
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import sync_folder
 from gridpact.core.text.translation import Message
+from gridpact.ledger.rules.keys import closure_key
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -73,6 +78,7 @@ REPEAT_CHANGES = Message(
     "members, imports, corrections, manual rows and opening balances. Then compare each new "
     "document's total with the one that was sent."
 )
+_read_members = cache_query(select_members)
 
 
 class _Mark(msgspec.Struct, frozen=True):
@@ -134,13 +140,14 @@ def mark_as_reviewed(folder: Path) -> None:
 
 
 def require_confirmed_restore(office: Office) -> None:
-    """Stop if the folder is a restored backup that nobody has confirmed.
+    """Stop if the folder is an unconfirmed backup, or lacks something that its ledger has.
 
     Raises:
         InputError: with the state of the backup and what to check.
     """
     marks = read_list(office.folder / MARK, _Mark)
     if not marks:
+        require_complete_records(office)
         return
     with read_database(office.folder) as db:
         numbers, batches = select_last_numbers(db), select_batches(db)
@@ -175,6 +182,42 @@ def require_confirmed_restore(office: Office) -> None:
             )
         )
     raise build_stop("restore_unconfirmed", [Problem(str(office.folder), text) for text in texts])
+
+
+def list_erased_members(office: Office) -> list[str]:
+    """Return the members that the ledger has erased, but the office's records have not."""
+    erased = set(office.view.list_names(closure_key("")))
+    people = _read_members(office.folder) if erased else ()
+    return [person.id for person in people if person.id in erased and not person.is_forgotten]
+
+
+def require_complete_records(office: Office) -> None:
+    """Stop if the ledger has documents, members or erasures on which the office has not decided.
+
+    A lost invoice may have billed a correction or a fee, and a lost cancellation ends a debit.
+
+    Raises:
+        InputError: with the command that lists them.
+    """
+    folder, entries = office.folder, office.entries
+    if office.has_only_own_bills and not office.has_partners:
+        return
+    if (
+        LedgerBills(folder, entries).unrecorded
+        or list_unknown_members(folder, entries)
+        or list_erased_members(office)
+    ):
+        text = Message(
+            "The ledger has entries that the office's records lack. Recover or reverse them "
+            "first; `{command}` lists them.",
+            command=command_line("unrecorded", folder),
+        ).in_browser(
+            Message(
+                "The ledger has entries that the office's records lack. Recover or reverse them "
+                "first; the to-do list leads to them."
+            )
+        )
+        raise build_stop("entries_unrecorded", [Problem(str(folder), text)])
 
 
 def require_matched_entries(office: Office) -> None:
@@ -219,7 +262,8 @@ def confirm_restore(office: Office, last_number: str | None = None) -> None:
     """
     if last_number is not None:
         serials = _read_last_numbers(office, last_number)
-        _mark_lost_documents(office, serials)
+        if not office.has_partners:  # Otherwise the ledger tells which were cancelled.
+            _mark_lost_documents(office, serials)
         with write_database(office.folder) as db:
             for issuer, serial in serials.items():
                 reserve_serial(db, issuer, serial)

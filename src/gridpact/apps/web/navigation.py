@@ -42,6 +42,7 @@ _OFFICE = (
 )
 _SECTION_OF = {
     "/office/corrections": "/office/closing",
+    "/office/unrecorded": "/office/closing",
     "/office/gains": "/office/reports",
     "/office/launch/invitations": "/office/members",
     "/office/launch/letters": "/office/members",

@@ -1,34 +1,35 @@
 """The check that the office's database and the ledger belong together.
 
 The database may be ahead of the ledger, since an interrupted command has written only the former.
-It must never lack a member or a document that the ledger has.
+On one computer, a database that lacks a member or a document is rejected as an outdated copy.
+Among validators the ledger outlives the office and others write to it, so the office opens anyway.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+import shlex
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.cache import cache_query
+from gridpact.community.database.cache import read_member_numbers
 from gridpact.community.database.connection import read_database, write_database
+from gridpact.community.database.decisions import read_reversed
+from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.database.migration import check_issued_files
 from gridpact.community.database.versions import DATABASE, REVISION
-from gridpact.community.ledger_state import LedgerState
+from gridpact.community.ledger_state import IndexedView, LedgerState
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-from gridpact.core.units import NANO_PER_CENT
-from gridpact.ledger.kernel.key_parts import BillKey
+from gridpact.ledger.rules.seats import get_seats
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
-    from sqlite3 import Connection
 
+    from gridpact.ledger.rules.genesis import Genesis
     from gridpact.node.storage.store import LedgerStore
 
 _NAMES_SHOWN = 5
-_Bills = dict[BillKey, tuple[int, list[int]]]
 
 
 def record_ledger_position(folder: Path, store: LedgerStore) -> None:
@@ -41,80 +42,76 @@ def record_ledger_position(folder: Path, store: LedgerStore) -> None:
         )
 
 
+def has_partners(genesis: Genesis, entries: LedgerState) -> bool:
+    """Return whether other validators keep the ledger, or once did."""
+    seats = get_seats(genesis, IndexedView(genesis, entries))
+    return len(seats.active) > 1 or bool(seats.former)
+
+
+def list_unknown_members(folder: Path, entries: LedgerState) -> set[str]:
+    """Return the ledger's members that the office neither has nor has reversed."""
+    reversed_ids = {key.member for key in read_reversed(folder) if not key.name}
+    return entries.memberships.keys() - read_member_numbers(folder).keys() - reversed_ids
+
+
 def check_against_ledger(
     folder: Path,
     store: LedgerStore,
     entries: LedgerState,
     *,
     may_lack_members: bool = False,
-) -> None:
-    """Compare the database with the ledger.
+) -> bool:
+    """Compare the database with the ledger, and return whether that has no foreign bill.
 
     Args:
         entries: the ledger's state. It is read before this call, so that a command which runs
             meanwhile can only have moved the database ahead of it.
-        may_lack_members: whether the caller is about to recover members that the database lacks.
+        may_lack_members: whether the caller is about to recover members or documents.
     Raises:
         InputError: one of the two is outdated, or belongs to another community.
     """
     if not any((folder / name).exists() for name in (DATABASE, REVISION)):
         check_issued_files(folder, entries)
-    bills = _read_bills(folder)
+    is_shared, bills = has_partners(store.genesis, entries), LedgerBills(folder, entries)
+    texts = list(_check_position(folder, store, is_shared=is_shared))
+    if not (texts or is_shared or may_lack_members):
+        texts += _describe_gaps(folder, list_unknown_members(folder, entries), bills)
+    if texts:
+        raise InputError([Problem(str(folder), text) for text in texts])
+    return not (bills.unrecorded or bills.reversed)
+
+
+def _check_position(folder: Path, store: LedgerStore, *, is_shared: bool) -> Iterator[Message]:
     with read_database(folder) as db:
-        texts = _compare(db, store, entries, bills, may_lack_members=may_lack_members)
-        problems = [Problem(str(folder), text) for text in texts]
-    if problems:
-        raise InputError(problems)
-
-
-def _compare(
-    db: Connection,
-    store: LedgerStore,
-    entries: LedgerState,
-    bills: _Bills,
-    *,
-    may_lack_members: bool,
-) -> Iterator[Message]:
-    height, record_hash = db.execute("SELECT ledger_height, record_hash FROM office").fetchone()
-    if height and _hash_record(store, height) != record_hash:
+        height, record_hash = db.execute("SELECT ledger_height, record_hash FROM office").fetchone()
+    # A validator that has caught up by a snapshot has no blocks from before it.
+    is_skipped = is_shared and store.record_bytes(height) is None and store.height() > height
+    if height and not is_skipped and _hash_record(store, height) != record_hash:
         yield Message(
             "The ledger lacks block {height}, which the office has written: it is an outdated copy "
             "or another community's. Restore the whole folder from one backup.",
             height=str(height),
         )
-        return
-    members = {member_id for (member_id,) in db.execute("SELECT id FROM members")}
-    unknown_members = entries.memberships.keys() - members
-    unknown_bills = {
-        key.period
-        for key, issued in entries.issued.items()
-        if bills.get(key) != (issued.first_number, [item.total_nano for item in issued.documents])
-    }
-    if unknown_members and not may_lack_members:
+
+
+def _describe_gaps(folder: Path, members: set[str], bills: LedgerBills) -> Iterator[Message]:
+    if members:
         yield Message(
             "The office's records lack members that the ledger has: {members}. "
             "Put the missing files back, or restore the whole folder from a backup. If they "
             "joined after the restored backup, import the latest member table again.",
-            members=_list_names(unknown_members),
+            members=_list_names(members),
         )
-    if unknown_bills:
+    if bills.unrecorded:
         yield Message(
             "The office's records lack invoices that the ledger has for {periods}. "
             "Put the missing files back, or restore the whole folder from a backup.",
-            periods=_list_names(unknown_bills),
+            periods=_list_names({key.period for key in bills.unrecorded}),
         )
-
-
-@cache_query
-def _read_bills(db: Connection) -> _Bills:
-    """Return each bill's first number and document totals, as the ledger stores them."""
-    totals = defaultdict(list)
-    for bill_id, cents in db.execute("SELECT bill_id, owed_cents FROM invoices ORDER BY sequence"):
-        totals[bill_id].append(-cents * NANO_PER_CENT)  # on the ledger, + is a credit
-    return {
-        BillKey(row["member_id"], row["name"]): (row["first_number"], totals[row["id"]])
-        for row in db.execute("SELECT id, member_id, name, first_number FROM bills")
-    }
+        yield Message(
+            "Only if no newer copy exists, recover them with `{command}`.",
+            command=shlex.join(["gridpact", "community", "recover", str(folder)]),
+        )
 
 
 def _hash_record(store: LedgerStore, height: int) -> bytes:

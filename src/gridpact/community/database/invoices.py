@@ -197,6 +197,13 @@ def select_last_serial(db: Connection, issuer: str = "") -> int:
     return max(int(reserved or 0), parse_serial(number or ""))
 
 
+def select_skipped_serials(db: Connection, issuer: str = "") -> int:
+    """Return how far an issuer's latest printed number is ahead of its position on the ledger."""
+    query = "SELECT number, sequence FROM invoices WHERE issuer = ? ORDER BY sequence DESC"
+    row = db.execute(query, (issuer,)).fetchone()
+    return max(0, parse_serial(row["number"]) - int(row["sequence"])) if row else 0
+
+
 def reserve_serial(db: Connection, issuer: str, serial: int) -> None:
     """Reserve an issuer's document numbers up to `serial`, replacing any earlier reservation."""
     db.execute("INSERT OR REPLACE INTO reserved_serials VALUES (?, ?)", (issuer, serial))
@@ -225,6 +232,15 @@ def insert_bill(db: Connection, period: str, bill: ClosedBill) -> None:
         _post_document(db, document)
 
 
+def replace_content(db: Connection, old: Document, new: Document) -> None:
+    """Give a stored document other rows with the same number and total, and post the change."""
+    query = "UPDATE invoices SET content = ? WHERE number = ?"
+    db.execute(query, (msgspec.json.encode(new), old.number))
+    if not old.organiser and (old.lines, old.netted_cents) != (new.lines, new.netted_cents):
+        _post_own_document(db, old, -1)
+        _post_own_document(db, new, 1)
+
+
 def _post_for_seller(db: Connection, document: Document) -> None:
     """Post the total of an invoice that the organiser collects; it is no revenue and has no VAT."""
     day, reference, number = document.issued, document.reference, document.number
@@ -241,10 +257,13 @@ def find_account(document: Document, line: Line) -> Account:
 
 
 def _post_document(db: Connection, document: Document) -> None:
-    if document.organiser:
-        if not document.is_direct:
-            _post_for_seller(db, document)
-        return
+    if not document.organiser:
+        _post_own_document(db, document, 1)
+    elif not document.is_direct:
+        _post_for_seller(db, document)
+
+
+def _post_own_document(db: Connection, document: Document, factor: int) -> None:
     is_invoice = document.kind == "invoice"
     amounts: dict[Account, int] = defaultdict(int)
     for line in document.lines:
@@ -259,7 +278,7 @@ def _post_document(db: Connection, document: Document) -> None:
             document.issued,
             Account.MEMBERS,
             account,
-            sign * cents,
+            factor * sign * cents,
             reference=document.reference,
             source=document.number,
         )
@@ -268,7 +287,7 @@ def _post_document(db: Connection, document: Document) -> None:
         document.issued,
         Account.SET_OFFS,
         Account.MEMBERS,
-        document.netted_cents,
+        factor * document.netted_cents,
         reference=document.reference,
         source=document.number,
     )

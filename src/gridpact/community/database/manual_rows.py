@@ -56,6 +56,19 @@ def insert_manual_row(db: Connection, row: ManualRow) -> int:
     )
 
 
+def reserve_row_id(db: Connection, row_id: int) -> None:
+    """Keep new rows from getting an id up to this, which a recovered document has billed."""
+    if row_id:
+        db.execute(_SCHEMA)
+        (last,) = db.execute(
+            "SELECT max(seq) FROM sqlite_sequence WHERE name = 'manual_rows'"
+        ).fetchone()
+        db.execute("DELETE FROM sqlite_sequence WHERE name = 'manual_rows'")
+        db.execute(
+            "INSERT INTO sqlite_sequence VALUES ('manual_rows', ?)", (max(last or 0, row_id),)
+        )
+
+
 def delete_manual_rows(db: Connection, member: str, row_id: int | None = None) -> None:
     """Delete one of a member's rows, or all of them."""
     if _has_table(db):

@@ -7,23 +7,29 @@ which id belongs to whom.
 
 from __future__ import annotations
 
+import re
 from itertools import count
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from gridpact.community.database.consistency import list_unknown_members
 from gridpact.community.membership.directory import with_own_key
 from gridpact.community.membership.terms import terms_of
-from gridpact.community.office import MARKET
+from gridpact.community.office import MARKET, command_line
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 from gridpact.ledger.days.types import MemberKey, Membership, member_key_key
+from gridpact.ledger.rules.keys import party_key
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
+
+_ID = re.compile(r"m[1-9][0-9]{0,5}")
+"""The ids that the office gives."""
 
 
 def recover_members(
@@ -37,16 +43,18 @@ def recover_members(
     Raises:
         InputError: a lost member has no row, or several.
     """
-    lost = {name: terms for name, terms in office.entries.memberships.items() if name not in known}
-    if not lost:
+    memberships = office.entries.memberships
+    lost = {name: memberships[name] for name in list_unknown_members(office.folder, office.entries)}
+    is_taken = any(p.id not in known and party_key(p.id) in office.entries for p in people)
+    if not (lost or is_taken):
         return list(people)
     new = {p.id: _list_starts(terms_of(p, office.settings)) for p in people if p.id not in known}
     ids, problems = {}, []
-    for member_id, membership in lost.items():
+    for member_id, membership in sorted(lost.items()):
         starts = _list_starts(membership)
         # Members who have no metering point yet differ in nothing that the ledger stores.
         matches = [key for key, own in new.items() if own & starts or own == starts]
-        if len(matches) == 1 or (matches and not starts):
+        if _ID.fullmatch(member_id) and (len(matches) == 1 or (matches and not starts)):
             ids[matches[0]] = member_id
             del new[matches[0]]
         else:
@@ -56,11 +64,17 @@ def recover_members(
                 "last.",
                 points=", ".join(sorted(point for point, _ in starts)) or "-",
             )
-            problems.append(Problem(member_id, text))
+            remedy = Message(
+                "If the office never added it, reverse it: `{command}`",
+                command=command_line("reverse", office.folder, member_id),
+            ).in_browser(Message("If the office never added it, reverse it from the to-do list."))
+            problems.append(Problem(member_id, join_messages(" ", text, remedy)))
     if problems:
         raise InputError(problems)
-    unused = count(max(int(member_id[1:]) for member_id in (*known, *lost)) + 1)
-    ids |= {key: f"m{next(unused)}" for key in new}
+    # Others may have registered any id, and the ledger never frees one.
+    first = max((int(member_id[1:]) for member_id in known), default=0) + 1
+    unused = (f"m{n}" for n in count(first) if party_key(f"m{n}") not in office.entries)
+    ids |= {key: next(unused) for key in new}
     return [_assign_id(office, p, ids[p.id]) if p.id in ids else p for p in people]
 
 

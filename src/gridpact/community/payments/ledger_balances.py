@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.bank import WRITTEN_OFF, Entry, State
+from gridpact.community.database.cache import read_member_numbers
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.decisions import read_booked_payments, save_booked_payments
 from gridpact.community.database.opening_balances import OPENING_BALANCE
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.office import MARKET, Task
@@ -25,13 +28,15 @@ from gridpact.core.model import Clock
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import day_key
 from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.kernel.key_parts import BillKey
 from gridpact.ledger.limits.types import Purpose, requests_key
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 from gridpact.ledger.supply.bills import parse_seller
+from gridpact.markets.sharing.rules import has_supply_contracts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping
 
     from gridpact.community.findings import Finding
     from gridpact.community.office import Office
@@ -53,7 +58,8 @@ def update_ledger_balances(office: Office, key: SigningKey) -> None:
     tasks = list(_list_tasks(office, entries_of(office)))
     excesses = find_excesses(office, tasks)
     waiting = [Deposit(excess.member, 0) for excess in excesses]
-    office.write([task for task in tasks if task.body not in waiting], key)
+    with _track_bookings(office):
+        office.write([task for task in tasks if task.body not in waiting], key)
     request_approvals(office, key, excesses)
     members = office.view.list_names(requests_key(""))
     withdraw_requests(office, key, Purpose.PAYMENT, members, excesses)
@@ -101,23 +107,93 @@ def _make_task(office: Office, member: str, amount_nano: int, note: str) -> Task
 
 
 def _list_tasks(office: Office, entries: Mapping[int, Entry]) -> Iterator[Task]:
-    target_nano: dict[str, int] = dict.fromkeys(read_owners(office).values(), 0)
-    notes: dict[str, str] = defaultdict(lambda: BY_BANK)
-    for member, cents, note in _list_payments(office, entries):
-        target_nano[member] = target_nano.get(member, 0) + cents * NANO_PER_CENT
-        notes[member] = note
-    for member, nano in _list_posted_bills(office):
-        if member in target_nano:
-            target_nano[member] += nano
     # With a limit these have their own tasks, so what remains here is a payment or a reversal.
     counted = (WRITTEN_OFF, OPENING_BALANCE) if has_limit(office) else ()
-    for member, nano in target_nano.items():
-        account = office.value(account_key(member), Account)
-        if account is None:
+    for member, gap in _find_gaps(office, entries).items():
+        if gap.own_nano:
+            note = ADJUSTED if gap.note in counted else gap.note
+            yield _make_task(office, member, gap.own_nano, note)
+
+
+class _Gap(NamedTuple):
+    """The amount that a member's balance on the ledger lacks, by its cause."""
+
+    paid_nano: int
+    """The member's payments according to the books."""
+    own_nano: int
+    """The part that the office has booked, and not put on the ledger yet."""
+    foreign_nano: int
+    """The part that is due to deposits and payouts which the books do not know."""
+    note: str
+
+
+def _find_gaps(office: Office, entries: Mapping[int, Entry]) -> dict[str, _Gap]:
+    booked = read_booked_payments(office.folder)
+    members = read_member_numbers(office.folder) if office.has_partners else {}
+    paid_nano: dict[str, int] = dict.fromkeys((*read_owners(office).values(), *members), 0)
+    notes: dict[str, str] = defaultdict(lambda: BY_BANK)
+    for member, cents, note in _list_payments(office, entries):
+        paid_nano[member] = paid_nano.get(member, 0) + cents * NANO_PER_CENT
+        notes[member] = note
+    billed_nano: Counter[str] = Counter()
+    for member, nano in _list_posted_bills(office):
+        billed_nano[member] += nano
+    gaps = {}
+    for member, nano in paid_nano.items():
+        if (account := office.value(account_key(member), Account)) is None:
             continue
-        if missing_nano := nano - account.available_nano - account.escrow_nano:
-            note = ADJUSTED if notes[member] in counted else notes[member]
-            yield _make_task(office, member, missing_nano, note)
+        missing_nano = nano + billed_nano[member] - account.available_nano - account.escrow_nano
+        own_nano = missing_nano
+        if booked is not None:
+            # A statement that is imported again after a restore is on the ledger already.
+            new_nano = nano - booked.get(member, 0)
+            own_nano = min(new_nano, missing_nano, key=abs) if new_nano * missing_nano > 0 else 0
+        gaps[member] = _Gap(nano, own_nano, missing_nano - own_nano, notes[member])
+    return gaps
+
+
+def sum_foreign_bookings(office: Office) -> dict[str, int]:
+    """Return the deposits less the payouts that only the ledger has, in nano-units by member."""
+    is_tracked = read_booked_payments(office.folder) is not None
+    gaps = _find_gaps(office, entries_of(office)) if office.has_partners else {}
+    sums = {name: -(gap.foreign_nano if is_tracked else gap.own_nano) for name, gap in gaps.items()}
+    return {member: nano for member, nano in sums.items() if nano}
+
+
+def begin_tracking(office: Office) -> None:
+    """Tell the office's own bookings from others' from now on, if it has partners."""
+    if office.has_partners and read_booked_payments(office.folder) is None:
+        gaps = _find_gaps(office, entries_of(office))
+        with write_database(office.folder) as db:
+            save_booked_payments(db, {member: gap.paid_nano for member, gap in gaps.items()})
+
+
+@contextmanager
+def _track_bookings(office: Office) -> Iterator[None]:
+    """Record how much of the books is on the ledger after the caller's writes."""
+    before = _find_gaps(office, entries_of(office)) if office.has_partners else {}
+    yield
+    if office.has_partners:
+        booked = {
+            member: gap.paid_nano - gap.own_nano - gap.foreign_nano + before[member].foreign_nano
+            for member, gap in _find_gaps(office, entries_of(office)).items()
+            if member in before
+        }
+        if booked != read_booked_payments(office.folder):
+            with write_database(office.folder) as db:
+                save_booked_payments(db, booked)
+
+
+def reverse_foreign_bookings(office: Office, members: Collection[str], key: SigningKey) -> None:
+    """Take back members' deposits and payouts that only the ledger has.
+
+    Raises:
+        InputError: that waits for an approval.
+    """
+    sums = sum_foreign_bookings(office)
+    tasks = [_make_task(office, name, -sums[name], ADJUSTED) for name in sums if name in members]
+    require_approval(office, key, tasks)
+    office.write(tasks, key)
 
 
 def _list_payments(office: Office, entries: Mapping[int, Entry]) -> Iterator[tuple[str, int, str]]:
@@ -142,12 +218,15 @@ def _list_payments(office: Office, entries: Mapping[int, Entry]) -> Iterator[tup
 
 def _list_posted_bills(office: Office) -> Iterator[tuple[str, int]]:
     """Yield the member and total of each bill, counting each of the market's postings once."""
+    has_sellers = has_supply_contracts(office.market)
     corrections = [(key, note.change) for key, note in office.entries.credit_notes.items()]
     for (member, name), bill in (*office.entries.bills.items(), *corrections):
         # Slots post to daily bills, and billing a day copies those onto the period's.
         if day_key(MARKET, name) not in office.entries:
             yield member, bill.total_nano
-        if (seller := parse_seller(name)) and account_key(member) in office.entries:
+        elif issued := office.entries.issued.get(BillKey(member, name)):  # not by the office
+            yield member, sum(charge.amount_nano for charge in issued.charges)
+        if has_sellers and (seller := parse_seller(name)) and account_key(member) in office.entries:
             yield seller, -bill.total_nano
     # The bills of an erased buyer are gone, but its sellers keep what they were credited.
     for _, buyer, document in issued_documents(office):

@@ -3,6 +3,7 @@
 A line normally appears on the documents of the bill that holds it. It is *moved* to other documents
 if it corrects a replaced document, or if it was settled under another length of the billing period.
 It is *deferred* if its bill is closed before the period to which its day now belongs.
+Lines on a bill whose name is no open period are treated like those of another length.
 """
 
 from __future__ import annotations
@@ -13,18 +14,25 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.bill_items import get_day
 from gridpact.community.billing_calendar import parse_first_day
+from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.periods.issue_log import name_bill
 from gridpact.core.codec import decode
 from gridpact.core.model import Bill, BillLine
 from gridpact.ledger.rules.keys import bill_key
+from gridpact.ledger.rules.terms import is_date
 from gridpact.ledger.supply.bills import parse_seller
+from gridpact.markets.sharing.rules import has_supply_contracts
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.office import Office
+    from gridpact.ledger.kernel.key_parts import BillKey
     from gridpact.node.storage.store import LedgerStore
+
+_YEARS_AHEAD_MAX = 20
+"""A bill for a later period, which only a stolen key makes, does not wait for that period."""
 
 
 class BillLines:
@@ -33,6 +41,7 @@ class BillLines:
     Args:
         closed: the bills that were closed so far, by period.
         projected: for a preview, lines that are not on the ledger yet, by the key of their bill.
+        ignored: bills that are left out, although they are open.
     """
 
     def __init__(
@@ -41,6 +50,7 @@ class BillLines:
         office: Office,
         closed: Mapping[str, Sequence[ClosedBill]],
         projected: Mapping[str, Sequence[BillLine]] | None = None,
+        ignored: Collection[BillKey] = (),
     ) -> None:
         self._projected, self._office = projected or {}, office
         self._store, self._calendar, self._closed = store, office.settings.calendar, set(closed)
@@ -55,13 +65,23 @@ class BillLines:
                     self._deferred[bill.member][bill.bill or period] = bill.deferred
         self._open_bills: dict[str, list[str]] = defaultdict(list)
         self._open_seller_bills: dict[str, list[str]] = defaultdict(list)
-        issued = office.entries.issued
-        for member, name in (key for key in office.entries.bills if key not in issued):
-            if parse_seller(name):
+        issued, ledger = office.entries.issued, LedgerBills(office.folder, office.entries)
+        # The office has not invoiced the lines of a bill that somebody else has closed.
+        foreign = () if office.has_only_own_bills else ledger.unrecorded
+        for key in office.entries.bills:
+            member, name = key
+            own_key = ledger.locate(member, name) if key in ledger.reversed else key
+            if key in ignored or (own_key in issued and own_key not in foreign):
+                continue
+            if parse_seller(name) and has_supply_contracts(office.market):
                 self._open_seller_bills[member].append(name)
             # A market's daily bills name no period. Their lines are copied to the period's bill.
-            elif parse_first_day(name):
+            elif not is_date(name) and self._has_lines(key):
                 self._open_bills[member].append(name)
+
+    def _has_lines(self, key: BillKey) -> bool:
+        """Return False for a bill that only holds the charges of a foreign document."""
+        return parse_first_day(key.name) is not None or bool(self._read(*key))
 
     def list_sellers(self, member: str, period: str) -> list[str]:
         """Return the sellers from which a member has an open bill for a period."""
@@ -84,13 +104,16 @@ class BillLines:
         return [line for line in lines if self._calendar.name_period(get_day(line)) == period]
 
     def list_obsolete_bills(self, member: str, period: str) -> list[str]:
-        """Return the open bills of a former period length that are closed along with a period."""
+        """Return the open bills that no period's close would reach, and so are closed with this."""
         _, last_day = self._calendar.days_of(period)
-        return [
-            name
-            for name in self._open_bills[member]
-            if name not in self._calendar and (parse_first_day(name) or date.max) <= last_day
-        ]
+
+        def is_obsolete(name: str) -> bool:
+            first_day = parse_first_day(name) or date.min
+            if name in self._calendar and name not in self._closed:
+                return first_day.year > last_day.year + _YEARS_AHEAD_MAX
+            return first_day <= last_day
+
+        return list(filter(is_obsolete, self._open_bills[member]))
 
     def split_bill(
         self, member: str, name: str, period: str
@@ -111,8 +134,10 @@ class BillLines:
         first_day, last_day = self._calendar.days_of(period)
         bills = dict(self._deferred[member])
         # After a change from two months to one, the first month's bill holds the second's days.
+        # A later bill has them only if somebody else has billed the days.
+        obsolete = self.list_obsolete_bills(member, period)
         for name in self._open_bills[member]:
-            if name in self._calendar and self._calendar.days_of(name)[0] < first_day:
+            if name in self._calendar and name != period and name not in obsolete:
                 bills[name] = self._read(member, name)
         return {
             name: due
@@ -129,4 +154,6 @@ class BillLines:
         if (bill := self._office.value(key, Bill)) is not None:
             rows = rows[: bill.lines - len(projected)]
         stored = (decode(BillLine, row.data) for row in rows)
-        return [line for line in (*stored, *projected) if line not in elsewhere]
+        # The charges with which a bill was closed have no day, and belong on no document.
+        lines = (line for line in (*stored, *projected) if line.slot_start_s)
+        return [line for line in lines if line not in elsewhere]

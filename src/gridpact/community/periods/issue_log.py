@@ -11,7 +11,9 @@ from gridpact.community.database.invoices import (
     ClosedBill,
     select_bills,
     select_last_serial,
+    select_skipped_serials,
 )
+from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.database.repairs import with_member_number
 from gridpact.community.findings import build_stop
 from gridpact.community.invoicing.references import format_number, parse_issuer
@@ -105,8 +107,8 @@ def exclude_forgotten(office: Office, bills: Sequence[ClosedBill]) -> list[Close
 
 def is_on_ledger(office: Office, period: str, bills: Sequence[ClosedBill]) -> bool:
     """Return whether the ledger has the numbers of all these bills of a period."""
-    issued = office.entries.issued
-    missing = [bill for bill in bills if (bill.member, bill.bill or period) not in issued]
+    ledger = LedgerBills(office.folder, office.entries)
+    missing = [bill for bill in bills if not ledger.is_closed(bill.member, bill.bill or period)]
     return not exclude_forgotten(office, missing)
 
 
@@ -143,7 +145,10 @@ class Numbering:
         """Position of the next document on the ledger, which counts without gaps."""
         with read_database(office.folder) as db:
             # Printed numbers are ahead of the ledger's if some were skipped after a restore.
-            self._skipped = max(0, select_last_serial(db, seller) + 1 - self.next_sequence)
+            self._skipped = max(
+                select_skipped_serials(db, seller),
+                select_last_serial(db, seller) + 1 - self.next_sequence,
+            )
         self._year, self._seller = issue_date.year, seller
 
     def take_number(self) -> str:

@@ -10,9 +10,11 @@ from dataclasses import asdict, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+import msgspec
 from stdnum import bic
 
 from gridpact.community.invoicing.pdf import MissingFontError, write_pdf
+from gridpact.community.invoicing.received_pdf import STORED_FORM
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS
 from gridpact.community.periods.design import DESIGN, read_logo
@@ -116,10 +118,13 @@ def _render(office: Office, document: Document, bill: ClosedBill, member: Party)
     Version 0.1 issued such documents without a PDF. Their stored form never changes, because the
     ledger holds its hash. A new document has the current text already, and so is rejected.
     """
-    document = repair_bics(document)
     attachments = {"bill.proof.json": bill.proof} | {
         f"{index}.source-bill.json": proof for index, proof in enumerate(bill.source_proofs, 1)
     }
+    # A seller's document has details of both parties, which the other one must not get.
+    if office.has_partners and not document.organiser:
+        attachments[STORED_FORM] = msgspec.json.encode(document)
+    document = repair_bics(document)
     logo = read_logo(office.folder, document.logo or "")
     while True:
         try:

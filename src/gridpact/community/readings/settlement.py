@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.database.ledger_bills import choose_open_name
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.terms import point_id
@@ -93,6 +94,7 @@ def settling(
         if not office.is_shared(day):
             continue  # the node settles its slots
         period = office.settings.calendar.choose_open_period(day, closed)
+        period = choose_open_name(office.entries, period)
         shared, delivered, timed = prices.choose(day)
         fields = (MARKET, day.isoformat(), period, shared, delivered, int(stated), 0)
         kind, body = Kind.SETTLE_DAY, SettleDay(*fields)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, cast
 
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_closed_periods
+from gridpact.community.database.ledger_bills import choose_open_name
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, OFFICE, Task, command_line, node_command
@@ -54,9 +55,10 @@ def plan_day_billing(office: Office, pending: Sequence[Task] = ()) -> list[Task]
         closed, calendar = select_closed_periods(db), office.settings.calendar
     draft = simulate(office, pending)[0].draft(0)
     bodies = (
-        BillDay(MARKET, day.isoformat(), calendar.choose_open_period(day, closed), 0)
+        BillDay(MARKET, day.isoformat(), choose_open_name(office.entries, period), 0)
         for day in days
         if is_due(draft, office.market, day.isoformat())
+        for period in (calendar.choose_open_period(day, closed),)
     )
     return [Task(Kind.BILL_DAY, body, None, f"billing of {body.day}") for body in bodies]
 

@@ -70,22 +70,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             undo(office, labels, key, today)
         numbering = Numbering(office, today, old.seller)
         sequence = numbering.next_sequence
-        cancellation = dataclasses.replace(
-            document,
-            number=numbering.take_number(),
-            cancels=document.number,
-            replaces="",
-            paid_cents=0,
-            sent_cents=0,
-            set_off=UNSET,
-            account_cents=UNSET,
-            brought_forward=UNSET,
-            carried_forward=UNSET,
-            notes=(),
-            issued=today,
-            due=today,
-        )
-        cancellation = apply_design(cancellation, read_design(office.folder))
+        cancellation = draft_cancellation(office, document, numbering.take_number(), today)
         bill = ClosedBill(
             old.member, sequence, [cancellation], old.proof, name, source_proofs=old.source_proofs
         )
@@ -94,6 +79,26 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             changed[period] = record_cancellation(get_mode(office).read_facts(), period)
     issue_bills(office, period, new_bills, key, facts=changed)
     return office.folder / DOCUMENTS / period / f"{bill.documents[0].number}.pdf", period
+
+
+def draft_cancellation(office: Office, document: Document, number: str, today: date) -> Document:
+    """Return the document that cancels another one."""
+    cancellation = dataclasses.replace(
+        document,
+        number=number,
+        cancels=document.number,
+        replaces="",
+        paid_cents=0,
+        sent_cents=0,
+        set_off=UNSET,
+        account_cents=UNSET,
+        brought_forward=UNSET,
+        carried_forward=UNSET,
+        notes=(),
+        issued=today,
+        due=today,
+    )
+    return apply_design(cancellation, read_design(office.folder))
 
 
 def plan_cancellation(office: Office, number: str) -> list[Task]:

@@ -155,7 +155,7 @@ def drafts(
         if is_closed:
             bills = draft_replacements(index, rows, closed, period, issue_date)
         else:
-            bills = list(_draft_bills(store, index, rows, period, issue_date))
+            bills = list(draft_bills(store, index, rows, period, issue_date))
             require_known_cancellations(office, bills)
         require_explained_totals(index, rows, period, bills)
     if bills or not is_closed:  # stale days must not keep missing files from being written
@@ -164,12 +164,17 @@ def drafts(
         require_recorded_fees(office)
         _require_chronological(office, issue_date, today)
         require_open_year(office.folder, issue_date)
-        announce_accounts(office, bills)
-        design = read_design(office.folder)
-        for bill in bills:
-            noted = [add_tax_notes(document, office.settings) for document in bill.documents]
-            bill.documents[:] = [apply_design(document, design) for document in noted]
+        complete_drafts(office, bills)
     return bills
+
+
+def complete_drafts(office: Office, bills: Sequence[ClosedBill]) -> None:
+    """Add the members' accounts, the notes on taxes and the design to numbered drafts."""
+    announce_accounts(office, bills)
+    design = read_design(office.folder)
+    for bill in bills:
+        noted = [add_tax_notes(document, office.settings) for document in bill.documents]
+        bill.documents[:] = [apply_design(document, design) for document in noted]
 
 
 def _require_chronological(office: Office, issue_date: date, today: date) -> None:
@@ -265,9 +270,10 @@ def _require_no_stranded_corrections(office: Office, period: str) -> None:
             raise build_stop("earlier_corrections_open", [Problem(name, text)])
 
 
-def _draft_bills(
+def draft_bills(
     store: LedgerStore, index: BillLines, rows: OfficeRows, period: str, issue_date: date
 ) -> Iterator[ClosedBill]:
+    """Yield the bills of a period that is not closed, with their numbered documents."""
     office = rows.facts.office
     mode, numbering = get_mode(office), Numbering(office, issue_date)
     # Members without energy are included, because they may owe a fee.

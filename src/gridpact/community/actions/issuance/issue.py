@@ -12,13 +12,14 @@ import msgspec
 
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.invoices import insert_bill
+from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.database.period_facts import PeriodFacts, save_period_facts
 from gridpact.community.findings import build_stop
 from gridpact.community.json_lists import write_list
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task, command_line
 from gridpact.community.payments.approvals import require_approval, withdraw_requests
-from gridpact.community.payments.ledger_balances import update_ledger_balances
+from gridpact.community.payments.ledger_balances import begin_tracking, update_ledger_balances
 from gridpact.community.periods.issue_log import DOCUMENTS, PLAN, exclude_forgotten, read_bills
 from gridpact.community.periods.pdf_files import stage_pdfs
 from gridpact.core.codec import sha256
@@ -26,7 +27,14 @@ from gridpact.core.errors import Problem
 from gridpact.core.model import Bill
 from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT
-from gridpact.ledger.days.types import Charge, Issued, IssuedDocument, IssueDocuments
+from gridpact.ledger.days.types import (
+    Charge,
+    DocumentCount,
+    Issued,
+    IssuedDocument,
+    IssueDocuments,
+    count_key,
+)
 from gridpact.ledger.limits.types import Purpose
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.transactions import Kind
@@ -79,6 +87,7 @@ def record_bills(
     facts: Mapping[str, PeriodFacts] | None = None,
 ) -> None:
     """Store new bills, and put all of a period's bills on the ledger that are not there yet."""
+    begin_tracking(office)
     with write_database(office.folder) as db:
         for bill in new_bills:
             insert_bill(db, period, bill)
@@ -94,8 +103,21 @@ def record_bills(
 def plan_issue(office: Office, period: str, new_bills: Sequence[ClosedBill]) -> list[Task]:
     """Return the tasks for a period's new bills, and for its stored ones that the ledger lacks."""
     bills = exclude_forgotten(office, [*read_bills(office, period), *new_bills])
-    pending = (bill for bill in bills if bill.issued_as(period) not in office.entries)
-    return [_make_task(office, period, bill) for bill in pending]
+    ledger, has_sellers = (
+        LedgerBills(office.folder, office.entries),
+        get_mode(office).issuer == "seller",
+    )
+    tasks, counts = [], dict[str, int]()
+    for bill in bills:
+        if (key := ledger.locate(bill.member, bill.bill or period)) in office.entries.issued:
+            continue
+        # Somebody else may have taken the bill's positions since its documents were numbered.
+        seller = bill.seller if has_sellers else ""
+        stored = office.value(count_key(MARKET, seller), DocumentCount) or DocumentCount(0)
+        first_number = max(bill.first_number, counts.get(seller, stored.issued) + 1)
+        counts[seller] = first_number + len(bill.documents) - 1
+        tasks.append(_make_task(office, key.name, bill, first_number))
+    return tasks
 
 
 def total_nano(document: Document) -> int:
@@ -118,8 +140,7 @@ def _require_unused_numbers(office: Office, bills: Sequence[ClosedBill]) -> None
             raise build_stop("number_in_use", [Problem(str(path), text)])
 
 
-def _make_task(office: Office, period: str, bill: ClosedBill) -> Task:
-    name = bill.bill or period
+def _make_task(office: Office, name: str, bill: ClosedBill, first_number: int) -> Task:
     on_ledger = office.value(bill_key(bill.member, name), Bill)
     documents = [
         IssuedDocument(sha256(msgspec.json.encode(document)), total_nano(document))
@@ -130,7 +151,7 @@ def _make_task(office: Office, period: str, bill: ClosedBill) -> Task:
     charges = [Charge("fees, taxes and rounding", rest_nano)] if rest_nano else []
     return Task(
         Kind.ISSUE_DOCUMENTS,
-        IssueDocuments(MARKET, bill.member, name, bill.first_number, 0),
-        Issued(bill.first_number, charges, documents),
+        IssueDocuments(MARKET, bill.member, name, first_number, 0),
+        Issued(first_number, charges, documents),
         f"documents of {bill.member}, {name}",
     )

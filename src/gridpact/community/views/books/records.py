@@ -18,6 +18,7 @@ from gridpact.community.payments.balances import read_transfers
 from gridpact.community.payments.opening_balances import list_opening_documents
 from gridpact.community.periods.issue_log import MemberDocument
 from gridpact.community.settings import get_status_on
+from gridpact.community.views.unrecorded import list_incomplete, list_unrecorded
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -47,6 +48,10 @@ class Records:
     """The member that pays or is paid, by payment reference."""
     transfers: list[Transfer]
     """The set-offs within members' accounts, which change no balance and are not posted."""
+    unrecorded: int
+    """Number of the ledger's entries that the books lack."""
+    unknown_rows: list[str]
+    """The documents that were recovered without all their rows."""
 
     @property
     def own_documents(self) -> list[MemberDocument]:
@@ -107,6 +112,8 @@ def read_records(office: Office) -> Records:
         parties,
         dict(owners),
         read_transfers(office),
+        len(list_unrecorded(office)),
+        list_incomplete(office),
     )
 
 

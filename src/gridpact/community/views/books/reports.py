@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.database.journal import Account
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.tables import Cell, Cents, Table
+from gridpact.community.views.unrecorded import describe_unknown_rows
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
@@ -99,6 +100,7 @@ def describe_result(result: YearResult, currency: str) -> list[Table | Message]:
         _tabulate_result(result),
         *_list_notes(result, currency),
         _tabulate_vat(result),
+        *_list_gaps(result),
         *_list_vat_notes(result),
         _tabulate_balances(result),
         Message(
@@ -118,8 +120,21 @@ def _tabulate_result(result: YearResult) -> Table:
     return Table(title, header, rows, (title, "", Cents(result.result_cents)))
 
 
+def _list_gaps(result: YearResult) -> list[Message]:
+    notes = [describe_unknown_rows(result.unknown_rows)] if result.unknown_rows else []
+    if result.unrecorded_entries:
+        notes.append(
+            Message(
+                "These figures are incomplete: the ledger has {count} entry that the books lack.",
+                "These figures are incomplete: the ledger has {count} entries that the books lack.",
+                count=result.unrecorded_entries,
+            )
+        )
+    return notes
+
+
 def _list_notes(result: YearResult, currency: str) -> list[Message]:
-    notes = []
+    notes = _list_gaps(result)
     if result.suspense_entries:
         notes.append(
             Message(

@@ -79,6 +79,10 @@ class YearResult:
     vat_payable_cents: int
     """Output VAT less deductible input VAT; negative for a refund."""
     balances: list[AccountBalance]
+    unrecorded_entries: int
+    """Number of the ledger's entries, of any year, that the books and the VAT totals lack."""
+    unknown_rows: list[str]
+    """The year's documents with rows that are unknown, and so are booked without VAT."""
 
 
 def compute_result(records: Records, year: int) -> YearResult:
@@ -109,6 +113,12 @@ def compute_result(records: Records, year: int) -> YearResult:
     return YearResult(
         year=year,
         rows=rows,
+        unrecorded_entries=records.unrecorded,
+        unknown_rows=[
+            d.number
+            for d in documents
+            if d.issued.year == year and d.number in records.unknown_rows
+        ],
         result_cents=sum(row.cents for row in rows),
         from_earlier_years_cents=sum(
             _net_income(d) for d in documents if d.last_day.year < year == d.issued.year

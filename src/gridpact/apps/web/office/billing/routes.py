@@ -12,6 +12,7 @@ from gridpact.apps.web.office.billing import (
     mail,
     overview,
     run,
+    unrecorded,
 )
 from gridpact.apps.web.office.billing.run_watcher import watch_runs
 from gridpact.apps.web.site import Part
@@ -43,6 +44,10 @@ def build_part(_: Community) -> Part:
             corrections.correct_period,
             corrections.add_row,
             corrections.withdraw_row,
+            unrecorded.show_entries,
+            unrecorded.recover_documents,
+            unrecorded.confirm_decision,
+            unrecorded.reverse_entries,
             design.show_design,
             design.change_design,
             design.download_sample,

@@ -5,10 +5,16 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.office.billing.periods import PATH, Period, iterate_periods
+from gridpact.apps.web.office.billing.unrecorded import UNRECORDED
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.views.documents import by_hand, letters_of
 from gridpact.community.views.monthly_run import read_runs
 from gridpact.community.views.periods import State
+from gridpact.community.views.unrecorded import (
+    describe_unknown_rows,
+    list_incomplete,
+    list_unrecorded,
+)
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -28,7 +34,22 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     if not any(period.state is State.INTERRUPTED for period in periods):
         for period in [period for period in periods if period.documents][:RECENT]:
             tasks += _list_deliveries(snapshot, period)
-    return tasks
+    return [*_check_records(snapshot), *tasks]
+
+
+def _check_records(snapshot: Snapshot) -> Iterator[Task]:
+    action = Message("Review entries")
+    if count := len(list_unrecorded(snapshot.office)):
+        title = Message(
+            "{count} entry of the ledger is not in your records",
+            "{count} entries of the ledger are not in your records",
+            count=count,
+        )
+        detail = Message("They were made after a restored backup, or by somebody else.")
+        yield Task(title, detail, action, UNRECORDED, "alert", "bad")
+    elif numbers := list_incomplete(snapshot.office):
+        title = Message("Recovered documents are incomplete")
+        yield Task(title, describe_unknown_rows(numbers), action, UNRECORDED, "invoice")
 
 
 def _find_step(period: Period) -> Task | None:

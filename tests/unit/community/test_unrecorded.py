@@ -1,0 +1,378 @@
+"""No entry on the ledger and no old backup locks the office, and its money stays right."""
+
+import shutil
+import sqlite3
+from contextlib import closing
+from dataclasses import replace
+from datetime import date
+
+import pytest
+from tests.support.community_folder import day_file, join, statement, take
+from tests.support.restored_office import (
+    JULY,
+    JUNE,
+    back_up,
+    build_consortium,
+    do,
+    forge_document,
+    restore,
+    steal,
+)
+from tests.support.sepa_office import TABLE, Run, build_office, close_month, configure
+from tests.support.trading_community import run
+from tests.unit.apps.web.office_client import clicking, ended, press, words_of
+
+from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.bookings import book
+from gridpact.community.actions.manual_rows import AddManualRow
+from gridpact.community.actions.members import EraseMember
+from gridpact.community.actions.unrecorded import RecoverDocuments, ReverseEntries
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.versions import DATABASE, REVISION
+from gridpact.community.invoicing import pdf
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import KEY, MARKET, Office
+from gridpact.community.payments.balances import dues
+from gridpact.community.periods.issue_log import issued_documents, read_bills
+from gridpact.community.views.books.records import read_records
+from gridpact.community.views.books.result import compute_result
+from gridpact.community.views.unrecorded import list_unrecorded
+from gridpact.community.views.verification import verify_document
+from gridpact.core.errors import InputError
+from gridpact.core.model import AccountMode
+from gridpact.ledger.archive.types import ArchivePeriod
+from gridpact.ledger.days.types import Membership, Participation, SetMembership, SettleDay
+from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.transactions import (
+    CloseAccount,
+    Deposit,
+    Kind,
+    MoneyPayload,
+    ParticipantPayload,
+    RegisterParticipant,
+)
+from gridpact.node.signer.keyfile import unlock
+
+MILLION = 10**15
+NEW_TABLE = TABLE + f"\n4;Eva Lang;AT{'0' * 30}4;Verbrauch;01.09.2026;;;;"
+
+
+@pytest.fixture(scope="module")
+def built(tmp_path_factory):
+    return build_consortium(tmp_path_factory.mktemp("consortium"))
+
+
+@pytest.fixture
+def folder(built, tmp_path, monkeypatch):
+    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    return shutil.copytree(built, tmp_path / "c")
+
+
+@pytest.fixture
+def real_pdfs(folder, monkeypatch):
+    """Typeset only Ada's documents, which saves time."""
+
+    def write_pdf(document, attachments, **options):
+        if document.member.id != "1":
+            return b"%PDF"
+        return pdf.write_pdf(document, attachments, **options)
+
+    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", write_pdf)
+
+
+def list_ids(folder):
+    return [entry.id for entry in list_unrecorded(Office.open(folder))]
+
+
+def list_codes(error):
+    return {problem.code for problem in error.value.problems}
+
+
+def import_day(folder, day, **options):
+    take(Office.open(folder), day_file(folder.parent, day, ben=True, **options))
+
+
+def book_payment(folder):
+    """Book Ada's transfer for her first invoice, and return it in nano-units."""
+    office = Office.open(folder)
+    invoice = issued_documents(office)[0].document
+    path = statement(
+        folder.parent, (invoice.reference, f"{invoice.total_cents / 100:.2f}".replace(".", ","))
+    )
+    book(office, [path], unlock(folder / KEY), date(2026, 12, 11))
+    return invoice.total_cents * 10**7
+
+
+def bill_july(folder):
+    """Correct June's readings, and close July."""
+    import_day(folder, JUNE, sun=1.0)
+    import_day(folder, JULY)
+    do(folder, ClosePeriod("2026-07"))
+
+
+def read_balances(folder):
+    office = Office.open(folder)
+    return [office.value(account_key(f"m{n}"), Account).available_nano for n in (1, 2, 3)]
+
+
+def read_money(folder):
+    """Return all that a restored office must have in common with one that lost nothing."""
+    office = Office.open(folder)
+    return (
+        [replace(document, check_code="") for _, _, document in issued_documents(office)],
+        [(due.item.reference, due.cents) for due in dues(office)],
+        compute_result(read_records(office), 2026),
+        read_balances(folder),
+    )
+
+
+def list_rows(folder):
+    """Return each member's billed rows, whatever the documents' numbers are."""
+    issued = issued_documents(Office.open(folder))
+    return [(period, member, document.lines) for period, member, document in issued]
+
+
+def verify_all(folder, *periods):
+    office = Office.open(folder)
+    with office.ledger() as store:
+        for bill in (bill for period in periods for bill in read_bills(office, period)):
+            for document in bill.documents:
+                verify_document(store, bill, document)
+
+
+def read_pdfs(folder, *numbers):
+    return {n: next(folder.glob(f"documents/*/2026-{n}.pdf")).read_bytes() for n in numbers}
+
+
+def test_a_restored_office_bills_like_one_that_lost_nothing(folder):
+    do(folder, AddManualRow("m1", 350, "Reminder"))
+    backup = back_up(folder)
+    do(folder, ClosePeriod("2026-06"))
+    do(folder, CancelDocument("2026-0003"))
+    do(folder, ClosePeriod("2026-06"))
+    paid_nano = book_payment(folder)
+    restored = restore(backup, folder)
+
+    entries = list_unrecorded(Office.open(restored))
+    kinds = ["document"] * 3 + ["cancellation", "document", "booking"]
+    assert [entry.kind for entry in entries] == kinds
+    assert (entries[0].numbers, entries[-1].owed_nano) == (("0001",), -paid_nano)
+    assert compute_result(read_records(Office.open(restored)), 2026).unrecorded_entries == 6
+    with pytest.raises(InputError) as error:
+        do(restored, ClosePeriod("2026-06"))
+    assert list_codes(error) == {"entries_unrecorded"}
+
+    do(restored, RecoverDocuments())
+    assert list_ids(restored) == ["m1:bookings"]
+    book_payment(restored)
+    assert list_ids(restored) == []
+    for office in (folder, restored):
+        bill_july(office)
+    assert read_money(restored) == read_money(folder)
+    verify_all(restored, "2026-06", "2026-07")
+
+
+def test_corrections_on_lost_documents_and_after_them_are_billed_once(folder):
+    backup = back_up(folder)
+    do(folder, ClosePeriod("2026-06"))
+    import_day(folder, JUNE, sun=1.5)
+    do(folder, CancelDocument("2026-0003"))
+    do(folder, ClosePeriod("2026-06"))
+    restored = restore(backup, folder)
+    for office in (folder, restored):
+        import_day(office, JUNE, sun=0.5)
+    # The documents' charts showed the earlier readings, so no draft has their hashes.
+    assert do(restored, RecoverDocuments()).result == []
+    do(restored, RecoverDocuments(accepted=["all"]))
+    assert list_ids(restored) == []
+    for office in (folder, restored):
+        bill_july(office)
+    assert list_rows(restored) == list_rows(folder)
+    assert read_money(restored)[1:] == read_money(folder)[1:]
+
+
+@pytest.mark.usefixtures("real_pdfs")
+@pytest.mark.parametrize("has_stored_form", [True, False])
+def test_a_pdf_brings_back_rows_that_the_backup_does_not_know(folder, monkeypatch, has_stored_form):
+    backup = back_up(folder)
+    configure(Office.open(folder), fee_per_month=3)
+    do(folder, AddManualRow("m1", 350, "Reminder"))
+    with monkeypatch.context() as patch:
+        if not has_stored_form:  # as in the PDFs of the last release
+            patch.setattr("gridpact.community.periods.pdf_files.STORED_FORM", "other.json")
+        do(folder, ClosePeriod("2026-06"))
+    restored, pdfs = restore(backup, folder), read_pdfs(folder, "0001")
+
+    assert do(restored, RecoverDocuments()).result == []
+    assert do(restored, RecoverDocuments(pdfs)).result == ["2026-0001"] * has_stored_form
+    assert not has_stored_form or len(dues(Office.open(restored))) == 1
+    do(restored, RecoverDocuments(accepted=["all"]))
+    result = compute_result(read_records(Office.open(restored)), 2026)
+    assert ("2026-0001" in result.unknown_rows) != has_stored_form
+    assert read_money(restored)[1] == read_money(folder)[1]
+
+    do(restored, RecoverDocuments(pdfs))  # It completes the accepted document.
+    assert "2026-0001" not in compute_result(read_records(Office.open(restored)), 2026).unknown_rows
+    ours, theirs = (read_money(office)[0][0] for office in (restored, folder))
+    assert ours.vat_totals == theirs.vat_totals
+    configure(Office.open(restored), fee_per_month=3)
+    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    for office in (folder, restored):
+        do(office, AddManualRow("m1", 100, "Another reminder"))
+        bill_july(office)
+    assert read_money(restored)[1] == read_money(folder)[1]
+
+
+def test_a_file_that_is_no_document_changes_nothing(folder):
+    with pytest.raises(InputError, match="scan"):
+        do(folder, RecoverDocuments({"scan.pdf": b"%PDF-1.4"}))
+
+
+def test_skipped_numbers_stay_skipped_after_a_loss(folder):
+    run("community", "confirm-restore", folder, "--last-number", "2026-0100")
+    do(folder, ClosePeriod("2026-06"))
+    backup = back_up(folder)
+    bill_july(folder)
+    restored = restore(backup, folder)
+    do(restored, RecoverDocuments())
+    assert read_money(restored) == read_money(folder)
+
+
+def test_forged_entries_are_reversed_and_bill_nobody(folder):
+    honest = shutil.copytree(folder, folder.parent / "honest" / "c")
+    names = [
+        "2026-06",
+        "2026-07",
+        "8999-12",
+        "2026-06-30",
+        "x" * 48,
+        "1.from-m2",
+        "2026-05.cancelled-1",
+    ]
+    for name in names:
+        forge_document(folder, "m1", name, -MILLION)
+    forge_document(folder, "m3", "2026-07", 0)
+    price = Office.open(folder).entries.days[JUNE].price_micro_per_kwh
+    terms = Membership([Participation("stolen", 0, 1, 100, 0)], [], [])
+    account = ParticipantPayload(bytes(32), AccountMode.POSTPAID, 0)
+    steal(
+        folder,
+        (Kind.PAYOUT, Deposit("m3", 0), MoneyPayload(MILLION, "")),
+        (Kind.ARCHIVE_PERIOD, ArchivePeriod(MARKET, "2026-07", 0), None),
+        (Kind.SETTLE_DAY, SettleDay(MARKET, str(JUNE), "elsewhere", 1, 1, 0, 0), None),
+        (Kind.SETTLE_DAY, SettleDay(MARKET, str(JUNE), "8999-11", price, price, 0, 0), None),
+        *(
+            (
+                Kind.REGISTER_PARTICIPANT,
+                RegisterParticipant(name, unlock(folder / KEY).public, 0),
+                account,
+            )
+            for name in ("m4", "thief")
+        ),
+        (Kind.MEMBERSHIP, SetMembership(MARKET, "thief", 0), terms),
+    )
+    assert len(list_ids(folder)) == len(names) + 3
+    assert "community unrecorded" in run("community", "status", folder)
+    assert "m3:bookings" in run("community", "unrecorded", folder)
+    assert do(folder, RecoverDocuments()).result == []
+    with pytest.raises(InputError) as error:
+        Run(Office.open(folder), 8, 3)
+    assert list_codes(error) == {"entries_unrecorded"}
+
+    run("community", "reverse", folder, "all")
+    assert list_ids(folder) == []
+    for office in (folder, honest):
+        join(Office.open(office), NEW_TABLE)
+        import_day(office, JUNE, sun=1.5)
+        do(office, ClosePeriod("2026-06"))
+        bill_july(office)
+    assert list_ids(folder) == []
+    assert read_people(folder)[-1].id == "m5"
+    assert read_balances(folder) == read_balances(honest)
+    assert [due.cents for due in dues(Office.open(folder))] == [
+        due.cents for due in dues(Office.open(honest))
+    ]
+    verify_all(folder, "2026-06", "2026-07")
+
+
+def test_a_forged_booking_stays_listed_while_real_payments_are_booked(folder):
+    do(folder, ClosePeriod("2026-06"))
+    before = read_balances(folder)[0]
+    steal(folder, (Kind.DEPOSIT, Deposit("m1", 0), MoneyPayload(MILLION, "gift")))
+    paid_nano = book_payment(folder)
+    assert list_ids(folder) == ["m1:bookings"]
+    do(folder, ReverseEntries(["m1:bookings"]))
+    assert (list_ids(folder), read_balances(folder)[0]) == ([], before + paid_nano)
+
+
+def test_a_close_is_completed_after_others_took_its_numbers_and_names(folder, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(Office, "write", lambda *_: None)
+        do(folder, ClosePeriod("2026-06"))
+    forge_document(folder, "m2", "2026-06", 5)
+    do(folder, ReverseEntries(["m2/2026-06"]))
+    do(folder, ClosePeriod("2026-06"))
+    assert list_ids(folder) == []
+    assert sum(read_balances(folder)) == -sum(d.cents for d in dues(Office.open(folder))) * 10**7
+    bill_july(folder)
+    numbers = [document.number for _, _, document in issued_documents(Office.open(folder))]
+    assert numbers[:3] == ["2026-0001", "2026-0002", "2026-0003"]
+    assert numbers == sorted(set(numbers))
+
+
+def test_members_who_joined_or_were_erased_after_the_backup_are_listed(folder):
+    join(Office.open(folder), NEW_TABLE)
+    backup = back_up(folder)
+    join(Office.open(folder), NEW_TABLE + f"\n5;Jo Neu;AT{'0' * 30}5;Verbrauch;01.09.2026;;;;")
+    steal(folder, (Kind.CLOSE_ACCOUNT, CloseAccount("m4", 0), None))
+    restored = restore(backup, folder)
+    assert list_ids(restored) == ["m5", "m4"]
+    with pytest.raises(InputError):
+        do(restored, ReverseEntries(["m4"]))
+    do(restored, EraseMember("m4"))
+    join(Office.open(restored), TABLE + f"\n5;Jo Neu;AT{'0' * 30}5;Verbrauch;01.09.2026;;;;")
+    assert list_ids(restored) == []
+    assert {person.member.name: person.id for person in read_people(restored)}["Jo Neu"] == "m5"
+    do(restored, ClosePeriod("2026-06"))
+
+
+def test_an_office_opens_after_a_snapshot_has_skipped_its_last_block(folder):
+    with write_database(folder) as db:
+        (height,) = db.execute("SELECT ledger_height FROM office").fetchone()
+    steal(folder)
+    with Office.open(folder).ledger() as store:
+        path = store.folder / "ledger.sqlite"
+    with closing(sqlite3.connect(path)) as db, db:
+        db.execute("DELETE FROM blocks WHERE height <= ?", (height,))
+    assert list_ids(folder) == []
+
+
+def test_one_computer_rejects_an_outdated_database_until_it_is_recovered(tmp_path, folder):
+    (tmp_path / "alone").mkdir()
+    office = build_office(tmp_path / "alone")
+    old = {name: (office.folder / name).read_bytes() for name in (DATABASE, REVISION)}
+    close_month(office, 6)
+    expected = read_money(office.folder)
+    for name, content in old.items():
+        (office.folder / name).write_bytes(content)
+    with pytest.raises(InputError, match="community recover"):
+        Office.open(office.folder)
+    run("community", "recover", office.folder)
+    assert read_money(office.folder) == expected
+
+
+def test_the_page_recovers_accepts_and_reverses(folder):
+    backup = back_up(folder)
+    do(folder, AddManualRow("m1", 350, "Reminder"))
+    do(folder, ClosePeriod("2026-06"))
+    restored = restore(backup, folder)
+    forge_document(restored, "m3", "2026-09", -MILLION)
+    with clicking(restored) as client:
+        assert 'href="/office/unrecorded"' in client.get("/office").text
+        ended(client, client.post("/office/unrecorded/recover", files={"files": ("", b"")}))
+        assert list_ids(restored) == ["m1/2026-06", "m3/2026-09"]
+        assert "Ada Moser" in words_of(client.get("/office/unrecorded"))
+        press(client, client.get("/office/unrecorded/confirm/reverse?entry=m3/2026-09"), "Reverse")
+        press(client, client.get("/office/unrecorded/confirm/accept?entry=m1/2026-06"), "Accept")
+        assert list_ids(restored) == []
+        assert "2026-0001" in words_of(client.get("/office/unrecorded"))
