@@ -11,6 +11,7 @@ from gridpact.community.actions.monthly_run.approval import ApproveRun, Continue
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.preferences import SavePreferences
 from gridpact.community.actions.unexecuted import MarkNotExecuted
+from gridpact.community.actions.unrecorded import RecoverDocuments, ReverseEntries
 from gridpact.community.banking import Batch, BatchItem
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.connection import write_database
@@ -47,6 +48,22 @@ def submit_as(person, page, path=None, **changes):
             pages.submit(page, path or page, **changes)
 
     return submit
+
+
+def decide_unrecorded(user):
+    """Recover and reverse where nothing is missing; `test_unrecorded.py` has real entries."""
+    user.do(
+        RecoverDocuments(),
+        ["recover", "--json"],
+        lambda pages: pages.post("/office/unrecorded/recover"),
+    )
+    user.do(
+        ReverseEntries(["all"]),
+        ["reverse", "all", "--json"],
+        lambda pages: pages.submit(
+            "/office/unrecorded/confirm/reverse?entry=all", "/office/unrecorded/reverse"
+        ),
+    )
 
 
 def save_choices(user, person):

@@ -16,8 +16,13 @@ from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.cache import cache_query
-from gridpact.community.database.consistency import check_against_ledger, record_ledger_position
+from gridpact.community.database.consistency import (
+    check_against_ledger,
+    has_partners,
+    record_ledger_position,
+)
 from gridpact.community.database.invoices import select_closed_periods
+from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.ledger_cache import LedgerCache
 from gridpact.community.ledger_state import IndexedView, LedgerState
 from gridpact.community.settings import CONTRACTS, Settings, read_settings
@@ -157,6 +162,8 @@ class Office:
     genesis: Genesis = field(init=False)
     header_time_s: int = 0
     """Time of the last block in Unix seconds, which is the current time of a stepped rehearsal."""
+    has_only_own_bills: bool = True
+    """Whether the office's records had every closed bill of the ledger when it was read."""
     _entries: LedgerState | None = None
 
     @classmethod
@@ -285,7 +292,15 @@ class Office:
 
     def issued_periods(self) -> set[str]:
         """Return the billing periods that are closed."""
-        return set(filter(self.settings.calendar.__contains__, self.entries.issued_periods))
+        names = self.entries.issued_periods
+        if not self.has_only_own_bills:
+            names = frozenset(LedgerBills(self.folder, self.entries).list_closed_names())
+        return set(filter(self.settings.calendar.__contains__, names))
+
+    @property
+    def has_partners(self) -> bool:
+        """Whether other validators keep the ledger, or once did."""
+        return has_partners(self.genesis, self.entries)
 
     def ledger(self) -> closing[LedgerStore]:
         """Open the ledger for reading; to be used in `with`."""
@@ -296,7 +311,7 @@ class Office:
         with self.ledger() as store:
             check_currency(self.settings, store.genesis.currency)
             self._entries = self.cache.read(store)
-            check_against_ledger(
+            self.has_only_own_bills = check_against_ledger(
                 self.folder, store, self.entries, may_lack_members=may_lack_members
             )
             self.genesis_hash = genesis_hash(store.genesis)

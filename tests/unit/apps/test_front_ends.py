@@ -635,6 +635,7 @@ def test_all_front_ends_give_equal_findings_and_records(
             front_end_steps.save_choices(user, find_ada(folder))
             front_end_steps.request_changes(user, find_ada(folder), mail_server)
             front_end_steps.write_news(user)
+            front_end_steps.decide_unrecorded(user)
             front_end_steps.go_live(user)
             rows = select_requests(folder)[::-1][earlier:]  # An erasure removes their findings.
             erase_and_restore(user)

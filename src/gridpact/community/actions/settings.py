@@ -20,6 +20,7 @@ from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.mail_password import store_mail_password
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
+from gridpact.community.payments.ledger_balances import begin_tracking
 from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -103,7 +104,15 @@ class ConfirmRestore(DirectAction[None]):
                     archive=ARCHIVE,
                 )
                 findings.append(Finding("repeat_messages", Level.NOTE, text))
-        if self.last_number:
+        if office.has_partners:
+            begin_tracking(office)
+            text = Message(
+                "When the node has caught up, `{command}` lists the documents, bookings and "
+                "members that the backup lacks.",
+                command=command_line("unrecorded", office.folder),
+            )
+            findings.append(Finding("check_unrecorded", Level.NOTE, text))
+        elif self.last_number:
             text = Message(
                 "Periods that were closed after the backup get new documents when you close them "
                 "again. Tell the members that these replace the earlier ones."
@@ -111,7 +120,7 @@ class ConfirmRestore(DirectAction[None]):
             findings.append(Finding("numbers_skipped", Level.NOTE, text))
         if self.no_lost_cancellations:
             restore.confirm_cancellations(office)
-        else:
+        elif not office.has_partners:
             text = Message(
                 "If you cancelled a document after the backup, cancel it again and close its "
                 "period before you close a later one."

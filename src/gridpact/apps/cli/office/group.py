@@ -41,6 +41,7 @@ from gridpact.apps.cli.office.schedule import schedule
 from gridpact.apps.cli.office.send import send
 from gridpact.apps.cli.office.status import status
 from gridpact.apps.cli.office.terms import terms
+from gridpact.apps.cli.office.unrecorded import recover, reverse, unrecorded
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar, zone_from
 from gridpact.apps.cli.simulation.init import profile_keys
@@ -95,6 +96,9 @@ community.command()(schedule)
 community.command()(invite)
 community.command()(backup)
 community.command()(confirm_restore)
+community.command()(unrecorded)
+community.command()(recover)
+community.command()(reverse)
 community.command()(rebuild)
 community.command()(copy)
 community.command()(deputy)
