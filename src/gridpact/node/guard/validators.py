@@ -54,10 +54,8 @@ class RosterValidators:
 
     def get_key(self, name: str) -> bytes:
         """Return the current key of a validator that has a seat, and otherwise b""."""
-        for seat in self._roster.list_live():
-            if seat.name == name:
-                return seat.consensus_key or self._roster.list_keys().get(name, b"")
-        return b""
+        has_seat = any(seat.name == name for seat in self._roster.list_live())
+        return self._roster.list_keys().get(name, b"") if has_seat else b""
 
     def find_key(self, statement: Statement) -> bytes | None:
         """Return the signer's current public key if it verifies the statement."""

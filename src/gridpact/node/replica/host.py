@@ -93,6 +93,8 @@ class Host:
         """Start the replica from its durable state."""
         self.wake()
         self._execute(self._step(None))
+        if self.gate is not None and not self.gate.is_open:
+            self._tell(self._leadership)  # without a leader, but health needs the voters
 
     def wake(self) -> None:
         """Note that there is work, and fire the timers that were suspended for lack of it."""

@@ -41,7 +41,7 @@ async def roll_back(network: Network, folder: Path) -> None:
     await network.start(*names)
     restored = network.running["val-3"]
     await until(lambda: restored.report_signing().is_rolled_back)
-    assert not restored.health().is_well
+    assert (restored.health().is_well, restored.health().voters) == (False, names)
     assert f"gridpact signer allow {home}" in restored.health().reason
     await network.decide(network.bench.register("cyd"), at="val-1")
     await network.stop("val-3")
