@@ -7,7 +7,6 @@ from datetime import UTC, datetime, tzinfo
 from typing import TYPE_CHECKING, Literal
 from zoneinfo import ZoneInfo
 
-from gridpact.community.governance.seats import find_own_seat
 from gridpact.core.text.translation import Message, Money
 from gridpact.ledger.governance.policy import list_office_validators
 from gridpact.ledger.limits.approvals import count_missing_approvals, is_rejected, list_approvers
@@ -159,11 +158,10 @@ def list_waiting_approvals(view: StoreView) -> list[RequestSummary]:
     return [summary for summary in summarize_requests(view) if summary.missing]
 
 
-def read_requests(folder: Path) -> tuple[list[RequestSummary], str | None]:
-    """Return all requests, and the validator whose duty key the folder holds if there are any."""
+def read_requests(folder: Path) -> list[RequestSummary]:
+    """Return all requests on the ledger of a community's or a validator's folder."""
     with read_ledger(folder / LEDGER) as view:
-        summaries = summarize_requests(view)
-        return summaries, find_own_seat(folder, view) if summaries else None
+        return summarize_requests(view)
 
 
 def _get_zone(view: StoreView) -> tzinfo:

@@ -86,30 +86,32 @@ class BookingSearch:
         self._bookings: list[UnusualBooking] = []
 
     def update(self, store: LedgerTables) -> list[UnusualBooking]:
-        """Return all unusual bookings; none unless the ledger is a consortium's real market."""
+        """Return all unusual bookings; none unless the ledger is a consortium's real market.
+
+        The caller holds the store at one moment, as `read_ledger` does.
+        """
         self._state.store = store
-        with store.one_moment():
-            seats = get_seats(store.genesis, self._state)
-            nodes = {seat.name for seat in (*seats.active, *seats.joining, *seats.former)}
-            if len(nodes) < 2 or not store.genesis.terms:
-                return []
-            rows = [*self._pending, *store.accepted_of_kinds(_KINDS, self._height)]
-            verdicts = store.events_after(self._height) if rows else {}
-            self._pending, self._height = [], store.height()
-            for row in rows:
-                envelope = decode(Envelope, row.envelope)
-                verdict = verdicts.get(claim_key(envelope.sender, envelope.nonce))
-                if envelope.kind == Kind.ENACT:
-                    version = decode(Enact, envelope.public).changes.rules
-                    self._is_limited |= version >= SEPARATION_SINCE
-                elif verdict is None:  # it waits for its barrier
-                    self._pending.append(row)
-                elif verdict == Verdict.ACCEPTED and envelope.kind == Kind.RAISE_RULES:
-                    version = decode(RaiseRules, envelope.public).version
-                    self._is_limited |= version >= SEPARATION_SINCE
-                elif verdict == Verdict.ACCEPTED and row.sealed:  # erasure removes payloads
-                    self._check.time_s = store.record(row.height).time_s
-                    self._examine(row.height, envelope, row.sealed, nodes)
+        seats = get_seats(store.genesis, self._state)
+        nodes = {seat.name for seat in (*seats.active, *seats.joining, *seats.former)}
+        if len(nodes) < 2 or not store.genesis.terms:
+            return []
+        rows = [*self._pending, *store.accepted_of_kinds(_KINDS, self._height)]
+        verdicts = store.events_after(self._height) if rows else {}
+        self._pending, self._height = [], store.height()
+        for row in rows:
+            envelope = decode(Envelope, row.envelope)
+            verdict = verdicts.get(claim_key(envelope.sender, envelope.nonce))
+            if envelope.kind == Kind.ENACT:
+                version = decode(Enact, envelope.public).changes.rules
+                self._is_limited |= version >= SEPARATION_SINCE
+            elif verdict is None:  # it waits for its barrier
+                self._pending.append(row)
+            elif verdict == Verdict.ACCEPTED and envelope.kind == Kind.RAISE_RULES:
+                version = decode(RaiseRules, envelope.public).version
+                self._is_limited |= version >= SEPARATION_SINCE
+            elif verdict == Verdict.ACCEPTED and row.sealed:  # erasure removes payloads
+                self._check.time_s = store.record(row.height).time_s
+                self._examine(row.height, envelope, row.sealed, nodes)
         return list(self._bookings)
 
     def _examine(self, height: int, envelope: Envelope, sealed: bytes, nodes: set[str]) -> None:

@@ -14,16 +14,18 @@ from tests.support.trading_invoices import TABLE, close_december, list_documents
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, press, words_of
 
+from gridpact.apps.web.office.billing.run_watcher import RunWatcher
 from gridpact.apps.web.sites import open_site
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.founding import Founding
 from gridpact.community.actions.payments import WriteOff
-from gridpact.community.office import Office
+from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import entries_of
 from gridpact.community.payments.opening_balances import read_opening_balances
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.ledger.governance.policy import get_limit_nano
 from gridpact.ledger.kernel import Account, account_key
+from gridpact.node.signer.keyfile import unlock
 
 VALIDATORS = "--local-validators", 4
 PERIOD, DAY = "2026-11", date(2026, 12, 2)
@@ -142,6 +144,14 @@ def test_a_rejected_row_can_be_withdrawn(folder):
     run("community", "row", "withdraw", folder, 1)
     run("community", "close", folder, PERIOD)
     assert read_list(folder) == {"requests": [], "bookings": []}
+
+
+def test_the_server_continues_a_monthly_run_once_it_is_approved(folder):
+    run("community", "row", "add", folder, "Ben Kern", "Wallbox", "--amount", 300)
+    assert "m3-1" in list_stops("community", "run", folder, PERIOD)
+    answer(folder, "approve", "m3-1")
+    RunWatcher(open_site(folder, unlock(folder / KEY)), "").poll()
+    assert (len(list_documents(folder, "m3")), list_states(folder)) == (1, {})
 
 
 def test_a_large_overpayment_is_in_the_books_and_holds_up_no_other_member(folder):

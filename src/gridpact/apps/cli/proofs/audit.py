@@ -147,7 +147,7 @@ def _find_unusual_bookings(folder: Path) -> tuple[list[UnusualBooking], str]:
     """Return a ledger's unusual bookings, and its currency."""
     from gridpact.node.verification.unusual_bookings import BookingSearch
 
-    with open_ledger(folder) as store:
+    with open_ledger(folder) as store, store.one_moment():
         return BookingSearch(store.genesis).update(store), store.genesis.currency
 
 

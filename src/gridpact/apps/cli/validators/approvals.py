@@ -85,7 +85,7 @@ def book(command: typer.Context, folder: Folder, passphrase_file: Passphrase = N
     from gridpact.community.views.approvals import read_requests
 
     Runner(command, folder, passphrase_file).run(BookPayments())
-    if not (payments := [request for request in read_requests(folder)[0] if request.is_payment]):
+    if not (payments := [request for request in read_requests(folder) if request.is_payment]):
         typer.echo("all payments are on the ledger")
     for request in payments:
         _print_request(request)

@@ -39,7 +39,7 @@ def list_tasks(folder: MarketFolder) -> list[Task]:
         )
         path = f"{PATH}#proposal-{item.number}"
         tasks.append(Task(title, detail, Message("Review"), path, "network", "ok"))
-    if requests := read_requests(folder.path)[0] if folder.has_validators else []:
+    if requests := read_requests(folder.path) if folder.has_validators else []:
         names = {person.id: person.member.name for person in read_people(folder.path)}
         tasks += [_describe_request(item, names.get(item.member, "")) for item in requests]
     return tasks

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import asynccontextmanager, suppress
 from datetime import date, datetime, timedelta
+from functools import partial
 from typing import TYPE_CHECKING
 
 from litestar.concurrency import sync_to_thread
@@ -85,6 +86,8 @@ class RunWatcher:
         self._site, self._address = site, address
         self._checked: object = None
         self._checked_day: date | None = None
+        self._approved: set[str] = set()
+        """The approved requests on which this watcher has acted."""
         self._refused: tuple[object, datetime] | None = None
         """The mail account that was last rejected, and the time of that."""
 
@@ -99,10 +102,7 @@ class RunWatcher:
         if not jobs.can_write or jobs.running or is_backup(folder.path):
             return
         now = self._read_time()
-        requests = read_requests(folder.path)[0] if folder.has_validators else []
-        if any(request.is_payment and not request.missing for request in requests):
-            with jobs.open_locked() as office:
-                perform(BookPayments(), self._open_session(office), Request("inbox", "server"))
+        self._use_approvals()
         for run in read_runs(folder.path).values():
             if run.is_due(now):
                 self._continue(run.period)
@@ -125,6 +125,23 @@ class RunWatcher:
         community, now = self._community, self._read_time()
         key, password = community.jobs.require_key, lambda: community.mail_password
         return Session(office, now.date(), now, key, read_mail_password=password)
+
+    def _use_approvals(self) -> None:
+        """Book the payments that another validator has approved, and wake runs that waited."""
+        folder = self._site.folder
+        requests = read_requests(folder.path) if folder.has_validators else []
+        approved = [request for request in requests if not request.missing]
+        if not (new := [request for request in approved if request.id not in self._approved]):
+            return
+        with self._community.jobs.open_locked() as office:
+            session, origin = self._open_session(office), partial(Request, "inbox", "server")
+            # One attempt each, so that a step that keeps failing holds up no other work.
+            self._approved = {request.id for request in approved}
+            if any(request.is_payment for request in new):
+                perform(BookPayments(), session, origin())
+            for run in read_runs(office.folder).values():
+                if "issue" in run.pending and len(approved) == len(requests):
+                    perform(ContinueRun(run.period), session, origin())
 
     def _continue(self, period: str) -> None:
         with self._community.jobs.open_locked() as office:
