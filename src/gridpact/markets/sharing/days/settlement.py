@@ -170,7 +170,9 @@ def _has_implausible_price(
     if terms is None or not separates_duties(claimed.rules, claimed.draft):
         return False
     price_max = max(RETAIL_FACTOR * terms.retail_micro_per_kwh, PRICE_ALLOWED_MICRO)
-    return any(line.price_micro_per_kwh > price_max for day in days.values() for line in day.lines)
+    return any(
+        line.price_sum_micro_per_kwh > 2 * price_max for day in days.values() for line in day.lines
+    )
 
 
 def _read_deliveries(draft: Draft, body: SettleDay) -> list[Delivery]:
