@@ -67,7 +67,7 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
 
 def _describe_requests(office: Office, people: Sequence[Person]) -> Iterator[str]:
     names = {person.id: person.member.name for person in people}
-    for request in read_requests(office.folder)[0]:
+    for request in read_requests(office.folder):
         advice = str(request.advise_office())
         if request.is_payment and not request.missing:
             command = shlex.join(["gridpact", "approval", "book", str(office.folder)])
