@@ -126,19 +126,19 @@ BROKEN_SEATS = {
 _FORGERY = (MEMBERSHIP, "state machine agreement", "decisions are proved")
 BROKEN_KEYS = {
     "retired keys still certify": SeatsMutant(
-        with_parts(CheckerReplica, checker_kind=RetiredKeyChecker), _FORGERY, 30
+        with_parts(CheckerReplica, checker_kind=RetiredKeyChecker), _FORGERY, 10
     ),
-    "retired keys still vote": SeatsMutant(OpenBridgeReplica, _FORGERY, 30),
-    "buffered votes are not verified": SeatsMutant(UnverifiedBufferReplica, _FORGERY, 30),
+    "retired keys still vote": SeatsMutant(OpenBridgeReplica, _FORGERY, 10),
+    "buffered votes are not verified": SeatsMutant(UnverifiedBufferReplica, _FORGERY, 10),
     "rotated keys are not validated": SeatsMutant(
-        with_parts(PbftReplica, voting_kind=TrustingVoting), (*_FORGERY, LIVENESS), 30
+        with_parts(PbftReplica, voting_kind=TrustingVoting), (*_FORGERY, LIVENESS), 10
     ),
     "old certificates need the new key": SeatsMutant(
-        with_parts(CheckerReplica, checker_kind=LatestKeyChecker), (LIVENESS, CHECKPOINTS), 30
+        with_parts(CheckerReplica, checker_kind=LatestKeyChecker), (LIVENESS, CHECKPOINTS), 10
     ),
-    "nobody catches up across a rotation": SeatsMutant(UnbridgedReplica, (LIVENESS,), 30),
+    "nobody catches up across a rotation": SeatsMutant(UnbridgedReplica, (LIVENESS,), 10),
     "checkpoints mix old and new keys": SeatsMutant(
-        with_parts(PbftReplica, transfer_kind=AnyKeyTransfer), (CHECKPOINTS,), 30
+        with_parts(PbftReplica, transfer_kind=AnyKeyTransfer), (CHECKPOINTS,), 10
     ),
 }
 """Mutants of key rotation, for the simulation `keys`."""
