@@ -51,7 +51,7 @@ STAGING = ".takeover"
 WAIT_S = 30.0
 _INCOMPLETE = (
     "The office has written to the ledger since this copy was made. Check its last changes with "
-    "`community status` and `community history`."
+    "`community unrecorded` and `community history`."
 )
 
 
