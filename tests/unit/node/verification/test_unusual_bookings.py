@@ -1,15 +1,18 @@
 """The audit names what one key has booked under rules 6, and the limit prevents under rules 7."""
 
 import json
+import re
 
 import pytest
 from tests.support.consortium import found_consortium
-from tests.support.trading_community import admit, run
+from tests.support.trading_community import TABLE, admit, day_file, run
+from tests.unit.community.governance.test_fees import DAY, PERIOD, configure
 
 from gridpact.community.actions import founding
-from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE
+from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, Office, Task
+from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
-from gridpact.ledger.days.types import Charge, Issued, IssuedDocument, IssueDocuments
+from gridpact.ledger.days.types import Charge, Issued, IssuedDocument, IssueDocuments, SettleDay
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.transactions import Barrier, Deposit, Kind, MoneyPayload
 from gridpact.node.client.submission import send
@@ -79,3 +82,22 @@ def test_rules_7_reject_it_and_leave_nothing_to_name(tmp_path, monkeypatch, book
     with read_ledger(folder / LEDGER) as view:
         assert view.get(account_key("m2"), Account).available_nano == 0
         assert BookingSearch(view.genesis).update(view.store) == []
+
+
+def test_a_shared_day_has_a_bounded_price_and_the_audit_names_its_absurd_readings(tmp_path):
+    folder = found_consortium(tmp_path)
+    configure(folder, {("sharing_from",): DAY})
+    addresses = TABLE.replace("(kWp)\n", "(kWp);Straße;Ort\n").replace(";\n", ";;Weg 1;Linz\n")
+    admit(folder, addresses.replace(";5\n", ";5;Weg 2;Linz\n"))
+    path = day_file(tmp_path, DAY)
+    header, *rows = path.read_text("utf-8").splitlines()
+    rows = [re.sub(r";([12]),000", rf";\g<1>0000{n % 7},5", row) for n, row in enumerate(rows)]
+    path.write_text("\n".join([header, *rows]), "utf-8")
+    run("community", "import", folder, path, "--set", "unit=kwh", "--set", "highest_w=900000000")
+    office, dear = Office.open(folder), SettleDay(MARKET, str(DAY), PERIOD, 10**7, 10**7, 0, 0)
+    with pytest.raises(InputError, match="price out of band"):
+        office.write([Task(Kind.SETTLE_DAY, dear, None, "day")], unlock_with(folder / KEY))
+    run("community", "close", folder, PERIOD)
+    with read_ledger(folder / LEDGER) as view:
+        bookings = BookingSearch(view.genesis).update(view.store)
+    assert [item.reasons for item in bookings] == [["large_bill"]] * 3

@@ -10,7 +10,7 @@ import typer
 from gridpact.apps.cli.office.commands import Passphrase
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
-from gridpact.apps.cli.validators.proposals import Folder, Key, _open_key
+from gridpact.apps.cli.validators.proposals import Folder, Key, open_duty_key
 
 if TYPE_CHECKING:
     from gridpact.community.views.approvals import BookingSummary, RequestSummary
@@ -94,7 +94,7 @@ def book(command: typer.Context, folder: Folder, passphrase_file: Passphrase = N
 def _answer(folder: Path, request: str, key: Path | None, *, approves: bool, as_json: bool) -> None:
     from gridpact.community.actions.approvals import answer_request
 
-    summary = answer_request(folder, _open_key(folder, key), request, approves=approves)
+    summary = answer_request(folder, open_duty_key(folder, key), request, approves=approves)
     if as_json:
         print_json({"requests": [_encode_request(summary)] if summary else []})
     elif summary is None:

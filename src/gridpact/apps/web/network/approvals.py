@@ -10,7 +10,7 @@ from litestar.params import FromPath
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.network.audit import AUDITORS
-from gridpact.apps.web.network.proposals import _open_key, _report, find_voter
+from gridpact.apps.web.network.proposals import find_voter, open_duty_key, report_error
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.actions.approvals import answer_request
@@ -37,9 +37,9 @@ def answer(request: WebRequest, name: FromPath[str]) -> Response[Any]:
         return _render(request, form)
     folder = get_context(request).folder.path
     try:
-        summary = answer_request(folder, _open_key(request), name, approves=approves)
+        summary = answer_request(folder, open_duty_key(request), name, approves=approves)
     except (InputError, StoreError) as error:
-        _report(form, error)
+        report_error(form, error)
         return _render(request, form)
     if summary is None and not approves:
         return redirect(request, PATH, Message("The request for approval is withdrawn."))

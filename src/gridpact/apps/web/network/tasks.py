@@ -10,7 +10,7 @@ from gridpact.apps.web.network.proposals import PATH
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.views.approvals import RequestSummary, read_requests
 from gridpact.community.views.members import read_people
-from gridpact.community.views.proposals import list_awaiting_vote
+from gridpact.community.views.proposals import find_own_seat, list_awaiting_vote
 from gridpact.core.text.translation import Message
 
 _AUDIT_FAILED = Task(
@@ -39,10 +39,24 @@ def list_tasks(folder: MarketFolder) -> list[Task]:
         )
         path = f"{PATH}#proposal-{item.number}"
         tasks.append(Task(title, detail, Message("Review"), path, "network", "ok"))
-    if requests := read_requests(folder.path) if folder.has_validators else []:
+    return [*tasks, *_list_request_tasks(folder)]
+
+
+def _list_request_tasks(folder: MarketFolder) -> list[Task]:
+    """List all requests for the office, and for a partner those that it has not answered."""
+    if not (requests := read_requests(folder.path) if folder.has_validators else []):
+        return []
+    if folder.community is not None:
         names = {person.id: person.member.name for person in read_people(folder.path)}
-        tasks += [_describe_request(item, names.get(item.member, "")) for item in requests]
-    return tasks
+        return [_describe_request(item, names.get(item.member, "")) for item in requests]
+    with folder.read_ledger() as view:
+        seat = find_own_seat(folder.path, view)
+    advice = Message("Ask the office for its evidence before you approve.")
+    return [
+        _describe_request(item, "")._replace(detail=advice, tone="ok")
+        for item in requests
+        if item.missing and seat in item.undecided
+    ]
 
 
 def _describe_request(request: RequestSummary, name: str) -> Task:
