@@ -120,7 +120,7 @@ def new(
         expiry=expires,
         reason=reason,
     )
-    print_proposals([submit_proposal(folder, _open_key(folder, key), draft)], as_json=as_json)
+    print_proposals([submit_proposal(folder, open_duty_key(folder, key), draft)], as_json=as_json)
 
 
 @proposal.command("list")
@@ -158,7 +158,7 @@ def approve(folder: Folder, number: Number, key: Key = None, as_json: Json = Fal
     """
     from gridpact.community.actions.voting import cast_vote
 
-    summary = cast_vote(folder, _open_key(folder, key), number, approves=True)
+    summary = cast_vote(folder, open_duty_key(folder, key), number, approves=True)
     print_proposals([summary], as_json=as_json)
 
 
@@ -170,7 +170,7 @@ def reject(folder: Folder, number: Number, key: Key = None, as_json: Json = Fals
     """
     from gridpact.community.actions.voting import cast_vote
 
-    summary = cast_vote(folder, _open_key(folder, key), number, approves=False)
+    summary = cast_vote(folder, open_duty_key(folder, key), number, approves=False)
     print_proposals([summary], as_json=as_json)
 
 
@@ -221,7 +221,8 @@ def _split_pairs(option: str, texts: Texts, example: str) -> list[tuple[str, str
     return [(name, value) for name, _, value in (text.partition("=") for text in texts or ())]
 
 
-def _open_key(folder: Path, path: Path | None) -> SigningKey:
+def open_duty_key(folder: Path, path: Path | None) -> SigningKey:
+    """Unlock the key in `path`, or else that with which the folder's validator votes."""
     from gridpact.apps.cli.office.commands import ask
     from gridpact.node.candidacy import require_started
     from gridpact.node.duty_key import DUTY_KEY

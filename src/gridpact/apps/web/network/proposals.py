@@ -78,9 +78,9 @@ def vote(request: WebRequest, number: FromPath[int]) -> Response[Any]:
         return _render_list(request, form)
     folder = get_context(request).folder.path
     try:
-        summary = cast_vote(folder, _open_key(request), number, approves=approves)
+        summary = cast_vote(folder, open_duty_key(request), number, approves=approves)
     except (InputError, StoreError) as error:
-        _report(form, error)
+        report_error(form, error)
         return _render_list(request, form)
     return redirect(request, PATH, _confirm(summary, Message("Your vote is recorded.")))
 
@@ -103,14 +103,14 @@ async def propose(request: WebRequest) -> Response[Any]:
 def _propose(request: WebRequest, form: Form, candidate: bytes) -> Response[Any]:
     folder = get_context(request).folder
     try:
-        key = _open_key(request)
+        key = open_duty_key(request)
         with folder.read_ledger() as view:
             draft = _read_draft(form, folder.path, view, candidate)
         if form.is_valid:
             summary = submit_proposal(folder.path, key, draft)
             return redirect(request, PATH, _confirm(summary, Message("The proposal is open.")))
     except (InputError, StoreError) as error:
-        _report(form, error)
+        report_error(form, error)
     return _render_form(request, form)
 
 
@@ -227,14 +227,16 @@ def _render_list(request: WebRequest, form: Form) -> Response[Any]:
     return render(request, "network/proposals.html", form=form, **values)
 
 
-def _open_key(request: WebRequest) -> SigningKey:
+def open_duty_key(request: WebRequest) -> SigningKey:
+    """Unlock the key with which this validator votes."""
     path = get_context(request).folder.path / DUTY_KEY
     if not path.is_file():
         raise NotFoundException
     return unlock_with(path)
 
 
-def _report(form: Form, error: InputError | StoreError) -> None:
+def report_error(form: Form, error: InputError | StoreError) -> None:
+    """Show on a form why the ledger did not take a transaction."""
     if isinstance(error, StoreError):
         text = Message("The validators have not confirmed this yet. Look at the list again later.")
         form.problems.append(text)
