@@ -9,6 +9,8 @@ from tests.support.moved_october import EXPECTED, RELEASED, check_october
 from tests.support.running_community import Processes
 
 from gridpact.community import clock
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.terms import point_id
 from gridpact.community.office import Office
 from gridpact.community.trading.market_days import list_unbilled_days
 from gridpact.node.rpc import door_path
@@ -45,6 +47,11 @@ def test_a_released_community_bills_its_next_month_on_validators(tmp_path, monke
         run(parent, "community", "import", folder, "corrected.csv", "october.csv")
         run(parent, "community", "close", folder, "2024-10")
     check_october(folder, FIRST_DAY)
+    numbers = [point_id(held.point) for p in read_people(folder) for held in p.member.holdings]
+    files = [path for path in fellows[0].rglob("*") if path.is_file()]
+    content = b"".join(path.read_bytes() for path in (*files, *tmp_path.glob("*.log"))).lower()
+    assert numbers
+    assert [number for number in numbers if number.encode() in content] == []
     run(parent, "audit", folder, "--root", EXPECTED["check_code"])
     report = json.loads(run(parent, "audit", fellows[0], "--json"))
     assert report["predecessors"][0]["height"] is None

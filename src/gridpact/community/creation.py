@@ -6,7 +6,9 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING
 
+from gridpact.community.database.connection import write_database
 from gridpact.community.database.consistency import record_ledger_position
+from gridpact.community.database.pseudonyms import Pseudonyms, save_pseudonyms
 from gridpact.community.office import INTERVAL_S, KEY, LEDGER, MARKET, OFFICE, SETTINGS
 from gridpact.community.settings import PROFILE_FILE, SHARING, read_settings
 from gridpact.core.errors import InputError, Problem
@@ -107,3 +109,6 @@ def create_ledger(folder: Path, genesis: Genesis, engine: str) -> None:
     with closing(LedgerStore.create(folder / LEDGER, genesis)) as store:
         LiveLedger(store, engine)  # writes the first state
         record_ledger_position(folder, store)
+    if len(genesis.validators) > 1:
+        with write_database(folder) as db:
+            save_pseudonyms(db, Pseudonyms.create())

@@ -41,7 +41,15 @@ from gridpact.community.views.verification import verify_document
 from gridpact.core.errors import InputError
 from gridpact.core.model import AccountMode
 from gridpact.ledger.archive.types import ArchivePeriod
-from gridpact.ledger.days.types import Membership, Participation, SetMembership, SettleDay
+from gridpact.ledger.days.types import (
+    DayEnergy,
+    Membership,
+    Participation,
+    PointEnergy,
+    ReportDay,
+    SetMembership,
+    SettleDay,
+)
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.transactions import (
     CloseAccount,
@@ -211,7 +219,7 @@ def test_a_pdf_brings_back_rows_that_the_backup_does_not_know(folder, monkeypatc
     assert ("2026-0001" in result.unknown_rows) != has_stored_form
     assert read_money(restored)[1] == read_money(folder)[1]
 
-    do(restored, RecoverDocuments(pdfs))  # It completes the accepted document.
+    run("community", "recover", restored, folder / "documents/2026-06/2026-0001.pdf")
     assert "2026-0001" not in compute_result(read_records(Office.open(restored)), 2026).unknown_rows
     ours, theirs = (read_money(office)[0][0] for office in (restored, folder))
     assert ours.vat_totals == theirs.vat_totals
@@ -253,11 +261,17 @@ def test_forged_entries_are_reversed_and_bill_nobody(folder):
         forge_document(folder, "m1", name, -MILLION)
     forge_document(folder, "m3", "2026-07", 0)
     price = Office.open(folder).entries.days[JUNE].price_micro_per_kwh
+    unknown = PointEnergy("unknown", [5], [], [], [], [99])
     terms = Membership([Participation("stolen", 0, 1, 100, 0)], [], [])
     account = ParticipantPayload(bytes(32), AccountMode.POSTPAID, 0)
     steal(
         folder,
         (Kind.PAYOUT, Deposit("m3", 0), MoneyPayload(MILLION, "")),
+        (Kind.SETTLE_DAY, SettleDay(MARKET, "2020-01-01", "past", 1, 1, 0, 0), None),
+        *(
+            (Kind.DAY_ENERGY, ReportDay(MARKET, "m1", day, 1), DayEnergy(1, [unknown]))
+            for day in ("0001-01-01", "9999-12-31")
+        ),
         (Kind.ARCHIVE_PERIOD, ArchivePeriod(MARKET, "2026-07", 0), None),
         (Kind.SETTLE_DAY, SettleDay(MARKET, str(JUNE), "elsewhere", 1, 1, 0, 0), None),
         (Kind.SETTLE_DAY, SettleDay(MARKET, str(JUNE), "8999-11", price, price, 0, 0), None),

@@ -29,7 +29,7 @@ class NameMeters(Action[str, None]):
     member: str
     """The member's id, number, name or e-mail address."""
     names: Mapping[str, str]
-    """Names by the metering point's id on the ledger; a point without one is named by its use."""
+    """Names by the metering point's plain id; a point without one is named by its use."""
     name = "name-meters"
     title = Message("Names of meters")
 

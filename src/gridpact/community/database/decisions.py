@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.cache import cache_query
+from gridpact.community.database.versions import has_table
 from gridpact.ledger.kernel.key_parts import BillKey
 
 if TYPE_CHECKING:
@@ -32,14 +33,10 @@ CREATE TABLE IF NOT EXISTS booked_payments (
 """
 
 
-def _has_table(db: Connection, name: str) -> bool:
-    return bool(db.execute("SELECT 1 FROM sqlite_schema WHERE name = ?", (name,)).fetchone())
-
-
 @cache_query
 def read_reversed(db: Connection) -> frozenset[BillKey]:
     """Return the ledger's entries that the office has reversed."""
-    if not _has_table(db, "reversed_entries"):
+    if not has_table(db, "reversed_entries"):
         return frozenset()
     return frozenset(BillKey(*row) for row in db.execute("SELECT * FROM reversed_entries"))
 
@@ -53,7 +50,7 @@ def insert_reversed(db: Connection, keys: Iterable[BillKey]) -> None:
 @cache_query
 def read_unproved(db: Connection) -> dict[str, int]:
     """Return the unexplained cents of each document that was accepted without a matching hash."""
-    if not _has_table(db, "unproved_documents"):
+    if not has_table(db, "unproved_documents"):
         return {}
     return dict(db.execute("SELECT * FROM unproved_documents ORDER BY number").fetchall())
 
@@ -69,7 +66,7 @@ def save_unproved(db: Connection, number: str, unexplained_cents: int | None) ->
 @cache_query
 def read_booked_payments(db: Connection) -> dict[str, int] | None:
     """Return the sum of the office's own bookings by member; None if it was never recorded."""
-    if not _has_table(db, "booked_payments"):
+    if not has_table(db, "booked_payments"):
         return None
     return dict(db.execute("SELECT * FROM booked_payments").fetchall())
 

@@ -28,7 +28,7 @@ def _read_rows(db: Connection) -> list[tuple[str, str, str]]:
 
 
 def read_meter_names(folder: Path) -> dict[str, dict[str, str]]:
-    """Return the names by member id, and then by the metering point's id on the ledger."""
+    """Return the names by member id, and then by the metering point's plain id."""
     names: dict[str, dict[str, str]] = {}
     for member, point, name in _read_rows(folder):
         names.setdefault(member, {})[point] = name

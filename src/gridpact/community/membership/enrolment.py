@@ -34,7 +34,7 @@ def plan_enrolment(office: Office, people: Sequence[Person]) -> list[Task]:
         InputError: shares sum to more than 100 %, or two metering points have the same ledger id.
     """
     people = [person for person in people if not person.is_forgotten]
-    terms = {person.id: terms_of(person, office.settings) for person in people}
+    terms = {person.id: terms_of(person, office) for person in people}
     combined = SharingRules(
         SharingKey.STATIC,
         MIDDLE,
@@ -71,7 +71,7 @@ def require_enrolled(office: Office, people: Sequence[Person]) -> None:
     """Raise InputError unless the ledger gives each member the same metering points and days."""
     for person in people:
         stored = _read_terms(office, person) or _NO_TERMS
-        if set(stored.participations) != set(terms_of(person, office.settings).participations):
+        if set(stored.participations) != set(terms_of(person, office).participations):
             text = Message(
                 "The ledger lacks the latest change to {name}. Read the member table again: "
                 "{command}",

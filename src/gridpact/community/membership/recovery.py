@@ -48,7 +48,7 @@ def recover_members(
     is_taken = any(p.id not in known and party_key(p.id) in office.entries for p in people)
     if not (lost or is_taken):
         return list(people)
-    new = {p.id: _list_starts(terms_of(p, office.settings)) for p in people if p.id not in known}
+    new = {p.id: _list_starts(terms_of(p, office)) for p in people if p.id not in known}
     ids, problems = {}, []
     for member_id, membership in sorted(lost.items()):
         starts = _list_starts(membership)

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from gridpact.community.member_types import Holding, Person
+    from gridpact.community.office import Office
     from gridpact.community.settings import Settings
 
 POINT_LETTERS = 48
@@ -25,7 +26,7 @@ POINT_LETTERS = 48
 
 @lru_cache(maxsize=2**14)  # an import needs each id for every day
 def point_id(point: str) -> str:
-    """Return a metering point's id on the ledger.
+    """Return a metering point's plain id, which is on the ledger unless that has pseudonyms.
 
     >>> point_id("AT 003000 0000-17"), point_id("Jörg's Dach")
     ('at003000000017', 'jorgsdach')
@@ -34,13 +35,19 @@ def point_id(point: str) -> str:
     return re.sub(r"[^a-z0-9]", "", plain.lower())[:POINT_LETTERS]
 
 
-def terms_of(person: Person, settings: Settings) -> Membership:
+def ledger_point_id(office: Office, point: str) -> str:
+    """Return a metering point's id on a community's ledger."""
+    return office.pseudonyms.hide(point_id(point))
+
+
+def terms_of(person: Person, office: Office) -> Membership:
     """Return a member's terms: days, shares and prices of its metering points."""
 
     def span(holding: Holding) -> tuple[str, int, int]:
         end = holding.last_day + timedelta(days=1)
         last = ALWAYS_S if holding.last_day >= LAST_DATE else midnight_s(end.isoformat())
-        return point_id(holding.point), midnight_s(holding.first_day.isoformat()), last
+        since_s = midnight_s(holding.first_day.isoformat())
+        return ledger_point_id(office, holding.point), since_s, last
 
     holdings = person.member.holdings
     return Membership(
@@ -54,7 +61,7 @@ def terms_of(person: Person, settings: Settings) -> Membership:
         [
             PointPrice(*span(part), price)
             for holding in holdings
-            for part, price in split_by_price(holding, settings)
+            for part, price in split_by_price(holding, office.settings)
         ],
     )
 

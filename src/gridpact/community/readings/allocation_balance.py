@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import zip_longest
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.readings.operator_report import ROUNDING_WH
 from gridpact.core.text.translation import DayRange, Energy, Message
 
@@ -41,7 +41,9 @@ def describe_imbalance(
     Args:
         pending: readings that are about to be written, by member id and day.
     """
-    holdings = [(point_id(h.point), h) for person in people for h in person.member.holdings]
+    holdings = [
+        (ledger_point_id(office, h.point), h) for person in people for h in person.member.holdings
+    ]
     unequal = {}
     for day in days:
         sums_wh, intervals = office.entries.summarize_day("energy", day, _sum_allocation)

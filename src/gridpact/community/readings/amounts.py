@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.community.ledger_days import energy_of
+from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.terms import point_id
 from gridpact.community.readings.series import FED_IN, TAKEN
 from gridpact.core.text.translation import Energy, Message
@@ -119,7 +120,7 @@ def sum_updates(office: Office, updates: Mapping[tuple[str, date], MarkedEnergy]
             if stored is None or point not in stored.points:
                 for series, total in _sum_point(point):
                     totals[series][day] = total
-    return totals
+    return _use_plain_ids(office, totals)
 
 
 def sum_ledger(office: Office, near: DayTotals | None = None) -> DayTotals:
@@ -137,7 +138,16 @@ def sum_ledger(office: Office, near: DayTotals | None = None) -> DayTotals:
     for day in days:
         for series, total in office.entries.summarize_day("energy", day, _sum_day).items():
             totals[series][day] = total
-    return totals
+    return _use_plain_ids(office, totals)
+
+
+def _use_plain_ids(office: Office, totals: DayTotals) -> DayTotals:
+    """Replace the pseudonyms of the members' metering points by their `point_id`."""
+    if not office.pseudonyms.secret:
+        return totals
+    ids = (point_id(held.point) for p in read_people(office.folder) for held in p.member.points)
+    plain = {office.pseudonyms.hide(name): name for name in ids}
+    return {(plain.get(name, name), direction): days for (name, direction), days in totals.items()}
 
 
 def _sum_day(energies: Mapping[str, DayEnergy]) -> dict[tuple[str, int], DayTotal]:

@@ -10,7 +10,7 @@ import numpy as np
 
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.types import Flag, MeterSeries
@@ -75,7 +75,9 @@ def describe_unseen_directions(
         for person in people
         for holding in person.member.holdings
         if holding.point in absent
-        and _has_energy(office, person.id, point_id(holding.point), absent[holding.point])
+        and _has_energy(
+            office, person.id, ledger_point_id(office, holding.point), absent[holding.point]
+        )
     }
     return describe_absent(absent.keys() - seen)
 

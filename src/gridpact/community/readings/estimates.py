@@ -9,7 +9,7 @@ import numpy as np
 
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.contract_parties import list_contracts, restrict_to_contracts
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.energy.metering.substitutes import mend
 from gridpact.energy.tables.calendar import day_bounds, parse_zone, slots_of_days, wall_clock
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, PointEnergy
@@ -72,9 +72,12 @@ def with_estimates(
         }
         new = {key: item for key, item in readings.items() if (person.id, key[1]) in energies}
         for holding in person.member.holdings:
-            new |= _estimate_point(holding, readings, new, span)
+            new |= _estimate_point(
+                ledger_point_id(office, holding.point), holding, readings, new, span
+            )
         for holding in contracted.get(person.id, ()):
-            new |= _list_placeholders(holding, readings.keys() | new.keys(), span)
+            point = ledger_point_id(office, holding.point)
+            new |= _list_placeholders(point, holding, readings.keys() | new.keys(), span)
         for day in {day for _, day in new}:
             before = energy_of(office, person.id, day)
             stored = {item.point: item for item in before.points} if before is not None else {}
@@ -96,9 +99,9 @@ def is_placeholder(energy: PointEnergy) -> bool:
 
 
 def _list_placeholders(
-    holding: Holding, known: Collection[tuple[str, date]], span: _Span
+    point: str, holding: Holding, known: Collection[tuple[str, date]], span: _Span
 ) -> dict[tuple[str, date], MarkedPoint]:
-    point, placeholders = point_id(holding.point), {}
+    placeholders = {}
     for day, first, end in zip(span.days, span.firsts, span.firsts[1:], strict=False):
         if holding.first_day <= day <= holding.last_day and (point, day) not in known:
             sides = [[0] * (end - first) if used else [] for used in (holding.takes, holding.gives)]
@@ -125,6 +128,7 @@ def _list_day_slots(
 
 
 def _estimate_point(
+    point: str,
     holding: Holding,
     readings: Mapping[tuple[str, date], MarkedPoint],
     new: Mapping[tuple[str, date], MarkedPoint],
@@ -133,10 +137,10 @@ def _estimate_point(
     """Estimate a metering point's missing readings and return the days that were filled.
 
     Args:
+        point: its id on the ledger.
         readings: all readings of the point's member, by metering point and day.
         new: the subset of `readings` whose gaps are to be filled.
     """
-    point = point_id(holding.point)
     wh = np.zeros((2, span.firsts[-1]), dtype=np.int64)
     missing = np.ones(span.firsts[-1], dtype=np.bool_)
     wanted = {}

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.contract_parties import restrict_to_contracts
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.office import MARKET
 from gridpact.community.readings.settlement import awaits_files, settling
 from gridpact.core.text.translation import Message, Plain
@@ -71,7 +71,9 @@ def find_market_estimates(
 ) -> dict[date, list[str]]:
     """Return, by day, the members whose file is missing, so that the market has estimated them."""
     points = [
-        (person, item, point_id(item.point)) for person in people for item in person.member.holdings
+        (person, item, ledger_point_id(office, item.point))
+        for person in people
+        for item in person.member.holdings
     ]
     by_day = {}
     for day in days:
@@ -175,7 +177,7 @@ def unread_points(office: Office, people: Sequence[Person]) -> list[str]:
         f"{person.member.name}, {holding.point}"
         for person in restrict_to_contracts(office, people)
         for holding in person.member.holdings
-        if point_id(holding.point) not in points
+        if ledger_point_id(office, holding.point) not in points
         and any(holding.first_day <= day <= holding.last_day for day in days)
     ]
 

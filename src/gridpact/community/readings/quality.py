@@ -10,7 +10,7 @@ from collections import defaultdict
 from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.office import MARKET, SETTINGS
 from gridpact.community.readings.estimates import is_placeholder
 from gridpact.community.readings.gaps import find_market_estimates, spans_of
@@ -80,7 +80,7 @@ def find_marks(
             if marks is None or not marks.points:
                 continue
             held = {
-                point_id(holding.point)
+                ledger_point_id(office, holding.point)
                 for holding in person.member.holdings
                 if holding.first_day <= day <= holding.last_day
             }

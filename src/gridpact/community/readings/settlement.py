@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.database.ledger_bills import choose_open_name
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.membership.contract_parties import restrict_to_contracts
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.holders import assign_readings, plan_moves
@@ -51,12 +51,12 @@ def settling(
     """
     names = {person.id: person.member.name for person in people}
     holdings = [
-        (point_id(holding.point), person.id, holding)
+        (ledger_point_id(office, holding.point), person.id, holding)
         for person in people
         for holding in person.member.holdings
     ]
     needed = [
-        (point_id(holding.point), holding)
+        (ledger_point_id(office, holding.point), holding)
         for person in restrict_to_contracts(office, people)
         for holding in person.member.holdings
     ]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.readings.amounts import HISTORY_DAYS
 from gridpact.community.readings.shapes import SILENT_DAYS, report_silence
 
@@ -24,7 +24,7 @@ def check_plants(office: Office, people: Iterable[Person]) -> list[Finding]:
     if len(days) < SILENT_DAYS:
         return []
     plants = {
-        point_id(holding.point): (person.member.name, holding)
+        ledger_point_id(office, holding.point): (person.member.name, holding)
         for person in people
         for holding in person.member.holdings
         if holding.gives and holding.first_day <= days[-1] <= holding.last_day

@@ -6,7 +6,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.estimates import is_placeholder
 from gridpact.energy.metering.types import Flag
@@ -39,7 +39,7 @@ def find_updates(
     A metering point with gaps on a day is skipped, unless estimates are allowed. Readings from the
     grid operator's report are replaced only by those of another report.
     """
-    rows = {point_id(point): row for row, point in enumerate(readings.points)}
+    rows = {ledger_point_id(office, point): row for row, point in enumerate(readings.points)}
     ends = [*readings.firsts[1:], len(readings.starts_s)]
     energies, ignored = {}, defaultdict(list)
     for person in people:
@@ -51,7 +51,7 @@ def find_updates(
             directions = {
                 name: (bool(point.taken_wh), bool(point.given_wh)) for name, point in stored.items()
             } | {
-                point_id(holding.point): (holding.takes, holding.gives)
+                ledger_point_id(office, holding.point): (holding.takes, holding.gives)
                 for holding in person.member.holdings
                 if holding.first_day <= day <= holding.last_day
             }

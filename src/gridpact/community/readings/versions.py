@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.readings.deliveries import (
     is_foreign,
     list_archived,
@@ -52,7 +52,11 @@ def describe_unknown_age(
     if not replaced:
         return
     archived_wh = _sum_archived(office, members, points, {day for _, day in replaced})
-    names = {point_id(held.point): held.point for member in members for held in member.holdings}
+    names = {
+        ledger_point_id(office, held.point): held.point
+        for member in members
+        for held in member.holdings
+    }
     days = defaultdict(list)
     for point, day in _list_outdated(office, formats, names, replaced):
         days[point].append(day)
@@ -156,7 +160,7 @@ def _sum_archived(
         return {}
     finder = PointFinder(members)
     return {
-        (point_id(holding.point), day, series.role): wh
+        (ledger_point_id(office, holding.point), day, series.role): wh
         for series in data.series
         for holding in finder.find_holdings(series)
         for day, wh in zip(

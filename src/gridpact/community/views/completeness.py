@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.contract_parties import restrict_to_contracts
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET
 from gridpact.community.readings.gaps import days_with_readings
@@ -118,7 +118,7 @@ def _assess(
     ):
         run_days = list(run)
         held = [
-            (meter, (meter.member, point_id(meter.point)))
+            (meter, (meter.member, ledger_point_id(office, meter.point)))
             for meter, first, last in holdings
             if first <= run_days[0] <= last
         ]

@@ -16,6 +16,7 @@ from gridpact.community.membership.change_requests import list_own_requests
 from gridpact.community.membership.circulars import export_deliveries
 from gridpact.community.membership.predecessors import export_from_predecessors
 from gridpact.community.membership.preferences import read_all_preferences
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.payments.balances import entries_of, read_owners
@@ -68,6 +69,8 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         ],
         "supplier_prices": prices and prices._asdict(),
         "meter_names": read_meter_names(folder).get(person.id),
+        "pseudonyms": office.pseudonyms.secret
+        and {held.point: ledger_point_id(office, held.point) for held in person.member.holdings},
         "eda_messages": read_events(folder, person.id),
     }
     records |= {key: value for key, value in optional.items() if value}

@@ -6,6 +6,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.meter_names import read_meter_names
+from gridpact.community.database.pseudonyms import read_pseudonyms
 from gridpact.community.membership.terms import point_id
 from gridpact.core.text.translation import Message, join_messages
 
@@ -25,7 +26,8 @@ class Meter(NamedTuple):
     """A metering point with which a member takes or took part."""
 
     id: str
-    """The metering point's id on the ledger."""
+    """The metering point's plain id."""
+    ledger_id: str
     point: str
     """The id as the member table has it."""
     takes: bool
@@ -52,9 +54,10 @@ def list_meters(folder: Path, person: Person) -> list[Meter]:
     }
     names, counts = read_meter_names(folder).get(person.id, {}), Counter(uses.values())
     numbers: Counter[tuple[bool, bool]] = Counter()
-    meters = []
+    meters, pseudonyms = [], read_pseudonyms(folder)
     for point, use in uses.items():
         numbers[use] += 1
         default = join_messages(" ", _USES[use], numbers[use] if counts[use] > 1 else "")
-        meters.append(Meter(point, holdings[point][0].point, *use, names.get(point, ""), default))
+        ids = point, pseudonyms.hide(point), holdings[point][0].point
+        meters.append(Meter(*ids, *use, names.get(point, ""), default))
     return meters

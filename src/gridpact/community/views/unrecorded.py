@@ -9,12 +9,13 @@ from gridpact.community.database.consistency import list_unknown_members
 from gridpact.community.database.decisions import read_unproved
 from gridpact.community.database.invoices import select_skipped_serials
 from gridpact.community.database.ledger_bills import LedgerBills
-from gridpact.community.findings import Finding, Level
+from gridpact.community.findings import Finding, Level, list_stops
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import command_line
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.restore import list_erased_members
-from gridpact.core.text.translation import Message
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message, join_messages
 from gridpact.ledger.supply.bills import parse_seller
 
 if TYPE_CHECKING:
@@ -109,6 +110,12 @@ def check_records(office: Office) -> Iterator[Finding]:
             command=command_line("unrecorded", office.folder),
         )
         yield Finding("entries_unrecorded", Level.WARNING, text)
+    try:
+        office.require_shared_days()
+    except InputError as error:
+        advice = Message("If the office did not settle that day, leave the setting as it is.")
+        text = join_messages(" ", list_stops(error)[0].message, advice)
+        yield Finding("day_left_out", Level.WARNING, text)
     if numbers := list_incomplete(office):
         yield Finding("rows_unknown", Level.WARNING, describe_unknown_rows(numbers))
 

@@ -14,6 +14,8 @@ from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import file_bytes
 
+PDF_BYTES_MAX = 50 * 2**20
+
 
 def unrecorded(command: typer.Context, folder: Folder, as_json: Json = False) -> None:
     """List the documents, bookings and members that the ledger has and the office's records lack.
@@ -84,7 +86,7 @@ def recover(
         for path in pdfs or ()
         for file in (sorted(path.rglob("*.pdf")) if path.is_dir() else [path])
     ]
-    files = {str(path): file_bytes(path) for path in paths}
+    files = {str(path): file_bytes(path, PDF_BYTES_MAX) for path in paths}
     outcome = runner.run(RecoverDocuments(files, accept or [], day.date() if day else None))
     typer.echo(" ".join([str(outcome.summary), *outcome.result]))
     output.print(recovered=outcome.result, findings=runner.encode_findings())

@@ -81,7 +81,7 @@ def _assign(
 
     If only one meter measures a direction, that direction's rest is this meter's.
     """
-    energies = {meter.id: list(by_meter.get(meter.id, MeteredEnergy())) for meter in meters}
+    energies = {meter.id: list(by_meter.get(meter.ledger_id, MeteredEnergy())) for meter in meters}
     rest = []
     for direction, total_wh in enumerate((totals.import_wh, totals.export_wh)):
         rest_wh = max(0, total_wh - sum(energy[direction] for energy in energies.values()))

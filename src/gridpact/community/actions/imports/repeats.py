@@ -8,7 +8,7 @@ from gridpact.community.actions.imports.importer import has_ended, import_of
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.member_types import key_of
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.readings.deliveries import list_lost
 from gridpact.community.readings.message_log import DIGEST_LENGTH
 from gridpact.core.errors import InputError
@@ -66,7 +66,7 @@ def _fills_gap(office: Office, people: Sequence[Person], path: Path) -> bool:
 def _lacks_readings(office: Office, member: str, holding: Holding, day: date) -> bool:
     energy = energy_of(office, member, day)
     return holding.first_day <= day <= holding.last_day and not any(
-        item.point == point_id(holding.point)
+        item.point == ledger_point_id(office, holding.point)
         and not item.estimated
         and (bool(item.taken_wh) or not holding.takes)
         and (bool(item.given_wh) or not holding.gives)

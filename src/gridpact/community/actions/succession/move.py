@@ -26,9 +26,12 @@ from gridpact.community.actions.succession.plan import (
     check_validator_names,
     plan_move,
 )
+from gridpact.community.actions.succession.pseudonyms import rename_points
 from gridpact.community.actions.succession.rehearsal import COPY
 from gridpact.community.creation import require_empty
+from gridpact.community.database.connection import write_database
 from gridpact.community.database.consistency import record_ledger_position
+from gridpact.community.database.pseudonyms import Pseudonyms, save_pseudonyms
 from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import (
@@ -91,6 +94,7 @@ if TYPE_CHECKING:
 
 _RETIRED, _COMMITTED = MOVE_MARKS
 _FILES, _FELLOWS, _PARTS, _OPTIONS = "files", "validators", "parts", "options"
+_PSEUDONYMS = "pseudonyms"
 _REPLACEMENT = "replacement"
 """Folder with the node's files for other validators, which supersede the installed ones."""
 _NODE_FILES = (LEDGER, NODE, KNOWN_SEATS, COMETBFT, SIGNER, "*.wal")
@@ -136,7 +140,17 @@ def _prepare(office: Office, destination: Destination, author: Author) -> Genesi
     staging.mkdir(mode=0o700)
     files.mkdir()
     plan = plan_move(office, destination, files)
-    genesis = replace(plan.genesis, previous=_freeze_copy(office, destination, plan, author))
+    frozen = staging / PREDECESSORS / name_predecessor(office.genesis_hash)
+    frozen.parent.mkdir()
+    copy_ledger(office.folder / LEDGER, frozen)
+    genesis = plan.genesis
+    if len(genesis.validators) > 1 and genesis.succession is not None:
+        keeps_market = destination.keeps_market
+        pseudonyms, parts = rename_points(office, frozen, author, keeps_market=keeps_market)
+        write_durably(staging / _PSEUDONYMS, msgspec.json.encode(pseudonyms), OWNER_ONLY)
+        plan = plan._replace(parts=parts)
+        genesis = replace(genesis, succession=replace(genesis.succession, root=parts.root))
+    genesis = replace(genesis, previous=_freeze_copy(office, frozen, destination, plan, author))
     _write_node(files, staging / _FELLOWS, consortium, genesis)
     write_durably(staging / _OPTIONS, msgspec.json.encode(destination.options))
     mode = (office.folder / SETTINGS).stat().st_mode & 0o777
@@ -190,11 +204,10 @@ def replace_validators(folder: Path, consortium: Consortium, options: Sequence[s
     return genesis
 
 
-def _freeze_copy(office: Office, destination: Destination, plan: Plan, author: Author) -> bytes:
+def _freeze_copy(
+    office: Office, frozen: Path, destination: Destination, plan: Plan, author: Author
+) -> bytes:
     """Freeze a copy of the ledger, and return the hash of its last block."""
-    frozen = office.folder / MOVE / PREDECESSORS / name_predecessor(office.genesis_hash)
-    frozen.parent.mkdir()
-    copy_ledger(office.folder / LEDGER, frozen)
     body = Freeze(int(destination.keeps_market), plan.parts.archived)
     (verdict,) = send(frozen, [Written(author, Kind.FREEZE, body, None)])
     with read_ledger(frozen) as view:
@@ -243,6 +256,10 @@ def install_files(folder: Path) -> None:
     sync_folder(folder)
     with closing(LedgerStore.open(folder / LEDGER, writable=False)) as store:
         record_ledger_position(folder, store)
+    if (staging / _PSEUDONYMS).exists():
+        pseudonyms = msgspec.json.decode((staging / _PSEUDONYMS).read_bytes(), type=Pseudonyms)
+        with write_database(folder) as db:
+            save_pseudonyms(db, pseudonyms)
 
 
 def _install_fellows(prepared: Path, target: Path) -> None:
