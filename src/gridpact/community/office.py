@@ -23,6 +23,7 @@ from gridpact.community.database.consistency import (
 )
 from gridpact.community.database.invoices import select_closed_periods
 from gridpact.community.database.ledger_bills import LedgerBills
+from gridpact.community.database.pseudonyms import Pseudonyms, read_pseudonyms
 from gridpact.community.ledger_cache import LedgerCache
 from gridpact.community.ledger_state import IndexedView, LedgerState
 from gridpact.community.settings import CONTRACTS, Settings, read_settings
@@ -162,6 +163,8 @@ class Office:
     genesis: Genesis = field(init=False)
     header_time_s: int = 0
     """Time of the last block in Unix seconds, which is the current time of a stepped rehearsal."""
+    pseudonyms: Pseudonyms = field(default_factory=Pseudonyms, repr=False)
+    """The ids that the ledger has in place of metering point numbers."""
     has_only_own_bills: bool = True
     """Whether the office's records had every closed bill of the ledger when it was read."""
     _entries: LedgerState | None = None
@@ -214,6 +217,8 @@ class Office:
         office.settings = settings
         check_currency(settings, self.genesis.currency)
         office._apply_market()  # noqa: SLF001 - a copy of this class
+        if settings.sharing_from != self.settings.sharing_from:
+            office.require_shared_days()
         office._check_calendar()  # noqa: SLF001
         return office
 
@@ -318,6 +323,7 @@ class Office:
             self.genesis_rules = store.genesis.app_version
             self.genesis = store.genesis
             self.header_time_s = store.record(height).time_s if (height := store.height()) else 0
+        self.pseudonyms = read_pseudonyms(self.folder)
         self._apply_market()
 
     def _apply_market(self) -> None:
@@ -327,12 +333,15 @@ class Office:
         if self.settings.is_trading:
             _require_same("time_zone", self.settings.time_zone, self.terms.terms[0].time_zone)
             self.settings = self.settings.apply_terms(self.terms)
-            self._require_shared_days()
+            if not self.has_partners:  # Otherwise a stolen key may have settled such a day.
+                self.require_shared_days()
         else:
             self.sharing_key = sharing_rules(self.market).key.name.lower().replace("_", "-")
 
-    def _require_shared_days(self) -> None:
+    def require_shared_days(self) -> None:
         """Raise InputError if the settings leave out a day that was shared, and so has bills."""
+        if not self.terms.terms:
+            return
         first = min(self.open_days(), default=date.max)
         is_left_out = first < (self.settings.sharing_from or date.max)
         if first.isoformat() < self.terms.terms[0].first_day and is_left_out:
