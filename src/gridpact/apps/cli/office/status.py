@@ -41,6 +41,7 @@ def status(folder: Folder) -> None:
         not_yet_active,
         waiting_days,
     )
+    from gridpact.community.views.unrecorded import check_records
     from gridpact.core.text.amounts import counted
     from gridpact.operations.separation import find_exposure
 
@@ -49,6 +50,8 @@ def status(folder: Folder) -> None:
     people = read_people(folder)
     members = [person for person in people if not person.is_forgotten]
     typer.echo(f"{office.settings.name}: {counted(len(members), 'member')}")
+    for finding in check_records(office):
+        typer.echo(f"! {finding}")
     for line in get_mode(office).describe_status(people, clock.today(office)):
         typer.echo(line)
     if exposure := find_exposure(office.view):
