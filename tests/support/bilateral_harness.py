@@ -163,7 +163,8 @@ def genesis_of_deals(
     """Return the default genesis with bilateral contracts in its first market."""
     genesis = genesis_with(keys, parties=[(GRIDCO, Role.GRID_COMPANY)])
     market = msgspec.structs.replace(bilateral_market(MARKET, LENGTH_S, rules), scores=scores)
-    return msgspec.structs.replace(genesis, markets=[market, *genesis.markets[1:]])
+    # Under rules 7, the members' large deposits would need a second validator's approval.
+    return msgspec.structs.replace(genesis, markets=[market, *genesis.markets[1:]], app_version=6)
 
 
 class DealBench(Bench):
