@@ -3,6 +3,7 @@
 from tests.support.ledger_harness import AUDITOR, DAY, MARKET, METERING, OPERATOR, Bench
 
 from gridpact.core.model import Verdict
+from gridpact.ledger.days.key_suspension import SuspendKey
 from gridpact.ledger.days.member_keys import KeyRequest, KeyRequests, RequestKey
 from gridpact.ledger.rules.device_limits import SetUnitLimits, UnitLimits
 from gridpact.ledger.rules.meters import (
@@ -14,6 +15,7 @@ from gridpact.ledger.rules.meters import (
     SetMeterService,
 )
 from gridpact.ledger.rules.money import BookedTransfer
+from gridpact.ledger.rules.suspension import Suspension
 from gridpact.ledger.rules.transactions import Barrier, Kind, RegisterMeter
 
 KEY = b"\xa5" * 32
@@ -23,12 +25,14 @@ LIFECYCLE_BODIES = {
     Kind.METER_SERVICE: (SetMeterService("ann", "ann.meter", 7), DAYS),
     Kind.REPLACE_METER: (RegisterMeter("ann.meter", KEY, "ann", METERING, 7), None),
     Kind.REQUEST_KEY: (RequestKey(MARKET, "ann", KEY, 7), None),
+    Kind.SUSPEND_KEY: (SuspendKey("ann", 1), None),
 }
 LIFECYCLE_VALUES = (
     MeterService([ServiceChange("ann.meter", 3, DAYS)]),
     KeyRequests([KeyRequest(OPERATOR, KEY, b"\x5a" * 32, 1_699_999_200)]),
     BookedTransfer(3),
     LIFECYCLE_BODIES[Kind.UNIT_LIMITS][1],
+    Suspension(KEY),
 )
 
 
@@ -93,6 +97,14 @@ def list_limit_rows(make, odd):
         make("no role, minimum above maximum", "ann", body, empty),
         make("minimum above maximum", OPERATOR, body, empty),
         make("", OPERATOR, body, limits),
+    ]
+
+
+def list_suspension_rows(make):
+    return [
+        make("no role, no member", "bob", SuspendKey("nobody", 1)),
+        make("no member", OPERATOR, SuspendKey("nobody", 1)),
+        make("", OPERATOR, SuspendKey("ann", 1)),
     ]
 
 

@@ -30,6 +30,7 @@ from gridpact.ledger.rules.interfaces import (
     rules_version,
 )
 from gridpact.ledger.rules.keys import CLOCK, RULES, party_key
+from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.ledger.rules.transactions import RaiseRules
 from gridpact.ledger.succession.handlers import check_open
 
@@ -155,6 +156,8 @@ class Executor:
                 return Verdict.MALFORMED_PAYLOAD
         if (required := int(rule.roles)) and not required & int(roles):
             return Verdict.ROLE_MISSING
+        if is_suspended(draft, envelope.sender):
+            return Verdict.KEY_SUSPENDED
         if required != _MEMBER and roles != _METER:  # Orders and readings are the hot path.
             sent = Submission(self.rules, draft, envelope.sender, time_s)
             verdict = check_duty_key(sent, envelope.kind, transaction.body, payload)

@@ -2,7 +2,8 @@
 
 The operator may replace a key that it holds in custody. A key that the member holds itself can
 trade in the member's name, so replacing such a key needs a second approval, or a delay in which the
-member can object by rotating its key.
+member can object by rotating its key. A suspended key cannot object, so with several validators
+the delay does not run during a suspension.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.keys import CLOCK, metering_key, party_key
 from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.ledger.rules.terms import StateReader, get_terms
 
 ANY_MARKET_SINCE = 6
@@ -118,15 +120,34 @@ def may_replace_key(genesis: Genesis, state: StateReader, sender: str, body: Set
     # Without a timetable the operator could close gates early and so shorten the delay.
     terms = get_terms(state, body.market, closed_s)
     has_clock = terms is not None and terms.timetable is not None
+    is_delay_running = has_clock and not is_delay_halted(genesis, state, member)
     return len(approvers) > 1 or any(
         request.sender == member != sender
         or (
-            has_clock
+            is_delay_running
             and request.old_key == party.public_key
             and 0 < request.closed_s <= closed_s - KEY_DELAY_S
         )
         for request in requests
     )
+
+
+def is_delay_halted(genesis: Genesis, state: StateReader, member: str) -> bool:
+    """Return whether a suspension keeps the delay for a member's own key from running.
+
+    A single validator has nobody to approve in place of the delay, and its operator can withhold
+    an objection anyway. There the full delay runs, so that a stolen key can be replaced at all.
+    """
+    return is_suspended(state, member) and len(get_seats(genesis, state).active) > 1
+
+
+def restart_delays(genesis: Genesis, draft: Draft, member: str) -> None:
+    """Let halted delays begin again, so that the member has all of the time to object."""
+    for market in genesis.markets if is_delay_halted(genesis, draft, member) else ():
+        closed_s = _closed_s(genesis, draft, market.market)
+        if requests := key_requests(draft, member, market.market):
+            restarted = [msgspec.structs.replace(item, closed_s=closed_s) for item in requests]
+            draft.put(key_requests_key(member, market.market), KeyRequests(restarted))
 
 
 def set_member_key(call: Call, body: SetMemberKey, _: None) -> Verdict:

@@ -16,6 +16,7 @@ from gridpact.ledger.rules.admission import is_gate_open
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, slots_of_range
 from gridpact.ledger.rules.keys import party_key, position_key, slot_key
+from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.markets.bilateral.admission import check_slot, is_member
 from gridpact.markets.bilateral.defaults import (
     loss_micro_per_kwh,
@@ -116,12 +117,11 @@ def _is_party(sender: str, terms: ContractTerms) -> bool:
 def _is_countersigned(call: Call, signed: SignedTerms, statement: bytes) -> bool:
     """Return whether the sender's counterparty signed `statement`, a contract id or termination."""
     terms = signed.terms
-    other = call.draft.get(
-        party_key(terms.buyer if call.sender == terms.seller else terms.seller), Party
-    )
-    return other is not None and call.verify_countersignature(
-        other.public_key, statement, signed.signature
-    )
+    name = terms.buyer if call.sender == terms.seller else terms.seller
+    other = call.draft.get(party_key(name), Party)
+    if other is None or is_suspended(call.draft, name):
+        return False
+    return call.verify_countersignature(other.public_key, statement, signed.signature)
 
 
 def apply_contract(claimed: Claimed, body: ContractBody, signed: SignedTerms) -> Verdict:

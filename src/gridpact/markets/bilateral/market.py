@@ -35,6 +35,7 @@ from gridpact.markets.bilateral.offers import (
     OFFERS,
     OpenOffers,
     close_gate,
+    list_open_offers,
     publish_offer,
     withdraw_offer,
 )
@@ -126,6 +127,9 @@ _MECHANISM = Mechanism(
     rules=BilateralRules,
     steps=lambda _: _STEPS,
     cancel=withdraw_offer,
+    list_order_nonces=lambda call, market, start_s: [
+        offer.nonce for offer in list_open_offers(call.draft, call.sender, market, start_s)
+    ],
     residual_wh=contracts_residual_wh,
     purchases_wh=_METERED.purchases_wh,
     sales=_METERED.sales,

@@ -13,7 +13,7 @@ from gridpact.ledger.rules.keys import Leaf, of_slot
 from gridpact.ledger.rules.metered_settlement import MeteredMarket
 from gridpact.ledger.rules.slots import advance
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.blocks.orders import cancel, place_block, place_quotes
+from gridpact.markets.blocks.orders import cancel, list_order_nonces, place_block, place_quotes
 from gridpact.markets.blocks.settlement import clear_slot, divide, propose, residual_wh
 from gridpact.markets.blocks.terms import (
     BestProposal,
@@ -37,6 +37,7 @@ _MECHANISM = Mechanism(
     rules=BlockRules,
     steps=lambda _: _STEPS,
     cancel=cancel,
+    list_order_nonces=list_order_nonces,
     residual_wh=residual_wh,
     purchases_wh=_METERED.purchases_wh,
     sales=_METERED.sales,

@@ -142,6 +142,13 @@ def _has_parent(call: Call, market: Market, start_s: int, nonce: int) -> bool:
     return False
 
 
+def list_order_nonces(call: Call, market: str, start_s: int) -> list[int]:
+    """Return the nonces of the sender's orders that begin with a slot."""
+    key = position_key("placed", call.sender, market, start_s)
+    placed = call.draft.get(key, PlacedOrders) or NOTHING_PLACED
+    return [order.nonce for order in placed.quotes] + [order.nonce for order in placed.blocks]
+
+
 def cancel(call: Call, body: CancelOrder) -> bool:
     """Cancel an order by its first slot and nonce; return False if there is none.
 

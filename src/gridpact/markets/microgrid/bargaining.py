@@ -157,6 +157,12 @@ def _validate_bid(draft: Draft, market: Market, start_s: int, bid: MicrogridBid)
     return exposure_nano(terms, bid, rules.price_max_micro_per_kwh)
 
 
+def list_order_nonces(call: Call, market: str, start_s: int) -> list[int]:
+    """Return the nonce of the sender's bid in a slot, if there is one."""
+    stored = call.draft.get(position_key("bids", call.sender, market, start_s), SlotBid)
+    return [] if stored is None else [stored.nonce]
+
+
 def cancel_bid(call: Call, body: CancelOrder) -> bool:
     """Cancel a bid and release its escrow; return False if the nonce is unknown."""
     key = position_key("bids", call.sender, body.market, body.slot_start_s)

@@ -34,7 +34,7 @@ from gridpact.markets.order_book.ledger.metered_volume import (
     divide,
     escrow_nano,
 )
-from gridpact.markets.order_book.ledger.orders import cancel, place_order
+from gridpact.markets.order_book.ledger.orders import cancel, list_order_nonces, place_order
 from gridpact.markets.order_book.ledger.sealed_orders import end_revealing, reveal_order, seal_order
 from gridpact.markets.order_book.ledger.settlement import FirmMarket
 
@@ -117,6 +117,7 @@ def order_book(name: str, *, since: int) -> Mechanism:
         rules=OrderBookRules,
         steps=steps,
         cancel=cancel,
+        list_order_nonces=list_order_nonces,
         residual_wh=contracts_residual_wh,
         purchases_wh=_purchases_wh,
         sales=_sales,

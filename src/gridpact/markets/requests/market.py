@@ -17,7 +17,7 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.order_book.market import CONTRACTS, CURTAILMENT, contracts_residual_wh
 from gridpact.markets.requests.clearing import clear_gate
 from gridpact.markets.requests.delivery import deliveries, divide
-from gridpact.markets.requests.orders import cancel, place_offer, place_request
+from gridpact.markets.requests.orders import cancel, list_order_nonces, place_offer, place_request
 from gridpact.markets.requests.rules import RequestRules, request_rules
 from gridpact.markets.requests.suggested_price import call_for_offers
 from gridpact.markets.requests.terms import Asked, RecentTrades, SupplyCall, call_key
@@ -37,6 +37,7 @@ _MECHANISM = Mechanism(
     rules=RequestRules,
     steps=lambda _: _STEPS,
     cancel=cancel,
+    list_order_nonces=list_order_nonces,
     residual_wh=contracts_residual_wh,
     purchases_wh=_METERED.purchases_wh,
     sales=_METERED.sales,

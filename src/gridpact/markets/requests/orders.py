@@ -69,6 +69,12 @@ def place_offer(call: Call, body: RequestBody, payload: RequestPayload) -> Verdi
     return Verdict.ACCEPTED
 
 
+def list_order_nonces(call: Call, market: str, start_s: int) -> list[int]:
+    """Return the nonce of the sender's request in a slot, if there is one."""
+    stored = call.draft.get(position_key("requests", call.sender, market, start_s), Asked)
+    return [] if stored is None else [stored.nonce]
+
+
 def cancel(call: Call, body: CancelOrder) -> bool:
     """Cancel a request by its nonce; return False if there is none. Offers are binding."""
     key = position_key("requests", call.sender, body.market, body.slot_start_s)

@@ -18,6 +18,7 @@ from gridpact.core.model import Metering, Party, Role, Verdict, uses_nonce
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.decoder import judge_payload, read_envelope
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
+from gridpact.ledger.days.key_suspension import SuspendKey, is_dropped
 from gridpact.ledger.governance.handlers import enter_changes, is_overruled
 from gridpact.ledger.governance.types import Enact
 from gridpact.ledger.kernel import Draft, Entry, State, owner_of
@@ -339,6 +340,10 @@ class PublicHistory:
                 self._state.put(carried.key, entry_of(LEAVES, carried.key, b"", carried.value))
         elif KINDS[envelope.kind].effect is not None:
             self._defer(claim_key(envelope.sender, envelope.nonce), envelope.kind, body)
+        elif isinstance(body, SuspendKey):
+            for key, (_, rule, _) in list(self._deferred.items()):
+                if is_dropped(body, key, rule.body):
+                    del self._deferred[key]
         elif isinstance(body, Enact):
             draft = Draft(self._state, 0)
             enter_changes(draft, envelope.sender, body)

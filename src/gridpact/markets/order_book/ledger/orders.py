@@ -10,7 +10,7 @@ from gridpact.ledger.rules.admission import admit, is_metered
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import CancelOrder, OrderPayload, PlaceOrder
-from gridpact.markets.order_book.ledger.seal_deposits import cancel_seal
+from gridpact.markets.order_book.ledger.seal_deposits import cancel_seal, seals_of
 from gridpact.markets.order_book.ledger.terms import Terms, terms_of
 
 _ACCEPTED, _BID = Verdict.ACCEPTED, Side.BID
@@ -84,6 +84,13 @@ def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
     order = open_order(call.envelope.nonce, payload, escrow)
     call.draft.put(key, SlotOrders([*orders, order]))
     return _ACCEPTED
+
+
+def list_order_nonces(call: Call, market: str, start_s: int) -> list[int]:
+    """Return the nonces of the sender's open and sealed orders in a slot."""
+    stored = call.draft.get(position_key("orders", call.sender, market, start_s), SlotOrders)
+    nonces = [order.nonce for order in stored.orders] if stored else []
+    return nonces + [seal.nonce for seal in seals_of(call, market, start_s)]
 
 
 def cancel(call: Call, body: CancelOrder) -> bool:
