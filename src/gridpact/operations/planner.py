@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from queue import SimpleQueue
 
 from gridpact.core.codec import encode
-from gridpact.node.client.submitter import Position
+from gridpact.node.client.submitter import Author, Position
 from gridpact.operations.duty import Assignment, Context, Request, Step
 from gridpact.operations.view import LedgerView
 
@@ -143,7 +143,14 @@ class Planner:
         return plan
 
 
-def fingerprint(assignment: Assignment, request: Request) -> tuple[str, bytes]:
-    """Return a key that is equal for identical requests of one assignment."""
+def fingerprint(assignment: Assignment, request: Request) -> tuple[str, Author, bytes]:
+    """Return a key that is equal for identical requests of one assignment and signing key.
+
+    A request that was rejected because its key had just been replaced is so repeated at once.
+    """
     payload = b"" if request.payload is None else encode(request.payload)
-    return assignment.name, b"%d/" % request.kind + encode(request.body) + payload
+    return (
+        assignment.name,
+        assignment.author,
+        b"%d/" % request.kind + encode(request.body) + payload,
+    )

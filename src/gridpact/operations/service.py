@@ -29,10 +29,10 @@ from gridpact.node.rpc.server import build_status, is_listening
 from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.clocks import MarketClock, RunningClock, SteppedClock
 from gridpact.operations.duty import Assignment, Overdue
+from gridpact.operations.duty_key_rotation import DutyRoster
 from gridpact.operations.loop import Loop, Timeouts, log_failure
 from gridpact.operations.overdue import read_market_time_s, read_overdue_work, save_failures
 from gridpact.operations.planner import Reader, Roster
-from gridpact.operations.roles import assign_duties
 from gridpact.operations.standby import Standby
 from gridpact.operations.view import LedgerView, StateView, read_ledger
 
@@ -128,8 +128,7 @@ class NodeService:
             if is_stepped(genesis):
                 clock = SteppedClock(engine.read_time_s(), engine.jump_to)
             view = StateView(genesis, application.state)
-            duties = assign_duties(self.folder, genesis, author)
-            loop = self._build_loop(engine, lambda: nullcontext(view), clock, duties)
+            loop = self._build_loop(engine, lambda: nullcontext(view), clock, genesis, author.party)
             await self._run_loop(loop, engine, until_s)
 
     async def _run_beside_validator(self, until_s: int | None) -> None:
@@ -149,8 +148,7 @@ class NodeService:
                 lambda: compute_market_time_s(genesis, time.time()), _get_speed(genesis)
             )
             standby = Standby(author.party, is_operator=is_operator)
-            duties = assign_duties(self.folder, genesis, author)
-            loop = self._build_loop(engine, read, clock, duties, standby)
+            loop = self._build_loop(engine, read, clock, genesis, author.party, standby)
             await self._run_loop(loop, engine, until_s)
         finally:
             await engine.close()
@@ -160,18 +158,21 @@ class NodeService:
         engine: EnginePort,
         read: Reader,
         clock: MarketClock,
-        duties: Sequence[Assignment],
+        genesis: Genesis,
+        party: str,
         standby: Standby | None = None,
     ) -> Loop:
+        duties = DutyRoster(self.folder, party)
+
         def list_duties(view: LedgerView) -> Sequence[Assignment]:
             if standby is not None:
                 standby.follow_roles(view)
-            return duties
+            return duties(view)
 
         # Agents come first, so that their orders precede a gate that closes in the same round.
         rosters = (*self._agents, list_duties)
         on_failures = partial(save_failures, self.folder)
-        mechanisms = {duty.market.mechanism for duty in duties} if self._agents else set()
+        mechanisms = {market.mechanism for market in genesis.markets} if self._agents else set()
         # An agent that polls may depend on the time without announcing it.
         polls = any(MARKETS[name].agent and load_agent(name).polls for name in mechanisms)
         timeouts = Timeouts() if polls else Timeouts(idle_s=IDLE_ROUND_S)

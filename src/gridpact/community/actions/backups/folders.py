@@ -24,7 +24,7 @@ from gridpact.community.restore import MARK, mark_as_backup
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, write_durably, written_aside
 from gridpact.core.text.translation import Message
-from gridpact.node.duty_key import DUTY_KEY, SEALED_DUTY_KEY
+from gridpact.node.duty_key import DUTY_KEYS, SEALED
 from gridpact.node.office_copy.store import FOLDER as COPY
 from gridpact.node.signer.keyfile import public_key
 from gridpact.node.storage.backup import copy_database, copy_ledger
@@ -160,8 +160,9 @@ def _copy(folder: Path, copy: Path) -> int:
         place = copy / path.relative_to(folder)
         place.parent.mkdir(parents=True, exist_ok=True)
         content = path.read_bytes()
-        if path == folder / DUTY_KEY:  # it has no passphrase, and its holder can run the market
-            place = copy / SEALED_DUTY_KEY
+        # A duty key has no passphrase, and its holder can run the market.
+        if path.parent == folder and path.match(f"{DUTY_KEYS}.json"):
+            place = place.with_suffix(SEALED)
             content = seal_for_office(content, public_key(folder / KEY)).encode()
         write_durably(place, content, OWNER_ONLY)
     for path in folder.glob(f"*{DATABASE}"):
