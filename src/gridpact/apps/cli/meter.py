@@ -209,6 +209,31 @@ def key(
 
 
 @meter.command()
+def rotate(
+    file: Settings,
+    member: Annotated[
+        bool, typer.Option("--member", help="Replace the member's own key, not the device's.")
+    ] = False,
+) -> None:
+    """Replace the device's key, or the member's own, while the meter keeps running.
+
+    Example: `gridpact meter rotate meter.toml`
+    """
+    from gridpact.apps.meter.device_key import rotate_device_key
+    from gridpact.apps.meter.settings import read_meter
+
+    config = read_meter(file)
+    if member:
+        public_key = _connect(config, file).rotate_key()
+    elif config.device is None:
+        raise InputError([Problem(str(file), "has no `device`, so the meter has no key")])
+    else:
+        public_key = asyncio.run(rotate_device_key(file.parent / config.settings.device))
+    typer.echo(f"The market has the new key {public_key.hex()}.")
+    typer.echo("It has replaced the old one in its file. Replace any copies of that file.")
+
+
+@meter.command()
 def instruct(
     file: Settings, changes: Changes = None, source: InstructionsFile = None, as_json: Json = False
 ) -> None:

@@ -16,6 +16,7 @@ from gridpact.apps.client.contracts import (
     choose_point,
     send_step,
 )
+from gridpact.apps.client.key_files import MemberKeyFile, rotate_key
 from gridpact.apps.client.messages import ACCOUNT_PATH, Account, Order, SideName
 from gridpact.apps.client.rejections import advise_on_order
 from gridpact.apps.client.server import Server
@@ -36,7 +37,6 @@ from gridpact.ledger.supply.types import (
     SupplyTerms,
 )
 from gridpact.node.runtime.loops import starts_a_loop
-from gridpact.node.signer.keyfile import unlock_with
 from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.agents.instructions import encode_instructions
 
@@ -66,7 +66,8 @@ class MemberClient:
     ) -> None:
         self._address, self._member = server, member
         passphrase = None if passphrase_file is None else Path(passphrase_file)
-        self._key = unlock_with(Path(key_file), passphrase_file=passphrase)
+        self._file = MemberKeyFile(Path(key_file), passphrase)
+        self._key = self._file.unlock(self._file.path)
 
     def fetch_account(self) -> Account:
         """Fetch the member's balance, instructions, orders, trades and daily totals."""
@@ -135,6 +136,15 @@ class MemberClient:
             await _send(server, signer, Kind.CANCEL, body, None)
 
         self._call(send)
+
+    def rotate_key(self) -> bytes:
+        """Replace the member's key, in a market and in its file; return the new public key.
+
+        If the call is interrupted, call it again.
+        """
+        return self._call(
+            lambda server, signer: rotate_key(server, signer.market, self._member, self._file)
+        )
 
     def fetch_contracts(self) -> Contracts:
         """Fetch the member's contracts in an organiser's market, and the offers open to it."""
@@ -223,7 +233,10 @@ class MemberClient:
                 if needs_trading and market.start_s is None:
                     text = "is not a market with trading members; check the address"
                     raise InputError([Problem(self._address, text)])
-                return await action(server, Signer(self._member, self._key, market))
+                signer = Signer(self._member, self._key, market, self._file.find_key)
+                result = await action(server, signer)
+                self._key = signer.key
+                return result
 
         return asyncio.run(connect())
 

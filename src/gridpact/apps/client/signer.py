@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import msgspec
 
 from gridpact.apps.client.messages import (
@@ -21,10 +23,20 @@ from gridpact.node.signer.keyfile import SigningKey
 
 
 class Signer:
-    """Signs for one party on one ledger."""
+    """Signs for one party on one ledger.
 
-    def __init__(self, party: str, key: SigningKey, market: Market) -> None:
-        self.party, self.key, self.market = party, key, market
+    Args:
+        find_key: returns the key with a public key, or None; called once the key was replaced.
+    """
+
+    def __init__(
+        self,
+        party: str,
+        key: SigningKey,
+        market: Market,
+        find_key: Callable[[bytes], SigningKey | None] = lambda _: None,
+    ) -> None:
+        self.party, self.key, self.market, self._find_key = party, key, market, find_key
 
     def sign(self, nonce: int, kind: Kind, body: Wire, payload: Wire | None) -> tuple[bytes, bytes]:
         """Build and sign a transaction; return its envelope and its sealed payload."""
@@ -32,12 +44,14 @@ class Signer:
         return sign_transaction(bytes.fromhex(self.market.genesis), transaction, nonce)
 
     async def last_nonce(self, server: Server) -> int:
-        """Fetch the last nonce that the party has used.
+        """Fetch the last nonce that the party has used, and change to its new key if it has one.
 
         Raises:
             InputError: the party is unknown to the market or registered with a different key.
         """
         (party,) = await server.values(Party, [party_key(self.party)])
+        if party is not None and party.public_key != self.key.public:
+            self.key = self._find_key(party.public_key) or self.key
         if party is None or party.public_key != self.key.public:
             reason = "does not know" if party is None else "has registered a different key for"
             text = f"{server.address} {reason} {self.party}. Get a new key file from your community"

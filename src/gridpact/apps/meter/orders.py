@@ -13,13 +13,14 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from gridpact.apps.client.key_files import MemberKeyFile
 from gridpact.apps.client.server import Server
 from gridpact.apps.client.signer import Signer
 from gridpact.apps.meter.store import MeterStore, StoredOrder
 from gridpact.core.model import FeePayer, Phase, Side, SlotState, SlotTariff, Verdict
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.transactions import Kind, OrderPayload, PlaceOrder
-from gridpact.node.signer.keyfile import SigningKey, unlock_with
+from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.agents import quoting
 from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.agents.instructions import Cents, convert_cents
@@ -47,10 +48,14 @@ class StandingLimits(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         sides = {"sell": self.sell_above is not None, "buy": self.buy_below is not None}
         return sides | {"sell_above": self.sell_above, "buy_below": self.buy_below}
 
+    def locate_key(self, folder: Path) -> MemberKeyFile:
+        """Return the file of the member's key."""
+        passphrase = folder / self.passphrase_file if self.passphrase_file else None
+        return MemberKeyFile(folder / self.key, passphrase)
+
     def unlock(self, folder: Path) -> SigningKey:
         """Read and decrypt the member's key; raises the errors of `unlock_with`."""
-        passphrase = folder / self.passphrase_file if self.passphrase_file else None
-        return unlock_with(folder / self.key, passphrase_file=passphrase)
+        return self.locate_key(folder).unlock(folder / self.key)
 
 
 class OrderProposal(NamedTuple):

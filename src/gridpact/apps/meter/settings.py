@@ -87,6 +87,8 @@ class Meter(msgspec.Struct, frozen=True):
     limits: Limits
     member_key: SigningKey | None
     """The member's key for signing orders."""
+    folder: Path = Path()
+    """The folder to which the paths in the settings are relative."""
 
 
 def read_meter(path: Path, *, signing: bool = False) -> Meter:
@@ -120,7 +122,9 @@ def read_meter(path: Path, *, signing: bool = False) -> Meter:
         raise InputError(problems)
     limits = Limits(settings.slot_minutes * 60, int(settings.highest_kw * 1000))
     key = settings.orders.unlock(path.parent) if settings.orders and signing else None
-    return Meter(settings, source, zone, device, path.parent / settings.keep, limits, key)
+    return Meter(
+        settings, source, zone, device, path.parent / settings.keep, limits, key, path.parent
+    )
 
 
 def read_device(path: Path) -> Device:

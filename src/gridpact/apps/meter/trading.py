@@ -33,7 +33,8 @@ POLL_S, FAST_POLL_S = 300, 15
 MIN_PAUSE_S = 1.0
 """Shortest real time between two rounds, which limits the load on the server."""
 RETRY_S = 10.0
-_RACES = {Verdict.NONCE_USED, Verdict.NONCE_AHEAD}
+_RACES = {Verdict.NONCE_USED, Verdict.NONCE_AHEAD, Verdict.BAD_SIGNATURE}
+"""Results of a transaction that another one has overtaken, or a rotation of its key."""
 
 
 class _Snapshot(LedgerView):
@@ -64,7 +65,7 @@ class Trader:
         """Stored slots that the agent has not seen; its thread cannot use the database."""
         self._read_until_s = int(signer.market.now_s) - HISTORY_DAYS * SECONDS_PER_DAY
         self._agent = MemberAgent(
-            Author(signer.party, signer.key.sign),
+            Author(signer.party, lambda digest: signer.key.sign(digest)),  # noqa: PLW0108 - it rotates
             overrides=limits.as_instructions(),
             local_readings=self._take_unread,
         )

@@ -10,6 +10,7 @@ from contextlib import AsyncExitStack
 from gridpact.apps.client.server import MAX_BATCH, Market, Server, ServerError
 from gridpact.apps.client.signer import Signer
 from gridpact.apps.meter.clock import Clock
+from gridpact.apps.meter.device_key import DeviceKeyFile
 from gridpact.apps.meter.health import Health, Log
 from gridpact.apps.meter.orders import place_orders
 from gridpact.apps.meter.overview import compute_overview
@@ -82,7 +83,8 @@ class Uploader:
         self._stop_trader()  # The server may have another ledger now.
         orders, key = self._meter.settings.orders, self._meter.member_key
         if orders is not None and key is not None and market.start_s is not None:
-            signer = Signer(self._device.owner, key, market)
+            file = orders.locate_key(self._meter.folder)
+            signer = Signer(self._device.owner, key, market, file.find_key)
             trader = Trader(signer, orders, self._store, self._health, self._log)
             self._trader = asyncio.create_task(trader.run(server))
 
@@ -109,7 +111,9 @@ class Uploader:
             )
             raise InputError([Problem("slot_minutes", text)])
         self._log(f"connected with {market.name}")
-        return Signer(self._device.device, SigningKey(bytes.fromhex(self._device.key)), market)
+        key = SigningKey(bytes.fromhex(self._device.key))
+        file = DeviceKeyFile(self._meter.folder / self._meter.settings.device)
+        return Signer(self._device.device, key, market, file.find_key)
 
     async def _send(self, server: Server, signer: Signer) -> str:
         """Send all pending readings; return the reason if some remain, else an empty string."""
@@ -136,7 +140,8 @@ class Uploader:
         orders, key = self._meter.settings.orders, self._meter.member_key
         if orders is None or key is None or signer.market.start_s is not None:
             return
-        member = Signer(self._device.owner, key, signer.market)
+        file = orders.locate_key(self._meter.folder)
+        member = Signer(self._device.owner, key, signer.market, file.find_key)
         meter, now_ms = self._meter, self._clock.now_ms()
         expected = compute_overview(
             self._store,
