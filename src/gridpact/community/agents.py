@@ -17,6 +17,7 @@ from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party, Phase, SlotOrders
 from gridpact.core.registry import MARKETS
+from gridpact.core.text.translation import Message
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import metering_key, party_key, position_key
@@ -25,6 +26,7 @@ from gridpact.ledger.rules.standing_instructions import (
     StoredInstructions,
     instructions_key,
 )
+from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.ledger.rules.timetable import list_plans
 from gridpact.ledger.rules.transactions import CancelOrder, Kind
 from gridpact.node.client.submitter import Author, Written
@@ -43,6 +45,8 @@ from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.duty import Assignment, Context
 from gridpact.operations.planner import Roster
 from gridpact.operations.view import LedgerView
+
+SUSPENDED = Message("The member's key is suspended. The office must replace it or lift that first.")
 
 
 def office_agents(folder: Path, key: SigningKey) -> Roster:
@@ -65,7 +69,12 @@ class _OfficeAgents:
 
     def __call__(self, view: LedgerView) -> Sequence[Assignment]:
         names = view.list_names(metering_key(""))
-        public_keys = {name: party.public_key for name in names if (party := view.party(name))}
+        suspended = {name for name in view.list_names("suspension/") if is_suspended(view, name)}
+        public_keys = {
+            name: party.public_key
+            for name in names
+            if name not in suspended and (party := view.party(name))
+        }
         if public_keys != self._public_keys:
             known = self._assignments
             self._assignments = {
@@ -120,6 +129,8 @@ def replace_instructions(
     name = person.member.name
     if party_key(person.id) not in office.entries:
         raise InputError([Problem(name, "is not on the ledger yet; import the member table again")])
+    if is_suspended(office.view, person.id):
+        raise InputError([Problem(name, SUSPENDED)])
     if not may_sign_for(office, person):
         text = "holds their own key, and gives instructions with `gridpact meter instruct`"
         raise InputError([Problem(name, text)])
@@ -221,6 +232,8 @@ def send_instructions(
 
 
 def may_sign_for(office: Office, person: Person) -> bool:
-    """Return whether a member is on the ledger with a key that the office holds."""
+    """Return whether a member is on the ledger with a usable key that the office holds."""
+    if is_suspended(office.view, person.id):
+        return False
     party = office.value(party_key(person.id), Party)
     return party is not None and _is_in_custody(person, party.public_key)

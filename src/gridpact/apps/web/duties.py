@@ -27,6 +27,8 @@ from gridpact.operations.view import LedgerView
 def add_duties(site: Site) -> Site:
     """Return a site that reports its folder's duties and, on the embedded engine, runs them."""
     folder, community = site.folder.path, site.folder.community
+    if community is not None:
+        community.jobs.follow_key()
     if not has_duties(folder):
         return site
     if community is not None and community.jobs.can_write:
@@ -51,7 +53,7 @@ def add_duties(site: Site) -> Site:
 def build_roster(community: Community) -> Roster:
     """Return the members' agents, which start as soon as the server has the office's key."""
 
-    # A recovery replaces the key while the server runs.
+    # The key can be replaced while the server runs.
     @lru_cache(maxsize=1)
     def open_agents(key: SigningKey) -> Roster:
         return office_agents(community.source.folder, key)

@@ -10,7 +10,12 @@ from gridpact.community.actions.types import Action, Outcome, Plan, Result, Sess
 from gridpact.community.agents import replace_instructions
 from gridpact.community.member_types import Person
 from gridpact.community.membership.directory import person_named, read_people
-from gridpact.community.membership.keys import is_key_pending, key_changes, replace_member_key
+from gridpact.community.membership.keys import (
+    is_key_pending,
+    key_changes,
+    plan_suspension,
+    replace_member_key,
+)
 from gridpact.community.trading.meters import issue_device_key, revoke_device_key
 from gridpact.core.text.translation import Message
 
@@ -76,6 +81,34 @@ class CompleteMemberKey(_MemberAction[None]):
         session.office.finish(session.key)
         session.office.write(key_changes(session.office, [preview]), session.key)
         return Outcome(None, _describe_key(session.office, preview))
+
+
+@dataclass(frozen=True)
+class SuspendMemberKey(_MemberAction[None]):
+    """Stop a member's lost or stolen key at once."""
+
+    name = "suspend-member-key"
+    title = Message("Suspending a member's key")
+
+    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+        """Send the suspension. No barrier may come first, or it would apply a thief's rotation."""
+        task = plan_suspension(session.office, preview, is_lifted=False)
+        session.office.write([task], session.key)
+        return Outcome(None, Message("The member's key is suspended."))
+
+
+@dataclass(frozen=True)
+class ResumeMemberKey(_MemberAction[None]):
+    """Let a suspended key sign again."""
+
+    name = "resume-member-key"
+    title = Message("Lifting the suspension of a member's key")
+
+    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+        """Lift the suspension."""
+        task = plan_suspension(session.office, preview, is_lifted=True)
+        session.office.write([task], session.key)
+        return Outcome(None, Message("The member's key is valid again."))
 
 
 @dataclass(frozen=True)

@@ -7,22 +7,25 @@ from __future__ import annotations
 
 import base64
 import re
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from nacl.utils import random
 
 from gridpact.community.actions.backups.copier import RECOVERY, secure_records
+from gridpact.community.actions.running_key import hand_over
 from gridpact.community.mail_password import reseal_mail_password
 from gridpact.community.membership.directory import read_people, sealed_anew, write_people
-from gridpact.community.office import KEY, OFFICE, Task, command_line
-from gridpact.core.errors import InputError, Problem
+from gridpact.community.office import KEY, LEDGER, OFFICE, Task, command_line
+from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, write_atomically
-from gridpact.core.model import Party
+from gridpact.core.model import Party, Verdict
 from gridpact.core.text.translation import Message
-from gridpact.ledger.rules.keys import party_key
-from gridpact.ledger.rules.transactions import Kind, RotateKey
-from gridpact.node.duty_key import DUTY_KEY, SEALED_DUTY_KEY
+from gridpact.ledger.rules.transactions import Barrier, Kind, RotateKey
+from gridpact.node.client.submission import send, wait_until_current
+from gridpact.node.client.submitter import Author, Written
+from gridpact.node.duty_key import DUTY_KEYS, SEALED
 from gridpact.node.signer.keyfile import change_passphrase, new_key, public_key, unlock
+from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -32,6 +35,7 @@ if TYPE_CHECKING:
 
 NEXT = "next-key.json"  # the new key until it has replaced the old one
 CODE_BYTES = 15  # 24 letters and digits in Base32
+_BARRIER_ATTEMPTS = 5
 
 
 def check_key(folder: Path) -> None:
@@ -46,11 +50,10 @@ def check_key(folder: Path) -> None:
 
 
 def unseal_duty_key(folder: Path, key: SigningKey) -> None:
-    """Decrypt the node's key in a restored backup; do nothing in any other folder."""
-    if (sealed := folder / SEALED_DUTY_KEY).is_file():
-        write_atomically(
-            folder / DUTY_KEY, key.open(base64.b64decode(sealed.read_bytes())), OWNER_ONLY
-        )
+    """Decrypt the node's keys in a restored backup; do nothing in any other folder."""
+    for sealed in folder.glob(f"{DUTY_KEYS}{SEALED}"):
+        content = key.open(base64.b64decode(sealed.read_bytes()))
+        write_atomically(sealed.with_suffix(".json"), content, OWNER_ONLY)
         sealed.unlink()
 
 
@@ -73,22 +76,53 @@ def replace_key(office: Office, old: SigningKey, passphrase: bytes) -> str:
     If the call is interrupted, call it again with the same passphrase.
 
     Raises:
-        InputError: the passphrase is empty, or the ledger refused.
+        InputError: the passphrase is empty, or the ledger has neither the old key nor the new one.
     """
     folder = office.folder
     unseal_duty_key(folder, old)
-    party = office.value(party_key(OFFICE), Party)
-    if party is None or party.public_key == old.public:
+    if (folder / NEXT).exists():
+        _settle_rotation(folder, old)
+        office.read(may_lack_members=True)
+    if _read_ledger_key(folder) == old.public:
         (folder / NEXT).unlink(missing_ok=True)
         body = RotateKey(new_key(folder / NEXT, passphrase), 0)
         office.write([Task(Kind.ROTATE_KEY, body, None, "the office's new key")], old)
+    # Nothing may be encrypted for a key that the ledger does not have.
+    if not (folder / NEXT).exists() or _read_ledger_key(folder) != public_key(folder / NEXT):
+        text = Message(
+            "The ledger has another key for the office than this folder. `gridpact manual keys` "
+            "explains how to continue with a newer key file, or by proposal."
+        )
+        raise InputError([Problem(KEY, text)])
     new = unlock(folder / NEXT, passphrase)  # the one that was given first, after an interruption
-    write_people(folder, sealed_anew(read_people(folder), old, public_key(folder / NEXT)))
+    write_people(folder, sealed_anew(read_people(folder), old, new.public))
     for account in (office.settings.mail, office.settings.mailbox):
-        reseal_mail_password(folder, account, old, public_key(folder / NEXT))
-    (folder / NEXT).replace(folder / KEY)
+        reseal_mail_password(folder, account, old, new.public)
+    hand_over(folder, old, new)
+    write_atomically(folder / KEY, (folder / NEXT).read_bytes(), OWNER_ONLY)
     code = new_code(folder / KEY, passphrase)
+    (folder / NEXT).unlink()  # Last, so that a folder with an outdated recovery code says so.
     secure_records(
         folder, new
     )  # Until the partners have this copy, only the old code opens theirs.
     return code
+
+
+def _read_ledger_key(folder: Path) -> bytes:
+    wait_until_current(folder / LEDGER)
+    with read_ledger(folder / LEDGER) as view:
+        return cast("Party", view.party(OFFICE)).public_key
+
+
+def _settle_rotation(folder: Path, old: SigningKey) -> None:
+    """Return once the rotation of an interrupted run has taken effect, or never can.
+
+    It may still wait for a block or a barrier. A new barrier applies it, or else uses its nonce.
+    """
+    barrier = Written(Author(OFFICE, old.sign), Kind.BARRIER, Barrier(0), None)
+    for _ in range(_BARRIER_ATTEMPTS):
+        if _read_ledger_key(folder) != old.public:
+            return
+        if send(folder / LEDGER, [barrier]) == [Verdict.ACCEPTED]:
+            return
+    raise StoreError(f"{folder}: the ledger accepted no barrier; repeat the command")

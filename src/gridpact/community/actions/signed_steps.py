@@ -15,6 +15,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party
 from gridpact.ledger.kernel.envelope import SALT_BYTES, Envelope, open_payload, signing_digest
 from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.ledger.rules.terms import is_date
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.supply.types import (
@@ -72,6 +73,8 @@ def open_signed_step(office: Office, envelope: bytes, sealed: bytes, today: date
         or not verify_signature(party.public_key, digest, header.signature)
     ):
         _reject("signature", f"the step is not signed with the key of {header.sender}")
+    if is_suspended(office.view, header.sender):
+        _reject("signature", "the office has suspended this key; ask it for a new one")
     if header.nonce != party.nonce + 1:
         _reject(
             "signature", f"the nonce is {header.nonce}, but must be {party.nonce + 1}; sign again"

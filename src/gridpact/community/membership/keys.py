@@ -26,13 +26,22 @@ from gridpact.community.office import (
 )
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Metering, Party
-from gridpact.ledger.days.member_keys import RequestKey, key_requests, may_replace_key
+from gridpact.core.text.translation import Message
+from gridpact.ledger.days.key_suspension import SUSPENSION_SINCE, SuspendKey
+from gridpact.ledger.days.member_keys import (
+    RequestKey,
+    is_delay_halted,
+    key_requests,
+    may_replace_key,
+)
 from gridpact.ledger.days.types import (
     MemberKey,
     SetMemberKey,
     member_key_key,
 )
 from gridpact.ledger.rules.keys import metering_key, party_key
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.ledger.rules.transactions import Kind
 
 if TYPE_CHECKING:
@@ -71,9 +80,7 @@ def replace_member_key(
     """
     people = read_people(office.folder)
     person = person_named(people, name, "--member")
-    if party_key(person.id) not in office.entries:
-        text = f"is not on the ledger yet; run `{command_line('members', office.folder, 'FILE')}`"
-        raise InputError([Problem(person.member.name, text)])
+    _require_on_ledger(office, person)
     if public_key is None:
         new = with_new_key(person, office.public_key)
     else:
@@ -84,6 +91,46 @@ def replace_member_key(
     office.upgrade_rules(key)
     office.write(list(_plan_replacement(office, new, renew=True)), key)
     return new
+
+
+def is_key_suspended(office: Office, person: Person) -> bool:
+    """Return whether the member's key on the ledger is suspended."""
+    return is_suspended(office.view, person.id)
+
+
+def needs_key_approval(office: Office, person: Person) -> bool:
+    """Return whether a suspension leaves only a validator's approval to replace an own key."""
+    return is_delay_halted(office.genesis, office.view, person.id)
+
+
+def read_ledger_key(office: Office, person: Person) -> str:
+    """Return the member's key in force, which differs from the database's after a rotation."""
+    party = office.view.party(person.id)
+    return person.public_key if party is None else party.public_key.hex()
+
+
+def plan_suspension(office: Office, person: Person, *, is_lifted: bool) -> Task:
+    """Return the transaction that suspends a member's key, or lifts that.
+
+    Raises:
+        InputError: the member is not on the ledger, or the validators have not raised the rules.
+    """
+    _require_on_ledger(office, person)
+    is_shared = len(get_seats(office.genesis, office.view).active) > 1
+    if is_shared and office.rules_version < SUSPENSION_SINCE:
+        text = Message(
+            "Suspending a key needs rules {version}. Propose them to the validators first.",
+            version=SUSPENSION_SINCE,
+        )
+        raise InputError([Problem("", text)])
+    body = SuspendKey(person.id, int(not is_lifted))
+    return Task(Kind.SUSPEND_KEY, body, None, f"key of {person.member.name}")
+
+
+def _require_on_ledger(office: Office, person: Person) -> None:
+    if party_key(person.id) not in office.entries:
+        text = f"is not on the ledger yet; run `{command_line('members', office.folder, 'FILE')}`"
+        raise InputError([Problem(person.member.name, text)])
 
 
 def key_changes(office: Office, people: Sequence[Person]) -> list[Task]:
@@ -100,9 +147,11 @@ def key_changes(office: Office, people: Sequence[Person]) -> list[Task]:
 
 
 def describe_pending_keys(office: Office, people: Sequence[Person]) -> Iterator[str]:
-    """Yield a line for each key in the database that the ledger does not have yet."""
+    """Yield a line for each suspended key, and each new key that is not in force yet."""
     view = office.view
     for person in people:
+        if is_suspended(view, person.id):
+            yield f"! the key of {person.member.name} ({person.id}) is suspended"
         if person.is_forgotten or not is_key_pending(office, person):
             continue
         name, current = person.member.name, cast("Party", view.party(person.id)).public_key
@@ -112,6 +161,8 @@ def describe_pending_keys(office: Office, people: Sequence[Person]) -> Iterator[
             yield f"! the new key of {name} needs another step; run `{command}`"
         elif any(request.sender == OFFICE and request.old_key != current for request in requests):
             yield f"! {name} has objected to the new key, so it needs a validator's approval"
+        elif needs_key_approval(office, person):
+            yield f"! the new key of {name} ({person.id}) needs a validator's approval"
         else:
             yield (
                 f"the new key of {name} ({person.id}) takes effect after the waiting period, or "

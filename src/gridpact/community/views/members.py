@@ -13,7 +13,14 @@ from gridpact.community.membership.fields import (
     format_member,
     format_point,
 )
-from gridpact.community.membership.keys import holds_own_key, is_key_pending, parse_public_key
+from gridpact.community.membership.keys import (
+    holds_own_key,
+    is_key_pending,
+    is_key_suspended,
+    needs_key_approval,
+    parse_public_key,
+    read_ledger_key,
+)
 from gridpact.community.membership.preferences import (
     Preferences,
     read_all_preferences,
@@ -36,11 +43,14 @@ __all__ = [
     "format_point",
     "holds_own_key",
     "is_key_pending",
+    "is_key_suspended",
+    "needs_key_approval",
     "parse_price",
     "parse_public_key",
     "person_named",
     "point_id",
     "read_all_preferences",
+    "read_ledger_key",
     "read_people",
     "read_preferences",
 ]

@@ -18,11 +18,12 @@ import msgspec
 from msgspec import Meta
 from nacl.bindings import (
     crypto_sign,
+    crypto_sign_ed25519_pk_to_curve25519,
     crypto_sign_ed25519_sk_to_curve25519,
     crypto_sign_seed_keypair,
 )
 from nacl.exceptions import CryptoError
-from nacl.public import PrivateKey, SealedBox
+from nacl.public import PrivateKey, PublicKey, SealedBox
 from nacl.pwhash import argon2id
 from nacl.secret import SecretBox
 from nacl.utils import random
@@ -86,6 +87,11 @@ class SigningKey:
         """Decrypt a `SealedBox`; raise CryptoError if it is for another key or corrupt."""
         secret = crypto_sign_ed25519_sk_to_curve25519(self._secret)
         return bytes(SealedBox(PrivateKey(secret)).decrypt(box))
+
+    def seal_for(self, reader: bytes) -> bytes:
+        """Return this key's seed in a `SealedBox` that only the key `reader` opens."""
+        recipient = PublicKey(crypto_sign_ed25519_pk_to_curve25519(reader))
+        return bytes(SealedBox(recipient).encrypt(self._secret[:SEED_BYTES]))
 
     def __repr__(self) -> str:
         return f"SigningKey({self.public.hex()})"

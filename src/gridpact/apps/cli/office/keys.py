@@ -37,59 +37,109 @@ def key(
             "generates and keeps a new key.",
         ),
     ] = None,
+    suspend: Annotated[
+        bool, typer.Option("--suspend", help="Stop the member's lost or stolen key at once.")
+    ] = False,
+    resume: Annotated[
+        bool, typer.Option("--resume", help="Lift the suspension of the member's key.")
+    ] = False,
+    new_passphrase_file: Annotated[
+        Path | None,
+        typer.Option(help="File with the passphrase of the office's new key. Default: ask."),
+    ] = None,
 ) -> None:
     """Replace the office's signing key, passphrase and recovery code, or a member's key.
 
-    The ledger records the new key. Existing documents and proofs stay valid.
+    The ledger records the new key. Existing documents and proofs stay valid, and a running node and
+    web app continue. See `gridpact manual keys`.
 
     Example: `gridpact community key sonnfeld`
     """
-    from gridpact.community.actions.member_devices import ReplaceMemberKey
-    from gridpact.community.actions.office_key import recovered, replace_key
-    from gridpact.community.office import KEY, command_line
-    from gridpact.community.views.members import is_key_pending
-    from gridpact.ledger.days.member_keys import KEY_DELAY_DAYS
-    from gridpact.node.signer.keyfile import unlock_with
+    from gridpact.community.actions.member_devices import ResumeMemberKey, SuspendMemberKey
 
-    if public_key is not None and member is None:
-        raise InputError([Problem("--public-key", "applies only to a member's key; add --member")])
-    if lost and member is not None:
+    of_member = {"--public-key": public_key, "--suspend": suspend, "--resume": resume}
+    given = [name for name, value in of_member.items() if value not in (None, False)]
+    if given and member is None:
+        raise InputError([Problem(given[0], "applies only to a member's key; add --member")])
+    if len(given) > 1:
+        raise InputError([Problem(given[1], f"cannot be combined with {given[0]}; give one")])
+    if (lost or new_passphrase_file) and member is not None:
         text = "applies only to the office's key; run it without --member first"
-        raise InputError([Problem("--recover", text)])
+        raise InputError([Problem("--recover" if lost else "--new-passphrase-file", text)])
     member_key = None if public_key is None else _read_key(public_key, "--public-key")
-    runner = Runner(command, folder, passphrase_file)
-    office = runner.office
-    if member is not None:
-        from gridpact.community.office import LEDGER
-        from gridpact.node.client.submission import runs_by_itself
+    # A restored backup needs the current key before it can take later members back.
+    runner = Runner(command, folder, passphrase_file, may_lack_members=member is None)
+    if member is None:
+        _replace_office_key(runner, passphrase_file, new_passphrase_file, is_lost=lost)
+    elif resume:
+        typer.echo(str(runner.run(ResumeMemberKey(member)).summary))
+    elif suspend:
+        typer.echo(str(runner.run(SuspendMemberKey(member)).summary))
+        typer.echo(
+            "Its open orders are cancelled, and billing continues. Check the member's standing "
+            "instructions and contracts.\nThen replace the key, or lift this with --resume."
+        )
+    else:
+        _replace_member_key(runner, member, member_key)
 
-        person = runner.run(ReplaceMemberKey(member, member_key)).result
-        if is_key_pending(office, person):
-            typer.echo(
-                f"{person.member.name} trades with a key of their own, which stays valid for now.\n"
-                f"The ledger has announced the new key, {person.public_key}.\n"
-                f"After {KEY_DELAY_DAYS} trading days, put it in force with: "
-                f"{command_line('members', folder, 'FILE')}"
-            )
-            if runs_by_itself(folder / LEDGER):
-                typer.echo(
-                    "A fellow validator can end the wait with: "
-                    f"gridpact community approve FOLDER {person.id} KEY"
-                )
-            return
-        holder = "the office" if member_key is None else "the member alone"
-        typer.echo(f"the ledger has the new key of {person.member.name}, {person.public_key}")
-        typer.echo(f"{holder} holds the private key")
-        return
-    if lost:
+
+def _replace_office_key(
+    runner: Runner, passphrase_file: Path | None, new_passphrase_file: Path | None, *, is_lost: bool
+) -> None:
+    from gridpact.community.actions.office_key import recovered, replace_key
+    from gridpact.community.office import KEY
+    from gridpact.node.signer.keyfile import find_passphrase, unlock_with
+
+    office, folder = runner.office, runner.office.folder
+    if is_lost:
         old = recovered(folder, ask("Recovery code: "))
     else:
         old = unlock_with(folder / KEY, passphrase_file=passphrase_file, prompt=ask)
-    code = replace_key(office, old, ask_twice("New passphrase: ").encode())
+    if new_passphrase_file is None:
+        passphrase = ask_twice("New passphrase: ").encode()
+    else:
+        passphrase = find_passphrase(KEY, new_passphrase_file, None) or b""
+    code = replace_key(office, old, passphrase)
     typer.echo(f"the ledger has the office's new key {office.public_key.hex()}")
     tell_code(folder, code)
-    if office.settings.is_trading:
-        typer.echo("restart the node with the new passphrase, or new members get no agent")
+    typer.echo(
+        "A running node or web app continues, but needs the new passphrase at its next start."
+    )
+    typer.echo("Make a new backup, because earlier ones have the old key.")
+
+
+def _replace_member_key(runner: Runner, member: str, public_key: bytes | None) -> None:
+    from gridpact.community.actions.member_devices import ReplaceMemberKey
+    from gridpact.community.office import LEDGER, command_line
+    from gridpact.community.views.members import (
+        is_key_pending,
+        is_key_suspended,
+        needs_key_approval,
+    )
+    from gridpact.ledger.days.member_keys import KEY_DELAY_DAYS
+    from gridpact.node.client.submission import runs_by_itself
+
+    office, folder = runner.office, runner.office.folder
+    person = runner.run(ReplaceMemberKey(member, public_key)).result
+    if not is_key_pending(office, person):
+        holder = "the office" if public_key is None else "the member alone"
+        typer.echo(f"the ledger has the new key of {person.member.name}, {person.public_key}")
+        typer.echo(f"{holder} holds the private key")
+        return
+    state = "suspended" if is_key_suspended(office, person) else "valid"
+    moment = f"After {KEY_DELAY_DAYS} trading days"
+    if needs_key_approval(office, person):
+        moment = "Once a fellow validator has approved it"
+    typer.echo(
+        f"{person.member.name} trades with a key of their own, which stays {state} for now.\n"
+        f"The ledger has announced the new key, {person.public_key}.\n"
+        f"{moment}, put it in force with: {command_line('members', folder, 'FILE')}"
+    )
+    if runs_by_itself(folder / LEDGER):
+        typer.echo(
+            "A fellow validator can end the wait with: "
+            f"gridpact community approve FOLDER {person.id} KEY"
+        )
 
 
 def approve(

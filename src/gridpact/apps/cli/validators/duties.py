@@ -6,13 +6,13 @@ import asyncio
 from datetime import datetime
 from pathlib import Path
 
-from gridpact.apps.cli.office.commands import open_key, unlock_office_key
+from gridpact.apps.cli.office.commands import ask, open_key, unlock_office_key
 from gridpact.apps.cli.output import progress_bar
 from gridpact.community.actions.backups.copier import follow_records
 from gridpact.community.actions.node_key import NodeKey
-from gridpact.community.actions.office_key import unseal_duty_key
+from gridpact.community.actions.office_key import NEXT, unseal_duty_key
 from gridpact.community.agents import office_agents
-from gridpact.community.office import LEDGER, SETTINGS, Office, node_command
+from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, node_command
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.terms import get_terms
@@ -23,7 +23,7 @@ from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.logs import log_as_json
 from gridpact.node.runtime.metrics import Address
-from gridpact.node.signer.keyfile import SigningKey
+from gridpact.node.signer.keyfile import SigningKey, unlock_with
 from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.overdue import read_market_time_s, read_overdue_work
 from gridpact.operations.service import NodeService, run_until_signal
@@ -60,17 +60,24 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
         command = node_command(folder, office.genesis)
         text = f"this rehearsal has a stepped clock; advance it with `{command}`"
         raise InputError([Problem(str(folder), text)])
-    key = unlock_office_key(folder, None) if has_office else None
+    key = _open_node_key(folder) if has_office else None
     log_as_json()
+    if key is not None:
+        unseal_duty_key(folder, key)
+    node_key = NodeKey(folder, key)  # Any validator may become the office while it runs.
+    service = NodeService(folder, *([node_key.list_agents] if is_validator or has_office else []))
     if is_validator:
-        if key is not None:
-            unseal_duty_key(folder, key)
-        node_key = NodeKey(folder, key)  # Any validator may become the office while it runs.
-        service = NodeService(folder, node_key.list_agents)
         with service.in_background(), follow_records(folder, node_key.refresh):
             asyncio.run(serve_home(folder, service.list_overdue, metrics))
     else:
-        asyncio.run(run_until_signal(build_service(folder, key).run_forever()))
+        asyncio.run(run_until_signal(service.run_forever()))
+
+
+def _open_node_key(folder: Path) -> SigningKey:
+    # An interrupted replacement of the key cannot be finished without the validator.
+    if (folder / NEXT).exists():
+        return unlock_with(folder / KEY, prompt=ask)
+    return unlock_office_key(folder, None)
 
 
 def advance_rehearsal(folder: Path, until: datetime, passphrase_file: Path | None) -> list[str]:

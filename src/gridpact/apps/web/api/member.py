@@ -29,6 +29,7 @@ from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Account, Privacy, account_key
 from gridpact.ledger.kernel.key_parts import parse_last_part
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
+from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.operations.agents.contract import MemberView, is_visible, list_schedule
 from gridpact.operations.agents.forecast import HISTORY_DAYS
@@ -104,6 +105,8 @@ def _authenticate(view: LedgerView, path: str, request: SignedRequest) -> None:
     ):
         text = f"the request is not signed with the key of the member {request.member}"
         raise PermissionDeniedException(text)
+    if is_suspended(view, request.member):
+        raise PermissionDeniedException("the office has suspended this key; ask it for a new one")
 
 
 def _build_account(ledger: StoreView, member: str) -> messages.Account:

@@ -9,6 +9,7 @@ from secrets import token_urlsafe
 from threading import Event, Lock, Thread
 
 from gridpact.community.actions.office_key import check_key
+from gridpact.community.actions.running_key import SERVER, RunningKey
 from gridpact.community.findings import Finding
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.office import Office
@@ -74,7 +75,7 @@ class Jobs:
         Args:
             key: the office key; without it, the server is read-only.
         """
-        self._source, self._key = source, key
+        self._source, self._key = source, RunningKey(source.folder, key)
         self._jobs: list[Job] = []
         """The ended, running and waiting jobs in that order. It is replaced, and never changed."""
         self._adding, self._writing = Lock(), Lock()
@@ -82,7 +83,7 @@ class Jobs:
     @property
     def can_write(self) -> bool:
         """Whether the server has the office key."""
-        return self._key is not None
+        return self._key.is_unlocked
 
     @property
     def running(self) -> Job | None:
@@ -96,16 +97,21 @@ class Jobs:
 
     def unlock(self, key: SigningKey) -> None:
         """Give the office key to a server that was started without it."""
-        self._key = key
+        self._key.adopt(key)
+
+    def follow_key(self) -> None:
+        """Take over each key that a command puts in place of the office's."""
+        self._key.follow(SERVER)
 
     def require_key(self) -> SigningKey:
         """Return the office key; raise InputError if the server is read-only."""
-        if self._key is None:
+        key = self._key.refresh() if self.can_write else None
+        if key is None:
             message = Message(
                 "The server was started without the passphrase, so it cannot change anything."
             )
             raise InputError([Problem("", message)])
-        return self._key
+        return key
 
     def enqueue(self, job: Job, work: Work) -> None:
         """Run a job after all earlier ones."""
@@ -123,11 +129,11 @@ class Jobs:
         Raises:
             InputError: the server is read-only, or a command holds the lock for too long.
         """
-        key = self.require_key()
+        self.require_key()
         with self._writing, lock_folder(self._source.folder):
             office = self._source.open_office()
             check_key(office.folder)
-            if key.public != office.public_key:
+            if self.require_key().public != office.public_key:
                 text = Message(
                     "The office's key was replaced since this server was started. Restart it."
                 )

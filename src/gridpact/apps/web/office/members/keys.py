@@ -1,4 +1,4 @@
-"""The page that replaces a member's signing key, and issues or revokes its meter's key."""
+"""The page that replaces or suspends a member's key, and issues or revokes its meter's key."""
 
 from __future__ import annotations
 
@@ -19,9 +19,17 @@ from gridpact.community.actions.member_devices import (
     CompleteMemberKey,
     IssueMeterKey,
     ReplaceMemberKey,
+    ResumeMemberKey,
     RevokeMeterKey,
+    SuspendMemberKey,
 )
-from gridpact.community.views.members import is_key_pending, parse_public_key
+from gridpact.community.views.members import (
+    is_key_pending,
+    is_key_suspended,
+    needs_key_approval,
+    parse_public_key,
+    read_ledger_key,
+)
 from gridpact.core.text.translation import Message
 from gridpact.ledger.days.member_keys import KEY_DELAY_DAYS
 
@@ -55,6 +63,20 @@ def complete_key(request: WebRequest, member_id: FromPath[str]) -> Response[Any]
     return redirect(request, f"{PATH}/{member_id}/keys", outcome.summary)
 
 
+@post("/members/{member_id:str}/keys/suspend", sync_to_thread=True)
+def suspend_key(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
+    """Stop the member's key at once."""
+    outcome = perform(request, SuspendMemberKey(find_member(request, member_id)[1]))
+    return redirect(request, f"{PATH}/{member_id}/keys", outcome.summary)
+
+
+@post("/members/{member_id:str}/keys/resume", sync_to_thread=True)
+def resume_key(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
+    """Let the member's suspended key sign again."""
+    outcome = perform(request, ResumeMemberKey(find_member(request, member_id)[1]))
+    return redirect(request, f"{PATH}/{member_id}/keys", outcome.summary)
+
+
 @post("/members/{member_id:str}/meter-key", sync_to_thread=True)
 def issue_meter_key(request: WebRequest, member_id: FromPath[str]) -> Response[bytes]:
     """Give the member's meter a new key, and send the only copy as a device file."""
@@ -83,8 +105,19 @@ def _render_keys(request: WebRequest, member_id: str, form: Form) -> Response[st
         has_meter=get_context(request).folder.has_market and bool(person.member.holdings),
         is_local=is_local(get_context(request).address),
         is_pending=is_key_pending(snapshot.office, person),
+        is_suspended=is_key_suspended(snapshot.office, person),
+        needs_approval=needs_key_approval(snapshot.office, person),
+        ledger_key=read_ledger_key(snapshot.office, person),
         delay_days=KEY_DELAY_DAYS,
     )
 
 
-HANDLERS = [show_keys, replace_key, complete_key, issue_meter_key, revoke_meter_key]
+HANDLERS = [
+    show_keys,
+    replace_key,
+    complete_key,
+    suspend_key,
+    resume_key,
+    issue_meter_key,
+    revoke_meter_key,
+]
