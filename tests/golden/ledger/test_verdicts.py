@@ -771,6 +771,7 @@ TABLE: list[tuple[str, list[Row]]] = [
         for kind, rows in (governance_cases.POLICY_ROWS | limit_cases.ROWS).items()
     ),
     ("rotate_seat_key", seat_key_cases.list_rows(row(Kind.ROTATE_SEAT_KEY))),
+    ("suspend_key", lifecycle_cases.list_suspension_rows(row(Kind.SUSPEND_KEY))),
 ]
 BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases, limit_cases)
@@ -828,6 +829,7 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     elsewhere |= {Verdict.SEATS_FIXED, Verdict.PROPOSAL_REQUIRED}  # tests/unit/ledger/governance
     elsewhere |= {Verdict.TOO_MANY_PROPOSALS, Verdict.NOT_CAUGHT_UP}
     elsewhere.add(Verdict.TOO_MANY_ROTATIONS)  # test_seat_keys.py
+    elsewhere.add(Verdict.KEY_SUSPENDED)  # test_key_suspension.py
     # archive/test_handlers.py
     elsewhere |= {Verdict.PERIOD_NOT_INVOICED, Verdict.DAY_IN_USE, Verdict.ALREADY_ARCHIVED}
     elsewhere |= {Verdict.CHAIN_FROZEN, Verdict.IMPORT_PENDING}  # tests/unit/ledger/succession

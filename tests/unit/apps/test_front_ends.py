@@ -429,6 +429,16 @@ def manage_members(user):
     user.do(
         member_devices.CompleteMemberKey(ada), page=lambda pages: pages.post(f"{keys}/complete")
     )
+    user.do(
+        member_devices.SuspendMemberKey(ada),
+        ["key", "--member", ada.id, "--suspend"],
+        lambda pages: pages.post(f"{keys}/suspend"),
+    )
+    user.do(
+        member_devices.ResumeMemberKey(ada),
+        ["key", "--member", ada.id, "--resume"],
+        lambda pages: pages.post(f"{keys}/resume"),
+    )
 
 
 def erase_and_restore(user):

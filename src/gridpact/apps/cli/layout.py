@@ -51,6 +51,7 @@ PANELS = {
         "join": "gridpact.apps.cli.validators.membership:join",
         "admit": "gridpact.apps.cli.validators.membership:admit",
         "signer": "gridpact.apps.cli.validators.node:signer",
+        "duty-key": "gridpact.apps.cli.validators.duty_key:duty_key",
     },
     "Benchmarks, studies and fault tests": {
         "bench": "gridpact.apps.cli.lab.bench:bench",

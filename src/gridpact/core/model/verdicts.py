@@ -509,6 +509,10 @@ class Verdict(IntEnum):
     APPROVER_WRONG = 323
     """Only an active validator that has never run the office may approve a booking."""
 
+    # 340: members' keys.
+    KEY_SUSPENDED = 340
+    """The office has suspended the sender's key."""
+
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193
     """A member may set only its own preference; the operator may set anyone's."""

@@ -18,6 +18,7 @@ from gridpact.ledger.certificates.measurements import keep_final_slots
 from gridpact.ledger.certificates.order_book import CERTIFICATE_GOODS
 from gridpact.ledger.certificates.scoring import score_certificates
 from gridpact.ledger.days.handlers import DAY_KINDS, DAY_LEAVES
+from gridpact.ledger.days.key_suspension import SUSPENSION_KINDS, SUSPENSION_LEAF
 from gridpact.ledger.goods.registry import Register
 from gridpact.ledger.goods.trading import BOOK_LEAVES, book_kinds
 from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS, GOVERNANCE_LEAVES
@@ -221,6 +222,7 @@ REGISTER_KINDS = (
     SEAT_KEY_KINDS,
     SUCCESSION_KINDS,
     SUPPLY_KINDS,
+    SUSPENSION_KINDS,
 )
 """Transaction types of the registries, which are available with any market."""
 REGISTER_LEAVES = (
@@ -244,6 +246,7 @@ REGISTER_LEAVES = (
     (RETIRED_KEYS_LEAF,),
     SUCCESSION_LEAVES,
     SUPPLY_LEAVES,
+    (SUSPENSION_LEAF,),
 )
 BEFORE_FINAL = (keep_final_slots,)
 """Registry hooks that read a slot before its readings are archived."""

@@ -262,6 +262,8 @@ class Mechanism:
     """Returns the sales between members in a settled slot, in trade order, according to the latest
     readings. Certificate transfers and payments for corrections after `final` are based on them.
     """
+    list_order_nonces: Callable[[Call, str, int], Sequence[int]] = lambda *_: ()
+    """Returns the nonces of the sender's orders that `cancel` takes, given market and start."""
     unmetered_wh: Callable[[Draft, str, int, str, list[Reading]], int] = lambda *_: 0
     """Returns a member's unmetered net injection in a slot."""
     kinds: Mapping[int, KindRule] = field(default_factory=dict)

@@ -167,6 +167,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.METER_SERVICE: {Role.OPERATOR},
     Kind.REPLACE_METER: {Role.OPERATOR},
     Kind.REQUEST_KEY: {Role.OPERATOR, Role.VALIDATOR, Role.MEMBER},
+    Kind.SUSPEND_KEY: {Role.OPERATOR},
     Kind.REQUEST_ERASURE: {Role.OPERATOR},
     Kind.CONFIRM_ERASURE: {Role.VALIDATOR},
     **{kind: {Role.OPERATOR} for kind in SUCCESSION_BODIES},
