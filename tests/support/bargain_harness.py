@@ -110,7 +110,8 @@ def genesis_of(
     genesis = genesis_with(keys, parties=parties)
     first, *others = genesis.markets
     bargains = msgspec.structs.replace(first, mechanism="microgrid", rules=rules)
-    return msgspec.structs.replace(genesis, markets=[bargains, *others])
+    # Under rules 7, a large deposit would need a second validator's approval.
+    return msgspec.structs.replace(genesis, markets=[bargains, *others], app_version=6)
 
 
 def bargain_bench(

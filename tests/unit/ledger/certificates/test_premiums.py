@@ -18,7 +18,7 @@ from gridpact.ledger.certificates.keys import holding_key, premium_key
 from gridpact.ledger.settlement import trade_id
 
 
-def market(*, deposit_nano: int = 10**12) -> CertificateBench:
+def market(*, deposit_nano: int = 10**11) -> CertificateBench:
     bench = CertificateBench(SCHEMES["granular"])
     bench.join("cem", mode=AccountMode.PREPAID, deposit_nano=deposit_nano)
     bench.barrier()
