@@ -5,6 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from gridpact.core.model import Role, Verdict
+from gridpact.core.units import INT64_MAX
 from gridpact.ledger.governance.policy import list_office_validators
 from gridpact.ledger.kernel import Privacy, account_key
 from gridpact.ledger.limits.types import (
@@ -65,7 +66,8 @@ def request_approval(call: Call, body: RequestApproval, payload: RequestedBookin
     stored = get_requests(draft, member)
     number = stored.last_number + 1
     requests = [request for request in stored.requests if call.time_s < request.expires_s]
-    requests.append(ApprovalRequest(number, payload, call.sender, call.time_s + APPROVAL_S, [], []))
+    expires_s = min(call.time_s + APPROVAL_S, INT64_MAX)
+    requests.append(ApprovalRequest(number, payload, call.sender, expires_s, [], []))
     draft.put(requests_key(member), ApprovalRequests(number, requests[-REQUESTS_MAX:]))
     return Verdict.ACCEPTED
 
