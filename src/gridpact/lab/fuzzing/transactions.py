@@ -25,6 +25,7 @@ from gridpact.core.codec import decode, encode, sha256
 from gridpact.core.errors import GridpactError, invariant
 from gridpact.core.model import (
     OPEN_PHASES,
+    OPERATOR,
     PRICE_AUTHORITY,
     Party,
     Phase,
@@ -43,13 +44,24 @@ from gridpact.lab.fuzzing.transaction_mutants import (
     Mutant,
     UnsignedTransaction,
 )
-from gridpact.lab.workload import MARKET, SEALED_MARKET, TARIFF, Signed, Workload, send, start_of
+from gridpact.lab.workload import (
+    DEPOSIT_NANO,
+    MARKET,
+    SEALED_MARKET,
+    TARIFF,
+    Signed,
+    Workload,
+    send,
+    start_of,
+)
 from gridpact.ledger.app.application import Application, Candidate, Unreadable
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.governance.policy import OfficePolicy, PolicyChanges, ProposePolicy
 from gridpact.ledger.governance.types import NO_CHANGES, Enact, Propose, RoleChange, Vote
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt
+from gridpact.ledger.limits.types import DecideApproval, Purpose, RequestApproval, RequestedBooking
 from gridpact.ledger.rules.erasures import NameErasure
 from gridpact.ledger.rules.genesis import GenesisParty
 from gridpact.ledger.rules.interfaces import RULES_VERSION
@@ -215,9 +227,17 @@ class _Run:
         """Yield batches that leave a new ledger with a slot in every phase."""
         load = self._load
         markets = FIRST_SLOTS.items()
+        is_limited = len(self._genesis.validators) > 1
+        if is_limited:
+            yield from ([signed] for signed in self._sign_limit())
         yield load.registrations() + [self._sign_tariff(*market, SLOTS) for market in markets]
         yield [load.move(Phase.OPEN, first, SLOTS, market=market) for market, first in markets]
-        yield from ([signed] for signed in self._sign_proposals())
+        yield from ([signed] for signed in self._sign_proposals(first=2 if is_limited else 1))
+        if is_limited:
+            member, booking = load.members[0], RequestedBooking(Purpose.PAYMENT, DEPOSIT_NANO)
+            yield [load.sign(OPERATOR, Kind.REQUEST_APPROVAL, RequestApproval(member), booking)]
+            partner = self._genesis.validators[-1].party
+            yield [load.sign(partner, Kind.DECIDE_APPROVAL, DecideApproval(member, 1, 1))]
         yield load.orders(60)
         for fewer, phase in enumerate(OPEN_PHASES[1:], 1):
             if phase == Phase.METERED:
@@ -228,16 +248,24 @@ class _Run:
         # Orders for open slots come last, because the most recent values are drawn again.
         yield load.orders(20) + load.cancels(3) + load.withdrawals(2)
 
-    def _sign_proposals(self) -> Iterator[Signed]:
+    def _sign_limit(self) -> Iterator[Signed]:
+        """Yield the transactions of a first proposal, whose limit allows the initial deposits."""
+        first, *others = (validator.party for validator in self._genesis.validators)
+        changes = PolicyChanges(OfficePolicy([], [DEPOSIT_NANO], []), 0)
+        yield self._load.sign(first, Kind.PROPOSE_POLICY, ProposePolicy(changes, 0, INT64_MAX, ""))
+        yield from (self._load.sign(name, Kind.VOTE, Vote(1, 1)) for name in others)
+        yield self._load.sign(first, Kind.ENACT, Enact(1, NO_CHANGES))
+
+    def _sign_proposals(self, first: int) -> Iterator[Signed]:
         """Yield transactions that approve four proposals and enact the first one."""
         load = self._load
         names = [validator.party for validator in self._genesis.validators]
         grant = RoleChange(load.members[0], cast("Literal[64]", Role.AUDITOR.value), 1)
         changes = msgspec.structs.replace(NO_CHANGES, roles=[grant])
-        for number in range(1, 5):
+        for number in range(first, first + 4):
             yield load.sign(names[0], Kind.PROPOSE, Propose(changes, 0, INT64_MAX, ""))
             yield load.sign(names[-1], Kind.VOTE, Vote(number, 1))
-        yield load.sign(names[0], Kind.ENACT, Enact(1, changes))
+        yield load.sign(names[0], Kind.ENACT, Enact(first, changes))
 
     def _sign_tariff(self, market: str, first: int, slots: int) -> Signed:
         day = datetime.fromtimestamp(start_of(FIRST_SLOTS[market]), UTC).date().isoformat()
