@@ -13,7 +13,7 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, NoReturn
 from unicodedata import category
 
-from gridpact.community.agents import may_sign_for, open_author
+from gridpact.community.agents import SUSPENDED, may_sign_for, open_author
 from gridpact.community.contracts.clauses import (
     choose_clauses,
     get_notice_limit,
@@ -24,6 +24,7 @@ from gridpact.community.ledger_days import find_first_correctable_day, unsettled
 from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
+from gridpact.community.membership.keys import is_key_suspended
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, send_with_shared_keys
 from gridpact.community.periods.issue_log import require_issued
@@ -317,6 +318,8 @@ def _send(
     require_confirmed_restore(office)
     require_issued(office)
     require_enrolled(office, read_people(office.folder))
+    if is_key_suspended(office, person):
+        _reject("member", SUSPENDED)
     if author is None and not may_sign_for(office, person):
         text = Message(
             "{name} holds their own key, so the office cannot sign in their name.",

@@ -16,6 +16,7 @@ from gridpact.apps.web.request_context import RequestContext, WebRequest, get_co
 from gridpact.community.actions.contracts import SignContractStep, SignedStep
 from gridpact.community.agents import may_sign_for
 from gridpact.community.office import Office
+from gridpact.community.views.members import is_key_suspended
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
@@ -59,6 +60,8 @@ def open_reader(context: RequestContext) -> ContractReader:
 
 def find_obstacle(context: RequestContext, reader: ContractReader) -> Message | None:
     """Return the reason why the server cannot sign for the member, if there is one."""
+    if is_key_suspended(reader.office, reader.person):
+        return Message("Your key is suspended. Please ask the organiser.")
     if not reader.person.sealed_key:
         return _OWN_KEY
     if not may_sign_for(reader.office, reader.person):
