@@ -782,6 +782,7 @@ WORLDS["participation"] = participation_cases.world
 WORLDS |= dict.fromkeys(("grant_role", "raise_rules", "market_terms"), world_with_one_seat)
 WORLDS |= dict.fromkeys(("propose_policy", "declare_fees"), governance_cases.world)
 WORLDS["rotate_seat_key"] = governance_cases.world
+WORLDS["suspend_key"] = lifecycle_cases.world
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""
 

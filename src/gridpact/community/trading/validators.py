@@ -30,7 +30,7 @@ from gridpact.node.candidacy import (
     write_candidate,
 )
 from gridpact.node.cometbft.config import COMETBFT, NODE_KEY, read_node_id, write_node_key
-from gridpact.node.duty_key import DUTY_KEY, DUTY_ROLES, SEALED_DUTY_KEY
+from gridpact.node.duty_key import DUTY_KEY, DUTY_KEYS, DUTY_ROLES
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.replica.folders import GENESIS, LINK_KEY, RETIRED, SIGNER
 from gridpact.node.replica.settings import NODE
@@ -120,8 +120,7 @@ def _retire_validator(home: Path, name: str) -> None:
     # The candidate file goes last, so that an interrupted run can be repeated.
     for pattern in (
         NODE,
-        DUTY_KEY,
-        SEALED_DUTY_KEY,
+        DUTY_KEYS,
         LINK_KEY,
         SIGNER,
         NODE_KEY,
