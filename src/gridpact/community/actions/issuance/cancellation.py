@@ -12,7 +12,7 @@ from gridpact.community.actions.issuance.issue import issue_bills, plan_issue
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.payments.approvals import require_approval
+from gridpact.community.payments.approvals import has_limit, require_approval
 from gridpact.community.payments.balances import list_write_off_labels
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.differences import record_cancellation
@@ -64,7 +64,8 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             raise InputError([Problem(number, text)])
         require_issued(office)
         require_open_year(office.folder, today)
-        require_approval(office, key, plan_cancellation(office, number))
+        if has_limit(office):
+            require_approval(office, key, plan_cancellation(office, number))
         # The cancellation takes back the debt and its VAT, so a write-off would count as a payment.
         if labels := list_write_off_labels(office, document.reference):
             undo(office, labels, key, today)

@@ -18,7 +18,7 @@ from gridpact.community.findings import build_stop
 from gridpact.community.json_lists import write_list
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task, command_line
-from gridpact.community.payments.approvals import require_approval, withdraw_requests
+from gridpact.community.payments.approvals import has_limit, require_approval, withdraw_requests
 from gridpact.community.payments.ledger_balances import begin_tracking, update_ledger_balances
 from gridpact.community.periods.issue_log import DOCUMENTS, PLAN, exclude_forgotten, read_bills
 from gridpact.community.periods.pdf_files import stage_pdfs
@@ -69,7 +69,8 @@ def issue_bills(
     """
     _require_unused_numbers(office, new_bills)
     # Numbers have no gaps, so one bill that waits holds up all, before any number is taken.
-    require_approval(office, key, plan_issue(office, period, new_bills))
+    if has_limit(office):
+        require_approval(office, key, plan_issue(office, period, new_bills))
     all_bills = [*read_bills(office, period), *new_bills]
     bills, folder = exclude_forgotten(office, all_bills), office.folder / DOCUMENTS / period
     with stage_pdfs(office, period, bills, progress):
