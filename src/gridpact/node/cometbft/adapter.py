@@ -30,6 +30,7 @@ from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt, record_hash
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.erasures import is_about_erased
+from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.config import GENESIS_TIME_S, check_init_chain
 from gridpact.node.cometbft.ledger import CometbftLedger
@@ -329,7 +330,8 @@ class Adapter(CometbftLedger):
         """Return the validator whose key has this address, or else the address in hexadecimal."""
         seats = self.seats
         keys = [(seat.name, seat.consensus_key) for seat in (*seats.active, *seats.former)]
-        keys += self._keys.items()
+        retired = list_retired_keys(self.application.state.draft(self.application.phase))
+        keys += [*self._keys.items(), *((item.name, item.key) for item in retired)]
         return next((name for name, key in keys if sha256(key)[:20] == address), address.hex())
 
     def _execute(self, request: abci.RequestBlock) -> _Pending:
