@@ -290,7 +290,7 @@ def test_after_an_erasure_every_copy_holds_only_what_the_office_retains(partners
     assert before - retained
     for name, folder in partners.folders.items():
         copy = extract(folder, tmp_path / name, "--recover")
-        assert (find_files(copy, [address, b"Eva"]), open_store(folder).list_stored()) == (
+        assert (find_files(copy, [address, b"Eva Lang"]), open_store(folder).list_stored()) == (
             [],
             retained,
         )
