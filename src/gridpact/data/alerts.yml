@@ -92,3 +92,62 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Rules {{ $value }} are proposed, which {{ $labels.instance }} cannot execute."
+
+      - alert: GridpactStalled
+        expr: gridpact_condition{name="stalled"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is connected, but commits no waiting transactions."
+
+      - alert: GridpactValidatorSilent
+        expr: gridpact_condition{name="silent"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is silent, because its folder is older than its last vote."
+
+      - alert: GridpactDoubleSigning
+        expr: gridpact_condition{name="double-signing"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} holds evidence that a validator signed conflicting blocks."
+
+      - alert: GridpactSecondCopy
+        expr: gridpact_condition{name="second-copy"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sees a second running copy of a validator."
+
+      - alert: GridpactUnusualBookings
+        expr: gridpact_condition{name="unusual-bookings"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has unusual bookings that nobody has reviewed."
+
+      - alert: GridpactOfficeCopyStale
+        expr: gridpact_condition{name="stale-copy"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of the office's records is not current at {{ $labels.instance }}."
+
+      - alert: GridpactNoDeputy
+        expr: gridpact_condition{name="no-deputy"} == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} knows no deputy for the office."
+
+      - alert: GridpactApprovalWaiting
+        expr: gridpact_condition{name="approval-waiting"} == 1
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} sees a booking that waits for approval."
+
+      - alert: GridpactMonitoringIncomplete
+        expr: gridpact_condition{name="unreadable"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read a file that monitoring needs."

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 import shutil
 import statistics
+import time
 from collections.abc import Collection, Mapping
 
 from gridpact.consensus.engines import ENGINES, protocol_of
@@ -20,6 +22,30 @@ from gridpact.node.p2p.status import ReceivedStatus
 from gridpact.node.runtime.metrics import Labels
 
 Gauges = dict[tuple[str, Labels], float]
+SAMPLE_S = 10.0
+
+
+class StallTimer:
+    """Measures for how long one request has waited without any new block."""
+
+    def __init__(self, engine: LocalEngine) -> None:
+        self.stalled_s = 0
+        self._engine, self._since_s = engine, 0.0
+        self._last: tuple[bytes | int | None, int] = (None, 0)
+
+    def sample(self, now_s: float) -> None:
+        """Look at the engine, on its event loop."""
+        request = self._engine.find_oldest_request()
+        current = request, self._engine.application.height
+        if request is None or current != self._last:
+            self._last, self._since_s = current, now_s
+        self.stalled_s = int(now_s - self._since_s)
+
+    async def run(self) -> None:
+        """Take samples until cancelled."""
+        while True:
+            await asyncio.sleep(SAMPLE_S)
+            self.sample(time.monotonic())
 
 
 def has_quorum(engine: str, weights: Mapping[str, int], names: Collection[str]) -> bool:

@@ -104,3 +104,70 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations: {summary: The disk of a will be full within 14 days.}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gridpact_condition{instance="a", name="stalled"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="silent"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="double-signing"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="second-copy"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="unusual-bookings"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="stale-copy"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="no-deputy"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="approval-waiting"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="unreadable"}', values: 1x70 stale}
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: GridpactStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, name: stalled}
+            exp_annotations: {summary: "a is connected, but commits no waiting transactions."}
+      - {eval_time: 72m, alertname: GridpactStalled}
+      - eval_time: 65m
+        alertname: GridpactValidatorSilent
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, name: silent}
+            exp_annotations: {summary: "a is silent, because its folder is older than its last vote."}
+      - {eval_time: 72m, alertname: GridpactValidatorSilent}
+      - eval_time: 65m
+        alertname: GridpactDoubleSigning
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, name: double-signing}
+            exp_annotations: {summary: "a holds evidence that a validator signed conflicting blocks."}
+      - {eval_time: 72m, alertname: GridpactDoubleSigning}
+      - eval_time: 65m
+        alertname: GridpactSecondCopy
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, name: second-copy}
+            exp_annotations: {summary: "a sees a second running copy of a validator."}
+      - {eval_time: 72m, alertname: GridpactSecondCopy}
+      - eval_time: 65m
+        alertname: GridpactUnusualBookings
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, name: unusual-bookings}
+            exp_annotations: {summary: "a has unusual bookings that nobody has reviewed."}
+      - {eval_time: 72m, alertname: GridpactUnusualBookings}
+      - eval_time: 65m
+        alertname: GridpactOfficeCopyStale
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, name: stale-copy}
+            exp_annotations: {summary: "The copy of the office's records is not current at a."}
+      - {eval_time: 72m, alertname: GridpactOfficeCopyStale}
+      - eval_time: 65m
+        alertname: GridpactNoDeputy
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, name: no-deputy}
+            exp_annotations: {summary: "a knows no deputy for the office."}
+      - {eval_time: 72m, alertname: GridpactNoDeputy}
+      - eval_time: 65m
+        alertname: GridpactApprovalWaiting
+        exp_alerts:
+          - exp_labels: {severity: info, instance: a, name: approval-waiting}
+            exp_annotations: {summary: "a sees a booking that waits for approval."}
+      - {eval_time: 72m, alertname: GridpactApprovalWaiting}
+      - eval_time: 65m
+        alertname: GridpactMonitoringIncomplete
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, name: unreadable}
+            exp_annotations: {summary: "a cannot read a file that monitoring needs."}
+      - {eval_time: 72m, alertname: GridpactMonitoringIncomplete}

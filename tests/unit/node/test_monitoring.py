@@ -16,8 +16,10 @@ from tests.support.ledger_harness import Bench, SimulatedKeys, genesis_with
 from tests.unit.apps.cli.small_run import call
 from tests.unit.node.runtime.test_metrics import COUNTS, STATUS, get
 
+from gridpact.core.text.translation import Message
 from gridpact.ledger.governance.types import RoleChange
 from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.node.conditions import Condition
 from gridpact.node.monitoring import read_ledger_gauges, read_peer_gauges
 from gridpact.node.p2p import Counts
 from gridpact.node.p2p.status import ReceivedStatus, Status
@@ -50,6 +52,7 @@ def test_every_metric_of_the_rules_is_served(tmp_path):
     metrics = Metrics(lambda _number: STATUS, lambda: COUNTS, lambda: Health(False, "", (), False))
     peers = read_peer_gauges(7, Counts(missing={"b": "no answer"}), {})
     metrics.gauges = lambda: peers | read_ledger_gauges("v1", as_engine(Bench(), tmp_path))
+    metrics.conditions = lambda: [Condition("no-deputy", Message("A"), Message("B"))]
     work = [("confirm an erasure", "b"), ("import a", "office"), ("import b", "office")]
     metrics.overdue = lambda: [{"what": what, "responsible": who} for what, who in work]
     (port,) = free_ports("127.0.0.1", 1)

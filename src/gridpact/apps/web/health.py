@@ -1,12 +1,17 @@
-"""`/health` of a trading community: the overdue work, for monitoring systems."""
+"""`/health` of a trading community: overdue work and conditions, for monitoring systems."""
 
 from __future__ import annotations
 
+from functools import lru_cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from litestar import Request, Response, get
 
 from gridpact.apps.web.site import Part
+from gridpact.node.conditions import Condition, Monitor
+from gridpact.node.replica.settings import NODE
+from gridpact.node.rpc.node_state import request_node_state
 
 if TYPE_CHECKING:
     from gridpact.operations.service import NodeService
@@ -14,16 +19,29 @@ if TYPE_CHECKING:
 _ESSENTIAL = ("operator", "price authority")
 """Roles whose overdue work stops the market."""
 
+_get_monitor = lru_cache(maxsize=8)(Monitor)
+
+
+def read_conditions(folder: Path) -> list[Condition]:
+    """Return the conditions of the validator beside this server, if there is one."""
+    if not (folder / NODE).is_file():
+        return []
+    return _get_monitor(folder).list_conditions(request_node_state(folder))
+
 
 @get("/health", sync_to_thread=True)
 def report_health(request: Request[Any, Any, Any]) -> Response[dict[str, Any]]:
-    """List the overdue work."""
+    """List the overdue work and, without their texts, a validator's conditions."""
     service: NodeService = request.app.state.node_service
-    overdue = service.list_overdue()
+    overdue, conditions = service.list_overdue(), read_conditions(service.folder)
     is_well = all(item["responsible"] not in _ESSENTIAL for item in overdue)
-    return Response({"ok": is_well, "overdue": overdue}, status_code=200 if is_well else 503)
+    is_well &= all(item.level != "error" for item in conditions)
+    facts: dict[str, Any] = {"ok": is_well, "overdue": overdue}
+    if (service.folder / NODE).is_file():
+        facts["conditions"] = [{"name": item.name, "level": item.level} for item in conditions]
+    return Response(facts, status_code=200 if is_well else 503)
 
 
 def health_route(service: NodeService) -> Part:
-    """Return the route, which responds with status 503 while an essential role is overdue."""
+    """Return the route, whose status is 503 on an error or while an essential role is overdue."""
     return Part([report_health], state={"node_service": service})

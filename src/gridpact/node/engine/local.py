@@ -110,6 +110,19 @@ class LocalEngine(ABC):
         """Number of admitted transactions without an outcome."""
         return len(self._intake)
 
+    def find_oldest_request(self) -> bytes | int | None:
+        """Return the id of the oldest request that waits only for consensus, or None.
+
+        A transaction behind a nonce gap, or before its time, also waits in a healthy network.
+        """
+        application, time_s = self.application, self.read_time_s()
+        for waiting in self._intake:
+            transaction, party = waiting.transaction, application.party(waiting.sender)
+            is_next = party is not None and transaction.envelope.nonce == party.nonce + 1
+            if is_next and not application.is_early(transaction, time_s):
+                return transaction.id
+        return None
+
     def read_time_s(self) -> int:
         """Return the market time, which a block built now would have in its header."""
         return read_header_time_s(self.application)

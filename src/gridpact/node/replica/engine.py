@@ -159,6 +159,10 @@ class ReplicaEngine(LocalEngine):
         problem = self._proposals.clocks.describe_problem(self.leadership.weights)
         return problem or super().describe_clock_problem()
 
+    def find_oldest_request(self) -> bytes | int | None:
+        """Include reads, because a client reads its nonce before it submits anything."""
+        return super().find_oldest_request() or self._reads.find_oldest()
+
     # Engine port
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:

@@ -60,6 +60,11 @@ class Reads:
     def __len__(self) -> int:
         return len(self._waiting)
 
+    def find_oldest(self) -> int | None:
+        """Return the first request id of the oldest local read, or None."""
+        local = (token for token, read in self._waiting.items() if isinstance(read, Read))
+        return next(local, None)
+
     async def ask(self, leader: str, read: Read) -> None:
         """Request the read height from a leader; return on a response or when a retry is due."""
         token = next(self._tokens)

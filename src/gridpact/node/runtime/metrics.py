@@ -1,6 +1,6 @@
 """A node's HTTP endpoints for monitoring: /metrics for Prometheus, and /health.
 
-A separate thread serves them at a configurable address. It only reads the node's existing counters.
+A separate thread serves them at a configurable address. It changes nothing in the node.
 """
 
 from __future__ import annotations
@@ -23,6 +23,8 @@ from gridpact.node.rpc import NodeStatus
 if TYPE_CHECKING:
     from prometheus_client.core import Metric
 
+    from gridpact.node.conditions import Condition
+
 REQUEST_WAITS_S = 5.0
 """Timeout for reading a client's request."""
 
@@ -30,6 +32,7 @@ ERASURE = "confirm an erasure"
 """Overdue work that is counted separately, because it may wait for a validator that is down."""
 GAUGES = {
     "has_quorum": "Whether it is connected to enough validators to commit a block.",
+    "condition": "Is 1 for each current condition that needs a person.",
     "peer_connected": "Whether it has a connection to this peer.",
     "blocks_behind": "Blocks by which the median of its peers is ahead.",
     "clock_offset_seconds": "Its clock minus the median of its peers' clocks.",
@@ -98,6 +101,7 @@ class Metrics:
         """Prepare the server, which listens only after `start`."""
         self._status, self._counts, self._health = status, counts, health
         self.overdue: OverdueWork = list
+        self.conditions: Callable[[], Sequence[Condition]] = list
         self.gauges: Callable[[], Counts] = dict
         """Returns values for `GAUGES`."""
         self._stop: socket.socket | None = None
@@ -150,17 +154,25 @@ class Metrics:
         for item in self.overdue():
             name = "unconfirmed_erasures" if item["what"] == ERASURE else "overdue_work"
             overdue[name, (("responsible", str(item["responsible"])),)] += 1
-        return {("has_quorum", ()): self._health().has_quorum, **self.gauges(), **overdue}
+        gauges: dict[tuple[str, Labels], float] = {
+            ("condition", (("name", condition.name),)): 1 for condition in self.conditions()
+        }
+        gauges["has_quorum", ()] = self._health().has_quorum
+        return {**gauges, **self.gauges(), **overdue}
 
     def _answer_health(self, start: Callable[..., Any]) -> Iterable[bytes]:
         health, status = self._health(), self._status(0)
+        conditions = self.conditions()
+        errors = [str(item.message) for item in conditions if item.level == "error"]
+        is_well = health.is_well and not errors
+        reasons = [*errors, health.reason] if health.is_well else [health.reason]
         start(
-            "200 OK" if health.is_well else "503 Service Unavailable",
+            "200 OK" if is_well else "503 Service Unavailable",
             [("Content-Type", "application/json")],
         )
         facts = {
-            "ok": health.is_well,
-            "reason": health.reason,
+            "ok": is_well,
+            "reason": " ".join(reasons).strip(),
             "name": status.name,
             "engine": status.engine,
             "height": status.height,
@@ -168,6 +180,15 @@ class Metrics:
             "term": status.term,
             "voters": list(health.voters),
             "overdue": self.overdue(),
+            "conditions": [
+                {
+                    "name": item.name,
+                    "level": item.level,
+                    "message": str(item.message),
+                    "remedy": str(item.remedy),
+                }
+                for item in conditions
+            ],
         }
         return [json.dumps(facts).encode() + b"\n"]
 

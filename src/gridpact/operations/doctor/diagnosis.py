@@ -8,6 +8,7 @@ from pathlib import Path
 
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.node.cometbft.config import COMETBFT
 from gridpact.node.duty_key import has_duties
 from gridpact.node.engine.clock import is_stepped
 from gridpact.node.p2p.probe import Probe
@@ -16,6 +17,7 @@ from gridpact.node.replica.settings import NODE
 from gridpact.node.rpc.server import door_path, is_listening
 from gridpact.operations.doctor import ports
 from gridpact.operations.doctor.clocks import check_clocks
+from gridpact.operations.doctor.conditions import check_cometbft, check_conditions
 from gridpact.operations.doctor.disk import check_disk
 from gridpact.operations.doctor.duties import check_duties
 from gridpact.operations.doctor.facts import read_ledger_facts, read_validator_facts
@@ -69,21 +71,30 @@ def diagnose(folder: Path) -> dict[str, list[Finding]]:
         network += ports.check_peers(validator, ledger, probes, is_running=is_running)
         if is_running and ledger is not None:
             node += ports.check_height(ledger.height, probes)
+    reported = set() if is_running else {"stopped"}
+    if any(item.check == "quorum" and item.level == "error" for item in network):
+        reported |= {"no-quorum", "not-ready"}
+    is_readable = ledger is not None and ledger.rules <= RULES_VERSION
+    conditions = list(check_conditions(folder, reported)) if is_readable else []
     duties: list[Finding] = []
-    if ledger is not None and ledger.rules <= RULES_VERSION and has_duties(folder):
+    if is_readable and has_duties(folder):
         try:
             duties += check_duties(folder, is_running=is_running)
         except GridpactError as error:
             duties.append(Finding("overdue", "error", str(error), "Correct it, and check again."))
     asked: dict[str, Probe] = probes or {}
     statuses = {name: probe.received for name, probe in asked.items() if probe.received}
+    versions = list(check_versions(ledger, asked))
+    if validator is not None and validator.engine == COMETBFT:
+        versions += check_cometbft()
     areas = {
         "node": node,
+        "conditions": conditions,
         "duties": duties,
         "clocks": list(check_clocks(ledger, statuses)),
         "ports": network,
         "keys": list(check_keys(folder, validator, ledger)),
         "disk": list(check_disk(folder, ledger)),
-        "versions": list(check_versions(ledger, asked)),
+        "versions": versions,
     }
     return {area: findings for area, findings in areas.items() if findings}

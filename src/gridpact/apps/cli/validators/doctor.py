@@ -22,16 +22,23 @@ _INDENT = " " * len("  warning ")
 def doctor(
     folder: Annotated[Path, typer.Argument(help="Folder of a community or a validator.")],
     as_json: Json = False,
+    acknowledge: Annotated[
+        int | None,
+        typer.Option(metavar="BLOCK", help="Mark unusual bookings up to this block as reviewed."),
+    ] = None,
 ) -> None:
-    """Diagnose clocks, ports, keys, disk and versions, whether or not the node runs.
+    """Diagnose consensus, clocks, ports, keys, disk and versions, even of a stopped node.
 
-    It changes nothing, and contacts only the folder's peers. The exit code is 1 if it finds an
-    error; warnings leave it at 0.
+    Without `--acknowledge` it changes nothing. It contacts only the folder's peers. The exit code
+    is 1 if it finds an error; warnings leave it at 0.
 
     Example: `gridpact doctor sonnfeld`
     """
+    from gridpact.node.conditions import acknowledge_bookings
     from gridpact.operations.doctor.diagnosis import diagnose
 
+    if acknowledge is not None:
+        acknowledge_bookings(folder, acknowledge)
     areas = diagnose(folder)
     levels = Counter(finding.level for findings in areas.values() for finding in findings)
     if as_json:

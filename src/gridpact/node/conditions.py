@@ -1,0 +1,254 @@
+"""The conditions of a validator that need a person, for `/health`, metrics, `doctor` and pages.
+
+An error means that this validator cannot get a transaction committed. Everything else is a warning,
+because a service manager may restart a node that reports an error, and that would not help.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Literal, NamedTuple
+
+from gridpact.core.codec import WireType, decode
+from gridpact.core.errors import GridpactError, InputError, Problem
+from gridpact.core.files import write_atomically
+from gridpact.core.text.translation import Message
+from gridpact.ledger.governance.policy import get_deputy, list_office_validators
+from gridpact.ledger.limits.approvals import count_missing_approvals
+from gridpact.ledger.limits.types import get_requests, requests_key
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.seat_keys import list_retired_keys
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.node.engine.clock import compute_market_time_s
+from gridpact.node.guard.report import read_report
+from gridpact.node.office_copy.status import read_copy_status
+from gridpact.node.replica.accepted_keys import read_rotations
+from gridpact.node.replica.folders import LEDGER, SIGNER
+from gridpact.node.replica.settings import NODE
+from gridpact.node.rpc.messages import NodeState
+from gridpact.node.storage.store import LedgerStore
+from gridpact.node.verification.unusual_bookings import BookingSearch
+
+REVIEWED = "reviewed-bookings.txt"
+"""File with the height up to which a person has reviewed the unusual bookings."""
+STALLED_AFTER_S = 60
+"""Time without a block after which a waiting request is stuck; a change of leader takes seconds."""
+ERRORS = ("stopped", "no-quorum", "silent", "stalled", "not-ready")
+
+
+class Condition(NamedTuple):
+    """A problem with its remedy. Neither names a member, an amount or a path."""
+
+    name: str
+    """A name that is stable for scripts and alert rules."""
+    message: Message
+    remedy: Message
+    detail: str = ""
+    """Text of an error, which may name files and is therefore only for `doctor`."""
+
+    @property
+    def level(self) -> Literal["warning", "error"]:
+        """The severity."""
+        return "error" if self.name in ERRORS else "warning"
+
+
+class _StoredState:
+    """Implements `StateReader` on a store."""
+
+    def __init__(self, store: LedgerStore) -> None:
+        self.store, self.genesis = store, store.genesis
+
+    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+        encoded = self.store.encoded_value(key)
+        return None if encoded is None else decode(wire_type, encoded)
+
+
+class Monitor:
+    """Finds the conditions of a folder. Keep it, so that each call reads only the new blocks."""
+
+    def __init__(self, home: Path) -> None:
+        self._home, self._lock = home, threading.Lock()
+        self._search: tuple[Genesis, BookingSearch] | None = None
+
+    def list_conditions(self, node: NodeState | None) -> list[Condition]:
+        """Return the conditions, errors first; none for a community on one computer.
+
+        Args:
+            node: the state of the running validator; None if it does not answer.
+        """
+        if not (self._home / NODE).is_file():
+            return []
+        conditions = [*_check_stopped(self._home)] if node is None else [*_check_running(node)]
+        if not (self._home / LEDGER).exists():  # a validator creates it at its first start
+            return conditions
+        try:
+            with (
+                self._lock,
+                closing(LedgerStore.open(self._home / LEDGER, writable=False)) as store,
+                store.one_moment(),
+            ):
+                state = _StoredState(store)
+                conditions.extend(_check_evidence(self._home, state, node))
+                conditions.extend(_check_office(self._home, state))
+                conditions.extend(_check_approvals(state))
+                conditions.extend(self._check_bookings(store))
+        except (GridpactError, OSError) as error:
+            message = Message("A file cannot be read, so some problems may go unnoticed.")
+            remedy = Message("`gridpact doctor FOLDER` names the file.")
+            conditions.append(Condition("unreadable", message, remedy, str(error)))
+        return conditions
+
+    def _check_bookings(self, store: LedgerStore) -> Iterator[Condition]:
+        search, self._search = self._search, None  # one that fails halfway has skipped blocks
+        if search is None or search[0] != store.genesis:
+            search = store.genesis, BookingSearch(store.genesis)
+        bookings, reviewed = search[1].update(store), _read_reviewed_height(self._home)
+        self._search = search
+        if heights := [booking.height for booking in bookings if booking.height > reviewed]:
+            message = Message(
+                "The ledger has {count} unusual booking.",
+                "The ledger has {count} unusual bookings.",
+                count=len(heights),
+            )
+            remedy = Message(
+                "Review the list of `gridpact audit FOLDER` with the office. Then run "
+                "`gridpact doctor FOLDER --acknowledge {height}`.",
+                height=str(max(heights)),
+            )
+            yield Condition("unusual-bookings", message, remedy)
+
+
+def acknowledge_bookings(home: Path, height: int) -> None:
+    """Record that a person has reviewed the unusual bookings up to a block.
+
+    Raises:
+        InputError: the folder is no validator's, or its ledger has no such block.
+    """
+    if not (home / NODE).is_file():
+        raise InputError([Problem(str(home), "has no validator, so nothing can be acknowledged")])
+    with closing(LedgerStore.open(home / LEDGER, writable=False)) as store:
+        if not 0 <= height <= store.height():
+            text = f"the ledger ends at block {store.height()}; give the block that doctor names"
+            raise InputError([Problem(f"block {height}", text)])
+    write_atomically(home / REVIEWED, f"{height}\n".encode())
+
+
+def _read_reviewed_height(home: Path) -> int:
+    try:
+        return int((home / REVIEWED).read_bytes())
+    except (FileNotFoundError, ValueError):
+        return 0
+
+
+def _describe_rollback() -> Condition:
+    message = Message("This validator is silent, because its folder is older than its last vote.")
+    remedy = Message(
+        "Make sure that no other copy runs. Stop it, run `gridpact signer allow FOLDER`, and "
+        "start it again."
+    )
+    return Condition("silent", message, remedy)
+
+
+def _check_stopped(home: Path) -> Iterator[Condition]:
+    message = Message("This validator's node does not respond.")
+    yield Condition("stopped", message, Message("Start or restart `gridpact node FOLDER`."))
+    with suppress(GridpactError):  # `_check_evidence` reports damaged files
+        if read_report(home / SIGNER).is_rolled_back:
+            yield _describe_rollback()
+
+
+def _check_running(node: NodeState) -> Iterator[Condition]:
+    if not node.has_quorum:
+        message = Message("Too few validators are reachable to commit a block.")
+        remedy = Message("Check this computer's network, and call the other operators.")
+        yield Condition("no-quorum", message, remedy)
+    if node.is_rolled_back:
+        yield _describe_rollback()
+    elif node.has_quorum and node.stalled_s >= STALLED_AFTER_S:
+        message = Message("The validators are connected, but commit no waiting transactions.")
+        remedy = Message(
+            "Have every operator run `gridpact doctor FOLDER`, which compares keys, clocks and "
+            "versions, and read the node's log."
+        )
+        yield Condition("stalled", message, remedy)
+    elif node.has_quorum and not node.is_well:
+        message = Message("This validator cannot commit transactions yet.")
+        remedy = Message("That is normal for a moment after a start. Otherwise read its log.")
+        yield Condition("not-ready", message, remedy)
+    if node.copies:
+        message = Message(
+            "A second copy of a validator is running: {names}.", names=", ".join(node.copies)
+        )
+        remedy = Message(
+            "Its operator must stop one copy. If no second one is known, the keys are stolen, and "
+            "the validator must be replaced."
+        )
+        yield Condition("second-copy", message, remedy)
+
+
+def _check_evidence(home: Path, state: _StoredState, node: NodeState | None) -> Iterator[Condition]:
+    if node is not None:
+        names = set(node.double_signers)
+    else:
+        # A case is closed once its key has been rotated or its validator removed.
+        retired = {entry.key for entry in list_retired_keys(state)}
+        retired |= {bytes.fromhex(rotation.old_key) for rotation in read_rotations(home)}
+        evidence = read_report(home / SIGNER).evidence
+        names = {case.validator for case in evidence if case.key not in retired}
+        names &= set(get_seats(state.genesis, state).list_connected())
+    if names:
+        message = Message(
+            "A validator has signed conflicting blocks: {names}.", names=", ".join(sorted(names))
+        )
+        remedy = Message(
+            "Its operator must stop all copies but one and run `gridpact signer rotate FOLDER`. "
+            "Otherwise remove the validator."
+        )
+        yield Condition("double-signing", message, remedy)
+
+
+def _check_office(home: Path, state: _StoredState) -> Iterator[Condition]:
+    if (copy := read_copy_status(home, state.genesis, state)) is None:
+        return
+    # A new consortium needs time for its first copy and its vote on a deputy, and has no money yet.
+    has_bookings = bool(state.store.keys_with_prefix("bookings/"))
+    is_new = copy.state == "missing" and not has_bookings
+    if copy.is_stale(time.time()) and not is_new:
+        message = Message("The copy of the office's records is not current.")
+        remedy = Message("`gridpact community copy FOLDER` shows the reason and the remedy.")
+        yield Condition("stale-copy", message, remedy)
+    deputy = get_deputy(state.genesis, state)
+    # A deputy that has taken over stays named, but cannot stand in for itself.
+    office = list_office_validators(state.genesis, state)[-1]
+    if has_bookings and (deputy is None or deputy.name == office):
+        message = Message("No deputy could take over if the office were lost.")
+        remedy = Message(
+            "A partner runs `gridpact community deputy FOLDER`, and proposes the key that it "
+            "prints."
+        )
+        yield Condition("no-deputy", message, remedy)
+
+
+def _check_approvals(state: _StoredState) -> Iterator[Condition]:
+    store, prefix = state.store, requests_key("")
+    header_s = store.record(store.height()).time_s if store.height() else 0
+    now_s = compute_market_time_s(state.genesis, time.time(), header_s)
+    count = sum(
+        now_s < request.expires_s
+        and not request.rejections
+        and count_missing_approvals(state.genesis, state, request) > 0
+        for key in store.keys_with_prefix(prefix)
+        for request in get_requests(state, key.removeprefix(prefix)).requests
+    )
+    if count:
+        message = Message(
+            "{count} booking waits for a partner's approval.",
+            "{count} bookings wait for a partner's approval.",
+            count=count,
+        )
+        remedy = Message("A partner approves or rejects; see `gridpact approval list FOLDER`.")
+        yield Condition("approval-waiting", message, remedy)
