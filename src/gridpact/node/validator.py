@@ -9,14 +9,16 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from gridpact.core.log import get_logger
+from gridpact.node.conditions import Monitor
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.guard.report import SigningReport
-from gridpact.node.monitoring import read_ledger_gauges, read_peer_gauges
+from gridpact.node.monitoring import StallTimer, read_ledger_gauges, read_peer_gauges
 from gridpact.node.office_copy.exchange import CopyExchange, open_exchange
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.privacy.eraser import Eraser
 from gridpact.node.rpc import LocalApi, NodeStatus, door_path
+from gridpact.node.rpc.messages import NodeState
 from gridpact.node.rpc.server import build_status
 from gridpact.node.runtime.metrics import Address, Counts, Health, Metrics, OverdueWork
 
@@ -37,7 +39,10 @@ class Validator(ABC):
         """The first fatal error; None while the validator runs, and after a requested stop."""
         self._over = asyncio.Event()
         self._name, self._engine = name, engine
-        self._local_api = LocalApi(engine, self.status, waited_for, self._report_peers)
+        self._stall = StallTimer(engine)
+        self._local_api = LocalApi(
+            engine, self.status, waited_for, self._report_peers, self.report_state
+        )
         self._metrics = Metrics(self.status, self._counts, self.health)
         self._metrics.gauges = self._read_gauges
         self._tasks: list[asyncio.Task[None]] = []
@@ -54,6 +59,19 @@ class Validator(ABC):
     def report_signing(self) -> SigningReport:
         """Return whether this validator is silent, and who has signed twice or runs twice."""
         return SigningReport()
+
+    def report_state(self, number: int = 0) -> NodeState:
+        """Return the facts for monitoring, as the response to the request with this id."""
+        health, signing = self.health(), self.report_signing()
+        return NodeState(
+            number,
+            health.is_well,
+            health.has_quorum,
+            self._stall.stalled_s,
+            signing.is_rolled_back,
+            tuple(case.validator for case in signing.evidence),
+            tuple(signing.copies),
+        )
 
     @abstractmethod
     def _counts(self) -> Counts: ...
@@ -123,8 +141,10 @@ class Validator(ABC):
     async def _start_serving(self, home: Path, metrics_host: str, metrics_port: int) -> None:
         await self._local_api.start(door_path(home))
         self._copies = open_exchange(home, self._engine, self._get_peers, self._send_frame)
-        workers = Eraser(self._name, self._engine, self.purge_log), self._copies
+        workers = Eraser(self._name, self._engine, self.purge_log), self._copies, self._stall
         self._tasks = [asyncio.create_task(worker.run()) for worker in workers if worker]
+        monitor = Monitor(home)
+        self._metrics.conditions = lambda: monitor.list_conditions(self.report_state())
         if metrics_port:
             self._metrics.start(metrics_host, metrics_port)
 

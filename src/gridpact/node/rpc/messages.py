@@ -78,7 +78,22 @@ class Peers(_Message, frozen=True, tag=9):
     """Request for the node's connections to other validators."""
 
 
-Request = Submit | Receipts | Values | Query | Status | WhoAcknowledged | NextBlock | Erase | Peers
+class Monitoring(_Message, frozen=True, tag=10):
+    """Request for a validator's `NodeState`."""
+
+
+Request = (
+    Submit
+    | Receipts
+    | Values
+    | Query
+    | Status
+    | WhoAcknowledged
+    | NextBlock
+    | Erase
+    | Peers
+    | Monitoring
+)
 
 
 class Verdicts(_Message, frozen=True, tag=11):
@@ -162,8 +177,22 @@ class PeerStatus(_Message, frozen=True, tag=19):
     """Names of the peers to which it has a connection."""
 
 
+class NodeState(_Message, frozen=True, tag=20):
+    """The facts for monitoring that only a running validator knows."""
+
+    is_well: bool = True
+    has_quorum: bool = True
+    stalled_s: int = 0
+    """Time for which one request has waited without any new block."""
+    is_rolled_back: bool = False
+    double_signers: tuple[str, ...] = ()
+    copies: tuple[str, ...] = ()
+    """Validators that run twice."""
+
+
 Answer = (
     PeerStatus
+    | NodeState
     | Erasure
     | Verdicts
     | Outcomes

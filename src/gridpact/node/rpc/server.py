@@ -71,6 +71,7 @@ class LocalApi(OwnerServer):
         status: Callable[[int], NodeStatus],
         waited_for: Callable[[str, int], Sequence[str]] = lambda _market, _round: (),
         health: Callable[[], tuple[bool, Sequence[str]]] = lambda: (True, ()),
+        state: Callable[[int], api.NodeState] = api.NodeState,
     ) -> None:
         """Prepare the server, which listens only after `start`.
 
@@ -78,10 +79,11 @@ class LocalApi(OwnerServer):
             status: builds the status response for a request id.
             waited_for: answers `WhoAcknowledged`, given the market and the round.
             health: returns whether the node can commit, and the names of its connected peers.
+            state: answers `Monitoring`, given the request id.
         """
         super().__init__()
         self._engine, self._status, self._waited_for = engine, status, waited_for
-        self._health = health
+        self._health, self._state = health, state
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._clients.add(writer)
@@ -147,6 +149,8 @@ class LocalApi(OwnerServer):
                 case api.Peers():
                     own, (is_well, connected) = self._status(number), self._health()
                     return api.PeerStatus(number, own.name, own.leader, is_well, [*connected])
+                case api.Monitoring():
+                    return self._state(number)
                 case api.WhoAcknowledged(market=market, round=round_number):
                     own, names = self._status(number), self._waited_for(market, round_number)
                     return api.Acknowledgements(number, own.name, own.height, [*names])

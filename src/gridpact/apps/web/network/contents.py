@@ -46,7 +46,7 @@ _CATEGORIES = (
         (
             "REGISTER_PARTICIPANT REGISTER_METER GRANT_ROLE ROTATE_KEY CLOSE_ACCOUNT MEMBERSHIP "
             "PARTICIPATION MEMBER_KEY METER_SERVICE REPLACE_METER REQUEST_KEY REQUEST_ERASURE "
-            "CONFIRM_ERASURE FREEZE IMPORT_STATE UNIT_LIMITS SUSPEND_KEY"
+            "CONFIRM_ERASURE FREEZE IMPORT_STATE UNIT_LIMITS SUSPEND_KEY ROTATE_SEAT_KEY"
         ),
     ),
     (
@@ -66,12 +66,25 @@ _CATEGORIES = (
     ),
     (
         Message("Proposals"),
-        "PROPOSE VOTE ENACT TAKE_SEAT PROPOSE_POLICY DECLARE_FEES ROTATE_SEAT_KEY",
+        "PROPOSE VOTE ENACT TAKE_SEAT PROPOSE_POLICY DECLARE_FEES",
     ),
     (Message("Other transactions"), ""),
 )
 _CATEGORY_OF = {
     int(Kind[name]): index for index, (_, names) in enumerate(_CATEGORIES) for name in names.split()
+}
+_REASONS = {
+    "DUTY_KEY_FORBIDDEN": Message("Only the office may send this"),
+    "NOT_DERIVED": Message("The values do not follow from the ledger"),
+    "FEES_WRONG": Message("The fees are invalid"),
+    "DEPUTY_WRONG": Message("The deputy is invalid"),
+    "APPROVAL_MISSING": Message("A partner's approval is missing"),
+    "APPROVAL_NEEDLESS": Message("No approval is needed"),
+    "APPROVAL_UNKNOWN": Message("The request is no longer open"),
+    "APPROVER_WRONG": Message("The sender may not approve this"),
+    "KEY_NOT_ENDORSED": Message("The old and the new key must both sign"),
+    "TOO_MANY_ROTATIONS": Message("The key was changed too often"),
+    "KEY_SUSPENDED": Message("The key is suspended"),
 }
 _contents_by_hash: dict[bytes, list[tuple[Message, int]]] = {}
 """Cache of blocks' contents, since a block can have 10,000 transactions and never changes."""
@@ -99,6 +112,11 @@ class TransactionSummary(NamedTuple):
     nonce: int
     rejection: str
     """Name of the result code; empty if the transaction was accepted."""
+
+    @property
+    def reason(self) -> Message | None:
+        """The rejection in words, if it concerns a consortium's safeguards."""
+        return _REASONS.get(self.rejection)
 
 
 def summarize_block(store: LedgerStore, height: int, zone: tzinfo | None) -> BlockSummary | None:
