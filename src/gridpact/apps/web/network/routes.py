@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from litestar import Response, get
 from litestar.concurrency import sync_to_thread
 
+from gridpact.apps.web.health import read_conditions
 from gridpact.apps.web.network import approvals, audit, lookup, proposals, records
 from gridpact.apps.web.network.contents import list_blocks, summarize_block
 from gridpact.apps.web.network.validators import read_validators
@@ -56,6 +57,7 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         requests = list_waiting_approvals(view) if is_auditor else []
         joining, erasures = get_seats(view.genesis, view).joining, _list_erasures(view, zone)
     is_replicated = ENGINES[validators.engine].network
+    conditions = read_conditions(folder.path)
     return render(
         request,
         "network/index.html",
@@ -64,6 +66,8 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         latest_filled=latest_filled,
         validators=validators,
         peers=peers,
+        conditions=conditions if is_auditor else [],
+        has_error=any(condition.level == "error" for condition in conditions),
         is_replicated=is_replicated,
         needs_node=is_replicated or has_duties(folder.path),
         is_auditor=is_auditor,
