@@ -141,7 +141,7 @@ def trade_one_slot(bench):
         sent.extend(transactions)
 
     for name in ("ann", "bob"):
-        add(bench.register(name), bench.meter(name), bench.deposit(name, 900 * UNIT))
+        add(bench.register(name), bench.meter(name), bench.deposit(name, 200 * UNIT))
     add(bench.tariff())
     add(bench.phase(Phase.OPEN))
     for phase in WAY:
