@@ -161,8 +161,6 @@ def _ends_standby(view: StoreView, changes: Changes) -> bool:
 def _describe(view: StoreView, proposal: ChangeProposal) -> Iterator[Message]:
     changes = proposal.request.changes
     if attached := find_policy_proposal(view, proposal.number):
-        if not proposal.approvals and proposal.outcome == Outcome.ENACTED:
-            yield Message("The office has recorded its first fees, which needs no vote")
         yield from describe_policy_changes(attached, view.genesis.currency)
     for admission in changes.admit:
         seat = admission.seat

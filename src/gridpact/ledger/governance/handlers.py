@@ -90,7 +90,7 @@ def propose(call: Call, body: Propose, _: None) -> Verdict:
         return verdict
     if obstacle := find_obstacle(call.rules, draft, read_parties(draft), body.changes):
         return obstacle.verdict
-    _add_proposal(call, body, [call.sender], Outcome.OPEN)
+    _add_proposal(call, body)
     return Verdict.ACCEPTED
 
 
@@ -104,13 +104,13 @@ def propose_policy(call: Call, body: ProposePolicy, _: None) -> Verdict:
         return verdict
     if obstacle := find_policy_obstacle(call.rules.genesis, call.draft, body.changes):
         return obstacle.verdict
-    number = _add_proposal(call, request, [call.sender], Outcome.OPEN)
+    number = _add_proposal(call, request)
     _attach_policy(call.draft, number, body.changes)
     return Verdict.ACCEPTED
 
 
 def declare_fees(call: Call, body: DeclareFees, _: None) -> Verdict:
-    """Record a new community's first fees, and list them as an enacted proposal without votes.
+    """Record a new community's first fees without a vote.
 
     Rejections: PROPOSAL_REQUIRED, also for a validator's duty key, and FEES_WRONG.
     """
@@ -120,8 +120,7 @@ def declare_fees(call: Call, body: DeclareFees, _: None) -> Verdict:
     if any(list_fee_problems(body.table)):
         return Verdict.FEES_WRONG
     changes = PolicyChanges(OfficePolicy([body.table], [], []), 0)
-    number = _add_proposal(call, Propose(NO_CHANGES, 0, call.time_s, ""), [], Outcome.ENACTED)
-    _attach_policy(draft, number, changes)
+    # This takes no proposal's number, because scripts count on the first proposal being number 1.
     draft.put(POLICY, change_policy(get_policy(draft), changes))
     return Verdict.ACCEPTED
 
@@ -138,7 +137,7 @@ def _check_request(call: Call, request: Propose) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def _add_proposal(call: Call, request: Propose, approvals: list[str], outcome: Outcome) -> int:
+def _add_proposal(call: Call, request: Propose) -> int:
     """Store a proposal, drop the oldest ended ones, and return its number."""
     draft = call.draft
     earlier = list_proposals(draft)
@@ -146,7 +145,9 @@ def _add_proposal(call: Call, request: Propose, approvals: list[str], outcome: O
     dropped = [item.number for item in earlier if not item.is_open(call.time_s)][:-RECENT_MAX]
     kept = [item for item in earlier if item.number not in dropped]
     replaced = list_replaced_terms(draft, request.changes)
-    proposal = ChangeProposal(number, call.sender, request, approvals, [], outcome, replaced)
+    proposal = ChangeProposal(
+        number, call.sender, request, [call.sender], [], Outcome.OPEN, replaced
+    )
     draft.put(PROPOSALS, Proposals([*kept, proposal]))
     return number
 

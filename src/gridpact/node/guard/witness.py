@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Annotated
+from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta
@@ -140,9 +140,11 @@ class Witness:
 
     def forget_blocks(self) -> None:
         """Drop every statement that contains transactions, because a member is being erased."""
-        for entries in (*self._latest.values(), *self._votes.values()):
+        tables: list[dict[Any, tuple[Mark, Statement]]]
+        tables = [*self._latest.values(), *self._votes.values()]
+        for entries in tables:
             for place in [place for place, (mark, _) in entries.items() if mark.has_block]:
-                del entries[place]  # type: ignore[arg-type]
+                del entries[place]
         self.evidence = tuple(
             msgspec.structs.replace(known, statements=()) if self._has_block(known) else known
             for known in self.evidence

@@ -55,9 +55,7 @@ def test_the_first_fees_need_no_vote_and_their_correction_does(tmp_path):
     assert preview(folder) == ({2_000_000}, {"fees_declared": "note"})
     run("community", "close", folder, PERIOD)
     listed = json.loads(run("proposal", "list", folder, "--json"))
-    assert [(item["proposer"], item["state"]) for item in listed["proposals"]] == [
-        ("office", "enacted")
-    ]
+    assert listed["proposals"] == []
     assert listed["policy"]["fees"] == {"fee_per_month": 2, "others": {}}
 
     configure(folder, {MONTHLY: 3})
@@ -69,7 +67,7 @@ def test_the_first_fees_need_no_vote_and_their_correction_does(tmp_path):
     run("proposal", "new", folder, "--fees")
     assert "has the same changes" in call("proposal", "new", folder, "--fees").err
     assert list_stops(CorrectPeriod(PERIOD, ["fees"]), folder) == ["fees_not_agreed"]
-    approve_by_fellows(folder, 2)
+    approve_by_fellows(folder, 1)
     run("community", "correct", folder, PERIOD, "fees")
     assert [row.net_cents for row in list_waiting_rows(Office.open(folder))].count(300) == 3
     assert "audit ok" in run("audit", folder / "ledger")

@@ -223,8 +223,9 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
 def _render_list(request: WebRequest, form: Form) -> Response[Any]:
     with get_context(request).folder.read_ledger() as view:
         proposals, voter = summarize_proposals(view)[::-1], find_voter(request, view)
-        values = {"proposals": proposals, "voter": voter, "policy": summarize_policy(view)}
-    return render(request, "network/proposals.html", form=form, **values)
+        policy = summarize_policy(view)
+    template = "network/proposals.html"
+    return render(request, template, form=form, proposals=proposals, voter=voter, policy=policy)
 
 
 def open_duty_key(request: WebRequest) -> SigningKey:

@@ -47,7 +47,7 @@ def abuse_retired_keys(
     vote = Commit(view, height, digest, subject)
     certificate = Certificate(view, height, digest, subject, target.name, sign(vote))
     checkpoint = sign(Checkpoint(0, height, digest))
-    certified = [
+    certified: list[PbftMessage] = [
         Answer(view, height, FORGED, certificate),
         Summary(view, height, FORGED, certificate, target.name, checkpoint, []),
     ]
