@@ -246,3 +246,14 @@ def test_a_validator_without_the_operator_role_always_waits():
     assert standby.compute_wait_s([build_phase("open")], 0) > 2 * STANDBY_S
     assert standby.compute_wait_s([build_phase("open")], 100) == 0
     assert standby.compute_wait_s([build_phase("close")], 100) > 0
+
+
+def test_a_request_signed_with_a_replaced_key_is_repeated_at_once_with_the_new_one(folder):
+    def appoint(context):
+        if not is_appointed(context.view) and not context.view.pending(Kind.GRANT_ROLE):
+            yield GRANT._replace(on_verdict=verdicts.append)
+
+    verdicts, [new] = [], roster(folder, appoint)(None)
+    old = Assignment(new.name, Author(OFFICE, lambda _: bytes(64)), new.market, appoint)
+    assert advance(folder, 0, lambda _: [new if verdicts else old]) == []
+    assert verdicts == [Verdict.BAD_SIGNATURE, Verdict.ACCEPTED]

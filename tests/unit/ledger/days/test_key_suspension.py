@@ -7,6 +7,7 @@ from tests.support.lifecycle_cases import apply, pass_barrier
 from tests.support.timetables import TERMS, TIMETABLE, TimedBench
 from tests.unit.ledger.days.test_member_keys import close_gates, is_replaced, join, request
 from tests.unit.markets.bilateral.test_contracts import CONTRACT
+from tests.unit.node.written_ledger import WrittenBench
 
 from gridpact.core.model import Phase, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
@@ -14,7 +15,8 @@ from gridpact.ledger.days.key_suspension import SuspendKey
 from gridpact.ledger.days.member_keys import RequestKey
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter
-from gridpact.node import SimulatedKeys
+from gridpact.node import SimulatedKeys, audit_ledger
+from gridpact.node.privacy.erasure import remove_closed
 
 
 def suspend(bench, flag=1, member="ann", sender=OPERATOR):
@@ -109,3 +111,15 @@ def test_new_meter_key_wins_over_a_pending_rotation_of_its_thief():
     bench.accept(bench.rotate("ann.meter", "thief", submitted_ms=9))
     pass_barrier(bench)
     assert bench.party("ann.meter").public_key == key
+
+
+def test_audit_follows_a_dropped_rotation_after_an_erasure(tmp_path):
+    bench = WrittenBench(tmp_path / "ledger")
+    bench.join("ann", "bob")
+    pass_barrier(bench)
+    bench.accept(bench.rotate("ann", "thief"), suspend(bench))
+    assert apply(bench, bench.close_account("ann")) == Verdict.ACCEPTED
+    assert bench.entry("suspension/ann") is None
+    bench.store.close()
+    remove_closed(tmp_path / "ledger", "ann")
+    assert audit_ledger(tmp_path / "ledger").violations == []
