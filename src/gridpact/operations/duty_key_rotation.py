@@ -62,6 +62,7 @@ def rotate_duty_key(folder: Path) -> bytes:
     """
     author, party = _open_author(folder)
     public_key = create_next_key(folder, author.party)
+    verdict = Verdict.NONCE_USED
     for _ in range(ATTEMPTS):  # The node uses the same nonces, or an earlier run changes the key.
         written = [Written(author, Kind.ROTATE_KEY, RotateKey(public_key, 0), None)]
         if party.roles & Role.OPERATOR:  # Otherwise the node that runs the market sends it.

@@ -97,7 +97,7 @@ def test_delay_does_not_run_while_the_member_cannot_object(monkeypatch):
 
 
 def test_suspended_key_cannot_countersign_a_contract():
-    bench = DealBench()
+    bench = DealBench(version=7)
     bench.accept(suspend(bench, member="bea"))
     assert bench.told(deal(bench, "sol", CONTRACT)) != [Verdict.ACCEPTED]
     bench.accept(suspend(bench, 0, "bea"), deal(bench, "sol", CONTRACT))
