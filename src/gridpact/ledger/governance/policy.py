@@ -23,6 +23,8 @@ DEFAULT_LIMIT_NANO = 250 * 100 * NANO_PER_CENT
 """Limit on a member's other bookings per period, until the validators decide on one."""
 FOUNDING_FEES_MAX_MICRO = 250 * MICRO_PER_CURRENCY
 """Maximum sum of the fees that the office may record without a proposal."""
+FEE_POINTS_MAX = 20
+"""Metering points whose fees are explained. The office can register any number of them."""
 
 _Label = Annotated[str, Meta(max_length=100)]
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from gridpact.core.model import Party, Verdict
 from gridpact.ledger.governance.policy import (
+    FEE_POINTS_MAX,
     FOUNDING_FEES_MAX_MICRO,
     FeeBasis,
     FeeTable,
@@ -79,7 +80,11 @@ def may_declare_fees(genesis: Genesis, state: StateReader, table: FeeTable) -> b
     been asked about fees. The maximum keeps the exception from giving the office's key much more
     than the default limit does.
     """
-    total_micro = sum(max(rate.amount_micro for rate in fee.rates) for fee in table.fees)
+    total_micro = sum(
+        max(rate.amount_micro for rate in fee.rates)
+        * (FEE_POINTS_MAX if fee.basis == FeeBasis.METER_MONTH else 1)
+        for fee in table.fees
+    )
     return (
         genesis.app_version >= SEPARATION_SINCE
         and get_fees(state) is None

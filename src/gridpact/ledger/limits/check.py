@@ -8,10 +8,15 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from gridpact.core.model import Bill, Metering
+from gridpact.core.model import Bill
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.days.types import Issued
-from gridpact.ledger.governance.policy import compute_fee_bound, get_fees, get_limit_nano
+from gridpact.ledger.days.types import Issued, Membership, membership_key
+from gridpact.ledger.governance.policy import (
+    FEE_POINTS_MAX,
+    compute_fee_bound,
+    get_fees,
+    get_limit_nano,
+)
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.kernel.state import check_range
 from gridpact.ledger.limits.approvals import count_missing_approvals
@@ -43,7 +48,6 @@ from gridpact.ledger.limits.types import (
 )
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import Claimed
-from gridpact.ledger.rules.keys import metering_key
 from gridpact.ledger.rules.seats import separates_duties
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.supply.bills import parse_seller
@@ -52,8 +56,6 @@ FEE_DAYS = 400
 """Days whose fees may be charged at once, which is enough for a yearly invoice that is late."""
 SHARED_DAYS = 62
 """Days before a new market's start whose fees may be charged."""
-FEE_POINTS_MAX = 20
-"""Metering points whose fees are explained. The office can register any number of them."""
 _EPOCH_DAY = date(1970, 1, 1).toordinal()
 
 
@@ -204,8 +206,14 @@ class LimitCheck:
         if self.genesis.terms and self.genesis.succession is None:
             start_day = _EPOCH_DAY + self.genesis.terms[0].start_s // SECONDS_PER_DAY
             first_day = min(last_day, max(first_day, start_day - SHARED_DAYS))
-        metering = self.state.get(metering_key(member), Metering)
-        points = min(max(1, len(metering.meters) if metering else 0), FEE_POINTS_MAX)
+        # A member has one meter on the ledger, however many metering points it pays fees for.
+        names = {
+            term.meter
+            for market in self.genesis.markets
+            if (membership := self.state.get(membership_key(member, market.market), Membership))
+            for term in membership.participations
+        }
+        points = min(max(1, len(names)), FEE_POINTS_MAX)
         days = date.fromordinal(first_day), date.fromordinal(last_day)
         bound = compute_fee_bound(get_fees(self.state), *days, points)
         return FeeRoom(add_vat(1000 * bound.recurring_micro), add_vat(1000 * bound.one_off_micro))

@@ -10,6 +10,7 @@ from __future__ import annotations
 import msgspec
 
 from gridpact.core.model import AccountMode, Meter, Metering, Party, Role, Verdict
+from gridpact.ledger.governance.policy import get_policy
 from gridpact.ledger.kernel import Account, Draft, Secret, account_key, secret_key
 from gridpact.ledger.rules.essential_roles import find_vacated_role, read_parties
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, rules_version
@@ -150,13 +151,18 @@ def rotate_key(call: Call, body: RotateKey, _: None) -> Verdict:
 def apply_rotate_key(claimed: Claimed, body: RotateKey, _: None) -> Verdict:
     """Replace the key; the id stays. Rejections: from rules 6 ALREADY_REGISTERED."""
     draft, rules = claimed.draft, claimed.rules
-    validators = get_seats(rules.genesis, draft).list_connected()
+    seats = get_seats(rules.genesis, draft)
+    validators = seats.list_connected()
     # A node identifies its seat by its key, so a validator that copied another's key would also get
     # that validator's votes.
     if rules_version(rules, draft) >= GOVERNANCE_SINCE and claimed.sender in validators:
         others = (name for name in validators if name != claimed.sender)
         if body.public_key in {draft.require(party_key(name), Party).public_key for name in others}:
             return Verdict.ALREADY_REGISTERED
+    # No proposal can give the office a key that a validator has, so this would block a takeover.
+    is_seated = claimed.sender in (*validators, *(seat.name for seat in seats.former))
+    if is_seated and any(body.public_key == item.public_key for item in get_policy(draft).deputy):
+        return Verdict.ALREADY_REGISTERED
     enter_key(draft, claimed.sender, body)
     return Verdict.ACCEPTED
 

@@ -17,6 +17,7 @@ from tests.support.governance import (
 )
 from tests.support.governance_cases import APPOINTMENT, FEES, KEY, METER_FEE
 from tests.support.ledger_harness import OPERATOR, Bench, decided_by, engine_of
+from tests.support.lifecycle_cases import apply
 
 from gridpact.core.model import Verdict
 from gridpact.ledger.governance.handlers import RECENT_MAX
@@ -156,3 +157,21 @@ def test_the_bound_counts_whole_months_at_the_highest_rate_of_the_period():
     assert compute_fee_bound(table, date(2026, 2, 1), date(2026, 4, 30), 2) == (3 * 2 * 3, 9)
     assert compute_fee_bound(table, date(2025, 12, 1), date(2025, 12, 31), 2) == (0, 0)
     assert compute_fee_bound(None, date(2026, 2, 1), date(2026, 4, 30), 2) == (0, 0)
+
+
+def test_a_declared_fee_counts_for_every_metering_point_that_the_office_could_invent():
+    def build_table(amount_micro):
+        return FeeTable([replace(METER_FEE, rates=[FeeRate("2026-01-01", amount_micro)])])
+
+    bench = found()
+    assert declare(bench, build_table(12_500_001)) == [Verdict.PROPOSAL_REQUIRED]
+    assert declare(bench, build_table(12_500_000)) == [Verdict.ACCEPTED]
+
+
+def test_no_duty_key_blocks_the_takeover_by_adopting_the_deputy_s_key():
+    bench = found()
+    key = bench.keys.pair("deputy")[0]
+    adopt_policy(bench, deputy=Deputy("b", key))
+    verdict = apply(bench, bench.rotate("a", "deputy"))
+    bench.accept(propose(bench, "b", changes(keys=[KeyChange(OPERATOR, key)], remove=["a"])))
+    assert verdict == Verdict.ALREADY_REGISTERED

@@ -7,10 +7,24 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
 from tests.support.governance import admission, adopt, adopt_policy, changes, take_seat
-from tests.support.ledger_harness import OPERATOR, SLOT, UNIT, Bench, genesis_with, with_one_seat
+from tests.support.ledger_harness import (
+    MARKET,
+    OPERATOR,
+    SLOT,
+    UNIT,
+    Bench,
+    genesis_with,
+    with_one_seat,
+)
 
 from gridpact.core.model import Bill, Verdict
-from gridpact.ledger.days.types import Issued, IssuedDocument
+from gridpact.ledger.days.types import (
+    Issued,
+    IssuedDocument,
+    Membership,
+    Participation,
+    membership_key,
+)
 from gridpact.ledger.governance.policy import Deputy, FeeBasis, FeeRate, FeeTable, MemberFee
 from gridpact.ledger.governance.types import KeyChange
 from gridpact.ledger.limits.check import LimitCheck
@@ -259,3 +273,15 @@ def test_no_sequence_takes_more_than_one_real_invoice_and_the_limit(steps):
             balance += sum(amounts)
         # At most the invoice is both paid and cancelled, or a manual row is charged and paid out.
         assert -1000 - 2 * LIMIT <= balance <= 1000 + 2 * LIMIT
+
+
+def test_fees_are_explained_for_each_metering_point_of_a_member_with_one_meter(ledger):
+    fee = MemberFee("meter", "Meter", FeeBasis.METER_MONTH, [FeeRate("2020-01-01", 2 * 10**6)])
+    adopt_policy(ledger, SLOT, fees=FeeTable([fee]), limit_nano=0)
+    points = [Participation(f"ann.point{number}", 0, 2**40, 100, 0) for number in range(3)]
+    draft = ledger.read()
+    draft.put(membership_key("ann", MARKET), Membership(points, [], []))
+    check = LimitCheck(ledger.genesis, draft, SLOT, lambda _: ())
+    for _ in range(24):
+        assert issue(check, -7) == []
+        check.time_s += 30 * DAY_S
