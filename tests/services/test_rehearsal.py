@@ -11,13 +11,8 @@ import pytest
 from tests.support.node_runs import wait_until
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.office import LEDGER
 from gridpact.core.errors import InputError
-from gridpact.lab.faults.history import read_chain
-from gridpact.lab.faults.rehearsal.checks import check_ledgers
-from gridpact.lab.faults.rehearsal.consortium import RECEIPTS
 from gridpact.lab.faults.rehearsal.namespaces import Switch
-from gridpact.lab.faults.rehearsal.receipts import read_receipts
 from gridpact.lab.faults.rehearsal.schedule import FAULTS
 
 
@@ -57,24 +52,21 @@ def test_a_partition_separates_hosts_until_it_heals(switch):
 
 
 @pytest.mark.usefixtures("switch")
-def test_two_days_with_every_fault_lose_nothing_and_bill_correctly(tmp_path):
-    result = call(
-        "rehearse", "--days", 2, "--members", 4, "--speed", 1500, "-o", tmp_path, "--json"
-    )
+def test_a_day_with_every_fault_and_a_lost_office_loses_nothing_and_bills_correctly(tmp_path):
+    result = call("rehearse", "--days", 1, "--members", 3, "--speed", 900, "-o", tmp_path, "--json")
     report = result.json
     assert (result.code, report["violations"]) == (0, [])
     assert sorted(record["fault"] for record in report["faults"]) == sorted(FAULTS)
     assert "coop" in report["validators"]
+    assert not (tmp_path / "operator").exists()
+    kinds = [rotation.split()[0] for rotation in report["rotations"]]
+    assert kinds == ["signing", "duty", "office", "member", "meter"]
+    assert len(report["rollbacks"]) == 1
+    assert 0 < report["documents_of_deputy"] < report["documents"]
     assert report["audits_ok"] == len(report["validators"]) == 4
     assert report["acknowledged"] > report["transactions"] / 2
     assert min(report["slots_traded"], report["slots_corrected"], report["documents"]) > 0
     assert list_processes_in(tmp_path) == []
-
-    # The removed validator has stopped, so its ledger really lacks acknowledged transactions.
-    [removed] = {"stadtwerk", "gemeinde"} - set(report["validators"])
-    chains = {name: read_chain(tmp_path / name / LEDGER) for name in ("operator", removed)}
-    problems = check_ledgers(chains, read_receipts(tmp_path / RECEIPTS))
-    assert any(problem.startswith(f"lost: {removed} lacks") for problem in problems)
 
 
 @pytest.mark.usefixtures("switch")

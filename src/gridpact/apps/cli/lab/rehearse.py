@@ -7,7 +7,7 @@ import sys
 import tempfile
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
@@ -27,17 +27,18 @@ def rehearse(
         int, typer.Option(min=200, max=3000, help="Speed of the clock; 1800 runs a day in 48 s.")
     ] = 2000,
     seed: Annotated[int, typer.Option(min=0, help="Random seed.")] = 1,
+    engine: Annotated[Literal["pbft", "cometbft"], typer.Option(help="Consensus engine.")] = "pbft",
     out: Annotated[
         Path | None,
         typer.Option("--out", "-o", help="New folder in which to keep the ledgers and logs."),
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """Trade on four PBFT validators through partitions, kills and a validator change.
+    """Trade on four validators through partitions, kills and the loss of the office.
 
-    It checks that nothing acknowledged is lost, and recomputes every invoice. Each validator runs
-    in a Linux network namespace; root is not needed. A violation gives exit code 1 and keeps the
-    folder.
+    The deputy takes over, keys are rotated, and a validator is rolled back. It checks that nothing
+    acknowledged is lost, and recomputes every invoice. Each validator runs in a Linux network
+    namespace; root is not needed. A violation gives exit code 1 and keeps the folder.
 
     Example: `gridpact rehearse --days 2 --members 6 --speed 1000`
     """
@@ -50,7 +51,7 @@ def rehearse(
     folder = out or Path(tempfile.mkdtemp(prefix="gridpact-rehearsal-"))
     require_empty(folder)
     folder.mkdir(parents=True, exist_ok=True)
-    report = run.RehearsalReport(days, members, speed, seed)
+    report = run.RehearsalReport(days, members, speed, seed, engine)
     try:
         asyncio.run(run.rehearse(report, folder.resolve(), partial(typer.echo, err=True)))
     finally:
@@ -72,14 +73,16 @@ def _print_report(report: RehearsalReport) -> None:
             COLUMNS.format(item.fault, ", ".join(item.validators), item.seconds, item.blocks)
         )
     typer.echo(
-        f"{report.days} days, {report.members} members, seed {report.seed}, "
+        f"{report.engine}, {report.days} days, {report.members} members, seed {report.seed}, "
         f"{report.seconds:.0f} s, {report.repeated_commands} commands repeated\n"
         f"{report.slots} slots: {report.slots_traded} traded, {report.slots_lapsed} lapsed, "
         f"{report.slots_corrected} corrected; {report.trades} trades\n"
         f"{report.blocks} blocks, {report.transactions} transactions, "
         f"{report.acknowledged} acknowledged; "
         f"{report.audits_ok} of {len(report.validators)} ledgers pass the audit\n"
-        f"{report.documents} invoices and credit notes with {report.rows} rows recomputed\n"
+        f"{len(report.rotations)} keys rotated, {len(report.rollbacks)} rollbacks\n"
+        f"{report.documents} documents with {report.rows} rows recomputed; "
+        f"the deputy issued {report.documents_of_deputy}\n"
         f"{len(report.violations)} violations"
     )
     for text in report.violations:

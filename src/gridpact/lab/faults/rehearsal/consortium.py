@@ -3,26 +3,34 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import os
+import secrets
 import signal
 import subprocess
 import sys
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from time import monotonic
+from typing import Any
 
 from gridpact.core.errors import GridpactError
+from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.lab.faults.network import LOG_BAD
 from gridpact.lab.faults.rehearsal.namespaces import Switch
 from gridpact.node.devnet import request_status
+from gridpact.node.engine.identity import COMETBFT
 from gridpact.node.rpc import NodeStatus
 
 RECEIPTS = "receipts.csv"
+PASSPHRASE = "passphrase"  # noqa: S105 - a file name
+"""File with the passphrase of all keys."""
 LAUNCHER = (sys.executable, "-m", "gridpact.lab.faults.rehearsal.receipts")
 TIMEOUT_S = 240
 """Real time after which a command or a wait counts as hung."""
 POLL_S = 0.5
+WEB_PORT = 8420
 STOP_S = 30
 """Real time in seconds that a node has to exit after SIGTERM."""
 
@@ -34,11 +42,18 @@ class RehearsalError(GridpactError):
 class Consortium:
     """Runs the processes of all organisations, whose folders and logs are in one folder."""
 
-    def __init__(self, folder: Path, switch: Switch, show: Callable[[str], None]) -> None:
-        self.folder, self.switch, self._show = folder, switch, show
+    def __init__(
+        self, folder: Path, switch: Switch, engine: str, show: Callable[[str], None]
+    ) -> None:
+        self.folder, self.switch, self.engine, self._show = folder, switch, engine, show
         self.nodes: dict[str, subprocess.Popen[bytes]] = {}
         """The nodes that should be running, by validator name."""
+        self.calm = asyncio.Lock()
+        """Held during a fault, and by any step that no fault may overlap."""
         self._started_s = monotonic()
+        passphrase = secrets.token_hex()
+        write_atomically(folder / PASSPHRASE, passphrase.encode(), OWNER_ONLY)
+        self._environment = os.environ | {"GRIDPACT_PASSPHRASE": passphrase}
         (folder / "logs").mkdir()
 
     def log(self, text: str) -> None:
@@ -56,6 +71,7 @@ class Consortium:
             return subprocess.Popen(  # noqa: S603 - this program
                 command,
                 cwd=self.folder,
+                env=self._environment,
                 stdin=subprocess.DEVNULL,
                 stdout=file,
                 stderr=file,
@@ -81,6 +97,40 @@ class Consortium:
             text = f"`{command[2:]}` ended with code {process.returncode}: {output[-500:].strip()}"
             raise RehearsalError(text)
         return output
+
+    async def run_json(self, name: str, *arguments: object) -> Any:
+        """Run a command with `--json`, and return its result without any warnings around it."""
+        output = "\n" + await self.run(name, *arguments, "--json")
+        return json.JSONDecoder().raw_decode(output, output.index("\n{") + 1)[0]
+
+    async def pass_proposal(self, author: str, *change: object) -> None:
+        """Make a proposal, and let just enough other validators approve it to enact it."""
+        await self.wait_until_caught_up()
+        [proposal] = (await self.run_json(author, "proposal", "new", author, *change))["proposals"]
+        # There are four seats, also while one validator is lost.
+        for name in sorted(self.nodes.keys() - {author})[:2]:
+            await self.wait_until_caught_up()
+            await self.run(name, "proposal", "approve", name, proposal["number"])
+        await self.wait_until_caught_up()
+
+    @asynccontextmanager
+    async def serve(self, name: str) -> AsyncIterator[None]:
+        """Run an organisation's web app."""
+        log = self.folder / "logs" / f"{name}-serve.log"
+        process = self._spawn(name, log, "serve", name, "--port", WEB_PORT)
+
+        async def is_listening() -> bool:
+            if process.poll() is not None:
+                raise RehearsalError(f"the web app ended: {log.read_text('utf-8')[-500:].strip()}")
+            # This table lists the sockets of the process's namespace; 0A means listening.
+            table = Path(f"/proc/{process.pid}/net/tcp").read_text("ascii")  # noqa: ASYNC240
+            return f":{WEB_PORT:04X} 00000000:0000 0A" in table
+
+        try:
+            await self.wait_until("the web app listens", is_listening)
+            yield
+        finally:
+            _kill_group(process)
 
     def start(self, name: str) -> None:
         """Start an organisation's node."""
@@ -129,7 +179,10 @@ class Consortium:
             await asyncio.sleep(POLL_S)
 
     async def wait_until_caught_up(self) -> dict[str, NodeStatus]:
-        """Wait until all nodes follow one leader and have every block that existed at the call."""
+        """Wait until all nodes have every block that existed at the call, and agree on a leader.
+
+        CometBFT reports no leader.
+        """
         statuses: dict[str, NodeStatus] = {}
         heights: list[int] = []
 
@@ -141,10 +194,22 @@ class Consortium:
             heights.append(max(status.height for status in statuses.values()))
             leaders = {status.leader for status in statuses.values()}
             is_level = all(status.height >= heights[0] for status in statuses.values())
-            return is_level and len(leaders) == 1 and leaders <= statuses.keys()
+            is_led = len(leaders) == 1 and leaders <= statuses.keys()
+            return is_level and (is_led or self.engine == COMETBFT)
 
         await self.wait_until("all validators have caught up and follow one leader", check)
         return statuses
+
+    async def wait_for_blocks(self, count: int) -> None:
+        """Wait until the network has committed some more blocks."""
+        heights: list[int] = []
+
+        async def check() -> bool:
+            if statuses := await self.read_statuses():
+                heights.append(max(status.height for status in statuses.values()))
+            return bool(heights) and heights[-1] >= heights[0] + count
+
+        await self.wait_until(f"{count} more blocks are committed", check)
 
     def scan_logs(self) -> list[str]:
         """Return an excerpt of each log that has a traceback."""

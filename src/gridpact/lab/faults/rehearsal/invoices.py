@@ -1,15 +1,13 @@
-"""Recomputation of a community's invoices from its accepted transactions alone.
+"""Recomputation of the energy on a community's invoices from its accepted transactions alone.
 
 Like `slots`, this follows the manual and uses neither the ledger's code nor its state. It covers an
-hourly auction that bills the grid operator's files, without fees, VAT or changes of membership.
+hourly auction that bills the grid operator's files, without changes of membership.
 """
 
 from __future__ import annotations
 
-import json
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping
-from pathlib import Path
+from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
 from gridpact.lab.faults.rehearsal.slots import (
@@ -47,13 +45,14 @@ class Transaction(NamedTuple):
 class Row(NamedTuple):
     """A row of an invoice or credit note."""
 
-    energy_wh: int
-    price_micro_per_kwh: int
+    quantity_milli: int
+    """Quantity in thousandths of its unit, so energy is in Wh."""
+    price_micro: int
     cents: int
 
 
-Documents = dict[tuple[str, str, str], list[Row]]
-"""Sorted rows by period, member and kind of document."""
+Key = tuple[str, str, str]
+"""The period, member and kind of a document."""
 
 
 class Recomputation:
@@ -134,8 +133,8 @@ class Recomputation:
             money_nano += settlement.money_nano
         return {item: (energy_wh[item], money_nano[item]) for item in energy_wh}
 
-    def compute_documents(self) -> Documents:
-        """Return the rows that each member's invoices and credit notes must have."""
+    def compute_rows(self) -> dict[Key, list[Row]]:
+        """Return the rows of energy that each member's invoices and credit notes must have."""
         energy_wh, money_nano = Counter[tuple[str, Item]](), Counter[tuple[str, Item]]()
         for period, item, (line_wh, line_nano) in self._list_lines():
             energy_wh[period, item] += line_wh
@@ -145,7 +144,7 @@ class Recomputation:
             price = _round(money_nano[period, item], row_wh)
             row = Row(row_wh, price, _round(row_wh * price, NANO_PER_CENT))
             documents[period, item.member, DOCUMENT_KINDS[item.side]].append(row)
-        return {key: sorted(rows) for key, rows in documents.items()}
+        return dict(documents)
 
     def _list_lines(self) -> Iterator[tuple[str, Item, tuple[int, int]]]:
         """Yield the billing period, item and (Wh, nano) of every daily bill line and correction."""
@@ -178,31 +177,3 @@ def _round(dividend: int, divisor: int) -> int:
     """Divide, with a half rounded away from zero."""
     size = (2 * abs(dividend) + abs(divisor)) // (2 * abs(divisor))
     return size if (dividend < 0) == (divisor < 0) else -size
-
-
-def read_documents(folder: Path) -> Documents:
-    """Return the rows of the documents that a community has issued."""
-    return {
-        (path.parent.name, entry["member"], document["kind"]): sorted(
-            Row(line["quantity_milli"], line["price_micro"], line["net_cents"])
-            for line in document["lines"]
-        )
-        for path in folder.glob("documents/*/issued.json")
-        for entry in json.loads(path.read_text("utf-8"))
-        for document in entry["documents"]
-    }
-
-
-def compare_documents(issued: Documents, recomputed: Documents) -> list[str]:
-    """Describe each invoice or credit note that is missing, extra or differs when recomputed."""
-    return [
-        f"invoices: {' '.join(key)} has {_format(issued, key)}, "
-        f"but the recomputation gives {_format(recomputed, key)}"
-        for key in sorted({*issued, *recomputed})
-        if issued.get(key) != recomputed.get(key)
-    ]
-
-
-def _format(documents: Mapping[tuple[str, str, str], list[Row]], key: tuple[str, str, str]) -> str:
-    rows = (f"{wh} Wh x {price} = {cents} ct" for wh, price, cents in documents.get(key, []))
-    return ", ".join(rows) or "no rows"

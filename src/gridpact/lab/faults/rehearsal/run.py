@@ -3,25 +3,41 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 from time import monotonic
+from typing import Any
 
 from gridpact.community.office import LEDGER
-from gridpact.community.trading.validators import OPERATOR
 from gridpact.lab.faults.history import read_chain, whole_chain
-from gridpact.lab.faults.rehearsal.checks import check_ledgers, check_readings
+from gridpact.lab.faults.rehearsal.checks import (
+    check_ledgers,
+    check_numbers,
+    check_readings,
+    check_signing,
+    search_folders,
+)
 from gridpact.lab.faults.rehearsal.consortium import RECEIPTS, Consortium, RehearsalError
-from gridpact.lab.faults.rehearsal.invoices import Recomputation, compare_documents, read_documents
+from gridpact.lab.faults.rehearsal.documents import (
+    compare_documents,
+    compute_documents,
+    list_stored,
+    read_documents,
+)
+from gridpact.lab.faults.rehearsal.invoices import Recomputation
 from gridpact.lab.faults.rehearsal.namespaces import Switch
 from gridpact.lab.faults.rehearsal.office import RehearsalOffice
 from gridpact.lab.faults.rehearsal.receipts import read_receipts
+from gridpact.lab.faults.rehearsal.routine import follow_routine
 from gridpact.lab.faults.rehearsal.schedule import FaultRecord, FaultSchedule
+from gridpact.lab.faults.rehearsal.takeover import WITNESS
 from gridpact.lab.faults.rehearsal.transcript import read_transcript
 from gridpact.lab.faults.rehearsal.village import Village, list_days
 from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.node.cometbft.process import find_program
+from gridpact.node.engine.identity import COMETBFT
 
 
 @dataclass(slots=True)
@@ -32,7 +48,12 @@ class RehearsalReport:
     members: int
     speed: int
     seed: int
+    engine: str = "pbft"
     faults: list[FaultRecord] = field(default_factory=list)
+    rotations: list[str] = field(default_factory=list)
+    """The kind and owner of each rotated key."""
+    rollbacks: list[str] = field(default_factory=list)
+    """The validator of each rollback, which stayed silent and then voted again."""
     validators: list[str] = field(default_factory=list)
     """The validators at the end, whose ledgers are checked."""
     blocks: int = 0
@@ -48,7 +69,9 @@ class RehearsalReport:
     """Slots whose readings changed after they were final."""
     trades: int = 0
     documents: int = 0
-    """Invoices and credit notes, each compared with the recomputation."""
+    """Invoices, credit notes and cancellations, each compared with the recomputation."""
+    documents_of_deputy: int = 0
+    """Those among them that were issued after the takeover."""
     rows: int = 0
     repeated_commands: int = 0
     seconds: float = 0
@@ -59,28 +82,37 @@ async def rehearse(report: RehearsalReport, folder: Path, show: Callable[[str], 
     """Run a rehearsal with the report's settings in an empty folder, and fill in the results.
 
     Raises:
-        InputError: this system has no network namespaces.
+        InputError: this system has no network namespaces, or lacks CometBFT.
     """
+    if report.engine == COMETBFT:
+        find_program()
     started_s, village = monotonic(), Village(report.members, report.seed)
-    with closing(Switch()) as switch, closing(Consortium(folder, switch, show)) as consortium:
+    with (
+        closing(Switch()) as switch,
+        closing(Consortium(folder, switch, report.engine, show)) as consortium,
+    ):
         office = RehearsalOffice(consortium, village, list_days(report.days), report.speed)
-        schedule = FaultSchedule(consortium, office, report.seed)
+        schedule = FaultSchedule(office, report.seed)
         try:
             await office.create_market()
             async with asyncio.TaskGroup() as group:
-                group.create_task(office.follow_routine())
+                group.create_task(follow_routine(office, report.violations))
                 group.create_task(schedule.run())
+            listing = await consortium.run_json(office.name, "community", "invoices", office.name)
             # The clock never stops. Every ledger must have all receipts up to this moment.
             receipts = read_receipts(folder / RECEIPTS)
             report.validators = sorted(await consortium.wait_until_caught_up())
             await asyncio.gather(*map(consortium.stop, report.validators))
             consortium.log("checking the ledgers and invoices")
             await _check_ledgers(report, consortium, receipts)
-            _check_invoices(report, folder / OPERATOR, village)
+            _check_invoices(report, office, listing["invoices"])
+            partners = (folder / name for name in report.validators if name != office.name)
+            report.violations += search_folders(partners, village.list_secrets())
         except* RehearsalError as errors:
             report.violations += map(str, errors.exceptions)
-        report.violations += consortium.scan_logs()
+        report.violations += consortium.scan_logs() + check_signing(folder, report.validators)
     report.faults, report.repeated_commands = schedule.records, office.repeated_commands
+    report.rotations, report.rollbacks = schedule.rotations, schedule.rollbacks
     report.seconds = round(monotonic() - started_s, 1)
 
 
@@ -100,15 +132,22 @@ async def _check_ledgers(
             report.violations.append(str(error))
 
 
-def _check_invoices(report: RehearsalReport, office: Path, village: Village) -> None:
+def _check_invoices(
+    report: RehearsalReport, office: RehearsalOffice, listing: Sequence[Mapping[str, Any]]
+) -> None:
+    folder, village, days = office.consortium.folder, office.village, office.days
     # A validator that has caught up from a snapshot lacks the earlier transactions.
-    ledgers = (office.with_name(name) / LEDGER for name in report.validators)
+    ledgers = (folder / name / LEDGER for name in report.validators)
     transcript = max(map(read_transcript, ledgers), key=len)
     market = Recomputation(transcript)
-    issued, days = read_documents(office), list_days(report.days)
+    issued = read_documents(office.folder, listing)
+    periods = sorted({f"{day:%Y-%m}" for day in days})
+    recomputed = compute_documents(market, village.build_terms(days), periods)
     report.violations += check_readings(market, village, days)
-    report.violations += compare_documents(issued, market.compute_documents())
-    report.documents, report.rows = len(issued), sum(map(len, issued.values()))
+    report.violations += compare_documents(issued, recomputed)
+    report.violations += check_numbers(folder / WITNESS, office.folder)
+    report.documents, report.rows = len(issued), sum(len(item.amounts.rows) for item in issued)
+    report.documents_of_deputy = len(issued) - len(list_stored(folder / WITNESS))
     starts = {start_s for day in days for start_s in market.days[str(day)]}
     report.slots = len(starts)
     report.slots_traded = sum(market.settlements[start_s].has_trades for start_s in starts)

@@ -3,17 +3,37 @@
 from __future__ import annotations
 
 import math
+import re
+from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, time, timedelta
 from pathlib import Path
 from random import Random
 from zoneinfo import ZoneInfo
 
+from gridpact.core.units import MICRO_PER_CURRENCY
+from gridpact.lab.faults.rehearsal.documents import Rates, Terms
 from gridpact.lab.faults.rehearsal.invoices import DayReadings
+from gridpact.lab.invoice_sender import add_sender
 
 ZONE = "Europe/Vienna"
 LAST_DAY = date(2027, 2, 28)
 """Last trading day. February is short, so 30 days include a correction of a closed month."""
+BUSINESSES = {1: "standard", 3: "flat_rate_farmer"}
+"""VAT status by member number; all other members are private."""
+FEES_FROM = date(2026, 1, 1)
+FEE_TABLES = """
+[fees.meter]
+text = "Metering point fee"
+per = "meter-month"
+amount = {}
+
+[fees.levy]
+text = "Special levy"
+per = "once"
+amount = {}
+"""
 
 
 def compute_start_s(day: date) -> int:
@@ -51,12 +71,40 @@ class Village:
 
     def write_table(self, path: Path) -> Path:
         """Write the member table."""
-        rows = ["Name,metering point,direction,plant kW"]
+        rows = ["Name,IBAN,street,town,VAT status,VAT id,metering point,direction,plant kW"]
         for number, register, point in self._list_points():
             use = f"generation,{self._get_plant_kw(number)}" if register else "consumption,"
-            rows.append(f"Member {number},{point},{use}")
+            tax = f"{BUSINESSES[number]},ATU13585627" if number in BUSINESSES else "private,"
+            person = f"{_make_name(number)},{_make_iban(number)},Weg {number},Linz"
+            rows.append(f"{person},{tax},{point},{use}")
         path.write_text("\n".join(rows) + "\n", "utf-8")
         return path
+
+    def list_secrets(self) -> dict[str, list[str]]:
+        """Return the personal data that only the office may have, by kind."""
+        numbers = range(1, self.size + 1)
+        return {
+            "name": [_make_name(number) for number in numbers],
+            "IBAN": [_make_iban(number) for number in numbers],
+            "metering point number": [point for _, _, point in self._list_points()],
+        }
+
+    def build_terms(self, days: Sequence[date], *, is_changed: bool = True) -> Terms:
+        """Return the fees and VAT statuses, after or before the validators change the fees."""
+        monthly, meter = {FEES_FROM: 1_500_000}, {FEES_FROM: 870_000}
+        if is_changed:
+            day = get_change_day(days)
+            # A month keeps the rate of its first day, whereas the meter fee changes at once.
+            monthly[day], meter[day] = 2_250_000, 1_330_000
+        return Terms(
+            days[0],
+            monthly,
+            meter,
+            single_fee={days[0]: 4_990_000},
+            community_status="standard",
+            statuses={f"m{n}": BUSINESSES.get(n, "private") for n in range(1, self.size + 1)},
+            points=Counter(f"m{number}" for number, _, _ in self._list_points()),
+        )
 
     def list_limits(self) -> list[tuple[str, str]]:
         """Return price limits for half of the members, as arguments of `community instruct`."""
@@ -96,6 +144,39 @@ class Village:
         path = folder / f"{day}{'-faulty' if is_faulty else ''}.csv"
         path.write_text("\n".join(rows) + "\n", "utf-8")
         return path
+
+
+def _make_name(number: int) -> str:
+    return f"Resident {number:02} Obermaier"
+
+
+def _make_iban(number: int) -> str:
+    account = f"19043{number:011}"
+    # ISO 13616 appends the country as digits, here 1029, and 00 in place of the check digits.
+    return f"AT{98 - int(f'{account}102900') % 97:02}{account}"
+
+
+def write_terms(settings: Path, terms: Terms) -> None:
+    """Enter the sender, the community's VAT status and the fees in `community.toml`."""
+    text = add_sender(settings.read_text("utf-8")).partition("\n[fees.meter]")[0]
+    for pattern, line in (
+        ("vat = .*", f'vat = "{terms.community_status}"'),
+        ("tax_number = .*", 'vat_id = "ATU12345675"'),
+        ("fee_per_month = .*", f"fee_per_month = {_format_rates(terms.monthly_fee)}"),
+    ):
+        text = re.sub(f"(?m)^{pattern}", line, text)
+    text += FEE_TABLES.format(*map(_format_rates, (terms.meter_fee, terms.single_fee)))
+    settings.write_text(text, "utf-8")
+
+
+def _format_rates(rates: Rates) -> str:
+    pairs = (f"{day} = {micro / MICRO_PER_CURRENCY}" for day, micro in rates.items())
+    return f"{{{', '.join(pairs)}}}"
+
+
+def get_change_day(days: Sequence[date]) -> date:
+    """Return the first day of the changed fees."""
+    return days[len(days) // 2]
 
 
 def list_days(count: int) -> list[date]:

@@ -1,5 +1,7 @@
 """The rehearsal's checks, on an embedded community with a stepped clock."""
 
+import json
+import shutil
 from datetime import date
 from pathlib import Path
 from random import Random
@@ -8,21 +10,36 @@ import pytest
 from msgspec.structs import replace
 from tests.support.trading_community import init, run
 from tests.test_architecture import list_imports
+from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.office import LEDGER
+from gridpact.community.office import LEDGER, SETTINGS
 from gridpact.core.model import TieRule
 from gridpact.lab.faults.history import read_chain
-from gridpact.lab.faults.rehearsal import invoices, slots
-from gridpact.lab.faults.rehearsal.checks import check_ledgers, check_readings
-from gridpact.lab.faults.rehearsal.invoices import Recomputation, compare_documents, read_documents
+from gridpact.lab.faults.rehearsal import documents, invoices, slots
+from gridpact.lab.faults.rehearsal.checks import (
+    check_ledgers,
+    check_numbers,
+    check_readings,
+    check_signing,
+    search_folders,
+)
+from gridpact.lab.faults.rehearsal.documents import (
+    compare_documents,
+    compute_documents,
+    read_documents,
+)
+from gridpact.lab.faults.rehearsal.invoices import Recomputation
 from gridpact.lab.faults.rehearsal.slots import BUY, SELL, Item, Order, Trade
 from gridpact.lab.faults.rehearsal.transcript import read_transcript
-from gridpact.lab.faults.rehearsal.village import Village
+from gridpact.lab.faults.rehearsal.village import Village, write_terms
 from gridpact.ledger.orderbook.orders import Orders
 from gridpact.markets.auction.matching import match
 
 VILLAGE = Village(6, seed=1)
 DAYS = FAULTY, LATE, NEXT_MONTH = date(2027, 1, 30), date(2027, 1, 31), date(2027, 2, 1)
+TERMS = VILLAGE.build_terms(DAYS)
+# The members leave after one day of February, which the recomputation knows only as a fee's end.
+TERMS = TERMS._replace(meter_fee={**TERMS.meter_fee, date(2027, 2, 2): 0})
 
 
 @pytest.fixture(scope="module")
@@ -30,6 +47,7 @@ def office(tmp_path_factory):
     """Three days of trading. January is closed with wrong readings and estimates, and corrected."""
     parent = tmp_path_factory.mktemp("rehearsal")
     folder = init(parent, "auction", "--start", FAULTY, "--term", "wait=2h")
+    write_terms(folder / SETTINGS, TERMS)
     table = VILLAGE.write_table(parent / "members.csv")
     header, *rows = table.read_text().splitlines()
     # Without members, the rest of February is cheap.
@@ -56,18 +74,49 @@ def transcript(office):
     return read_transcript(office / LEDGER)
 
 
-def compare(office, transcript):
-    return compare_documents(read_documents(office), Recomputation(transcript).compute_documents())
+@pytest.fixture(scope="module")
+def issued(office):
+    return read_documents(office, call("community", "invoices", office, "--json").json["invoices"])
 
 
-def test_every_document_equals_the_recomputation(office, transcript):
-    assert compare(office, transcript) == []
-    market, issued = Recomputation(transcript), read_documents(office)
+def compare(issued, transcript, terms=TERMS):
+    recomputed = compute_documents(Recomputation(transcript), terms, ["2027-01", "2027-02"])
+    return compare_documents(issued, recomputed)
+
+
+def test_every_document_equals_the_recomputation(issued, transcript):
+    assert compare(issued, transcript) == []
+    market = Recomputation(transcript)
     assert check_readings(market, VILLAGE, DAYS) == []
     assert sum(slot.has_trades for slot in market.settlements.values()) > 48
     assert len(market.corrected) == 48
     assert any(transaction.kind == "cancel" for transaction in transcript)
-    assert len(issued["2027-02", "m2", "invoice"]) == 4  # traded, shared, old and new amount
+    rows = {document.key: document.amounts.rows for document in issued}
+    assert len(rows["2027-02", "m2", "invoice"]) == 6  # traded, shared, old, new and two fees
+    assert {rate for own in rows.values() for _, _, rate in own} == {0, 130, 200}
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"monthly_fee": VILLAGE.build_terms(DAYS, is_changed=False).monthly_fee},
+        {"meter_fee": {**TERMS.meter_fee, FAULTY: 1_330_000}},
+        {"single_fee": {}},
+        {"community_status": "private"},
+        {"statuses": {**TERMS.statuses, "m3": "standard"}},
+    ],
+    ids=lambda change: next(iter(change)),
+)
+def test_another_fee_or_vat_status_is_detected(issued, transcript, change):
+    assert compare(issued, transcript, TERMS._replace(**change))
+
+
+@pytest.mark.parametrize("total", ["net_cents", "vat_cents", "total_cents"])
+def test_a_total_that_is_a_cent_off_is_detected(issued, transcript, total):
+    first, *others = issued
+    amounts = first.amounts._replace(**{total: getattr(first.amounts, total) + 1})
+    [problem] = compare([first._replace(amounts=amounts), *others], transcript)
+    assert first.number in problem
 
 
 def replace_payload(transcript, old, **fields):
@@ -75,29 +124,52 @@ def replace_payload(transcript, old, **fields):
     return [new if transaction is old else transaction for transaction in transcript]
 
 
-def test_one_changed_reading_is_detected(office, transcript):
+def test_one_changed_reading_is_detected(issued, transcript):
     batch = next(t for t in transcript if t.kind == "reading_batch" and t.body.owner == "m2")
     first, *others = batch.payload.readings
     changed = replace_payload(transcript, batch, readings=[replace(first, import_wh=0), *others])
-    assert any("2027-01 m2 invoice has" in problem for problem in compare(office, changed))
+    assert any("2027-01 m2 invoice) has" in problem for problem in compare(issued, changed))
 
 
-def test_one_changed_reading_of_a_correction_is_detected(office, transcript):
+def test_one_changed_reading_of_a_correction_is_detected(issued, transcript):
     files = [t for t in transcript if t.kind == "day_energy" and t.body.participant == "m2"]
     [file] = [t for t in files if t.body.day == str(LATE)]
     [point] = file.payload.points
     point = replace(point, taken_wh=[0, *point.taken_wh[1:]])
     changed = replace_payload(transcript, file, points=[point])
-    assert any("2027-02 m2 invoice has" in problem for problem in compare(office, changed))
+    assert any("2027-02 m2 invoice) has" in problem for problem in compare(issued, changed))
     [problem] = check_readings(Recomputation(changed), VILLAGE, DAYS)
     assert str(LATE) in problem
 
 
-def test_a_missing_or_extra_document_is_detected(office):
-    issued = read_documents(office)
-    fewer = dict(list(issued.items())[1:])
-    assert "has no rows" in compare_documents(fewer, issued)[0]
-    assert "gives no rows" in compare_documents(issued, fewer)[0]
+def test_a_missing_repeated_or_extra_document_is_detected(issued, transcript):
+    first = issued[0]
+    assert "0 valid documents" in compare(issued[1:], transcript)[0]
+    assert "2 valid documents" in compare([*issued, first._replace(number="x")], transcript)[0]
+    assert "gives no document" in compare_documents([first], {})[0]
+
+
+def test_a_number_that_a_new_office_issues_again_is_detected(office, tmp_path):
+    shutil.copytree(office / "documents", tmp_path / "documents")
+    assert check_numbers(office, tmp_path) == []
+    path = tmp_path / "documents/2027-01/issued.json"
+    entries = json.loads(path.read_text())
+    entries[0]["documents"][0]["due"] = "2027-12-31"
+    path.write_text(json.dumps(entries))
+    next(path.parent.glob("*.pdf")).write_bytes(b"")
+    problems = check_numbers(office, tmp_path)
+    assert [problem.split(":")[0] for problem in problems] == ["lost", "lost", "numbers"]
+
+
+def test_the_byte_search_finds_each_kind_of_personal_data_in_an_office(office):
+    problems = search_folders([office], VILLAGE.list_secrets())
+    assert {problem.partition("member's ")[2] for problem in problems} == {*VILLAGE.list_secrets()}
+
+
+def test_a_report_of_double_signing_is_detected(tmp_path):
+    (tmp_path / "logs").mkdir()
+    (tmp_path / "logs/coop-node.log").write_text('{"event": "double signing"}')
+    assert len(check_signing(tmp_path, [])) == 1
 
 
 def test_a_ledger_that_lacks_or_changes_an_acknowledged_transaction_is_detected(office):
@@ -113,10 +185,11 @@ def test_a_ledger_that_lacks_or_changes_an_acknowledged_transaction_is_detected(
     assert check_ledgers(chains, []) == ["blocks: b diverges from the other validators"]
 
 
-@pytest.mark.parametrize("module", [slots, invoices])
+@pytest.mark.parametrize("module", [slots, invoices, documents])
 def test_the_recomputation_imports_nothing_of_the_product(module):
     origins = {origin for _, origin, _ in list_imports(Path(module.__file__).read_text("utf-8"))}
-    assert {origin for origin in origins if origin.startswith("gridpact")} <= {slots.__name__}
+    own = {slots.__name__, invoices.__name__}
+    assert {origin for origin in origins if origin.startswith("gridpact")} <= own
 
 
 def test_the_example_of_the_manual_is_settled_and_corrected():
