@@ -2,6 +2,8 @@
 
 import json
 import re
+import subprocess
+import sys
 from contextlib import closing, contextmanager
 from unittest.mock import Mock
 
@@ -135,6 +137,12 @@ def test_the_files_of_a_stopped_validator_keep_evidence_against_current_validato
     assert list_names() == ["stopped", "double-signing"]
     (net.home / "signer" / EVIDENCE).write_text("{")
     assert list_names() == ["stopped", "unreadable"]
+
+
+def test_doctor_starts_in_a_new_process(tmp_path):
+    """The order of its imports differs from that of the tests, and could meet a cycle."""
+    command = [sys.executable, "-m", "gridpact", "doctor", tmp_path]
+    assert subprocess.run(command, capture_output=True, check=False).returncode == 2
 
 
 class Office:
