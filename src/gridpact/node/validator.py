@@ -9,7 +9,6 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from gridpact.core.log import get_logger
-from gridpact.node.conditions import Monitor
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.guard.report import SigningReport
 from gridpact.node.monitoring import StallTimer, read_ledger_gauges, read_peer_gauges
@@ -139,6 +138,9 @@ class Validator(ABC):
             raise self.failure
 
     async def _start_serving(self, home: Path, metrics_host: str, metrics_port: int) -> None:
+        # The monitor reads the replica's files, and that package imports this module.
+        from gridpact.node.conditions import Monitor
+
         await self._local_api.start(door_path(home))
         self._copies = open_exchange(home, self._engine, self._get_peers, self._send_frame)
         workers = Eraser(self._name, self._engine, self.purge_log), self._copies, self._stall

@@ -14,6 +14,7 @@ from tests.unit.node.replica.test_validator import Network, until
 from gridpact.core.model import Role
 from gridpact.ledger.rules.genesis import Genesis, Validator
 from gridpact.node import SimulatedKeys
+from gridpact.node.conditions import Monitor
 from gridpact.node.guard.report import read_report
 from gridpact.node.replica.folders import SIGNER
 from gridpact.node.signer import allow, show
@@ -47,6 +48,7 @@ async def roll_back(network: Network, folder: Path) -> None:
     await network.stop("val-3")
     assert show(home / SIGNER).position == before
     assert read_report(home / SIGNER).is_rolled_back
+    assert [item.name for item in Monitor(home).list_conditions(None)] == ["stopped", "silent"]
 
     allow(home / SIGNER)
     await network.start("val-3")
