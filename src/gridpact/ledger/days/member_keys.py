@@ -14,6 +14,7 @@ from gridpact.core.codec import Name, Natural, PublicKey, Wire
 from gridpact.core.model import Clock, Metering, Party, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.types import MemberKey, SetMemberKey, member_key_key, membership_key
+from gridpact.ledger.governance.policy import list_office_validators
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
@@ -112,10 +113,10 @@ def may_replace_key(genesis: Genesis, state: StateReader, sender: str, body: Set
     ]
     validators = set(get_seats(genesis, state).list_active())
     approvers = validators & {sender, *(request.sender for request in requests)}
-    # The first founder is the office's own node, whose key lies in the office's folder. Once it
-    # has left, any one validator may be its replacement.
-    if sender not in validators and genesis.validators[0].party in validators:
-        approvers.add(genesis.validators[0].party)
+    # The key of the office's own node lies in the office's folder. Once that node has left, any
+    # one validator may be its replacement.
+    if sender not in validators:
+        approvers |= validators.intersection(list_office_validators(genesis, state)[-1:])
     closed_s = _closed_s(genesis, state, body.market)
     # Without a timetable the operator could close gates early and so shorten the delay.
     terms = get_terms(state, body.market, closed_s)

@@ -2,7 +2,7 @@
 
 import pytest
 from msgspec.structs import replace
-from tests.support.governance import adopt, changes
+from tests.support.governance import adopt, adopt_policy, changes
 from tests.support.ledger_harness import MARKET, OPERATOR, SLOT, TARIFF, Bench, genesis_with
 from tests.support.lifecycle_cases import apply, pass_barrier
 from tests.support.timetables import TERMS, TIMETABLE, TimedBench
@@ -11,6 +11,8 @@ from gridpact.core.model import AccountMode, Phase, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.member_keys import KEY_DELAY_S, RequestKey
 from gridpact.ledger.days.types import SetMemberKey
+from gridpact.ledger.governance.policy import Deputy
+from gridpact.ledger.governance.types import KeyChange
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import SimulatedKeys
@@ -126,3 +128,15 @@ def test_closing_gates_early_does_not_shorten_the_delay():
 def test_rules_5_replace_keys_in_sharing_markets_only():
     bench = join(Bench(rules=5))
     bench.refuse(set_key(bench), Verdict.UNKNOWN_MARKET)
+
+
+def test_deputy_cannot_approve_once_it_runs_the_office():
+    bench = join(Bench(genesis_with(SimulatedKeys(7)), engine="pbft"))
+    key = bench.keys.pair("deputy")[0]
+    adopt_policy(bench, deputy=Deputy("val-2", key))
+    adopt(bench, changes(keys=[KeyChange(OPERATOR, key)]))
+    bench.use_key(OPERATOR, "deputy")
+    request(bench, "val-2")
+    assert not is_replaced(bench)
+    request(bench, "val-3")
+    assert is_replaced(bench)
