@@ -34,6 +34,8 @@ from gridpact.lab.faults.rehearsal.transcript import read_transcript
 from gridpact.lab.faults.rehearsal.village import Village, write_terms
 from gridpact.ledger.orderbook.orders import Orders
 from gridpact.markets.auction.matching import match
+from gridpact.node.guard.files import write_evidence
+from gridpact.node.guard.witness import Evidence
 
 VILLAGE = Village(6, seed=1)
 DAYS = FAULTY, LATE, NEXT_MONTH = date(2027, 1, 30), date(2027, 1, 31), date(2027, 2, 1)
@@ -169,7 +171,10 @@ def test_the_byte_search_finds_each_kind_of_personal_data_in_an_office(office):
 def test_a_report_of_double_signing_is_detected(tmp_path):
     (tmp_path / "logs").mkdir()
     (tmp_path / "logs/coop-node.log").write_text('{"event": "double signing"}')
-    assert len(check_signing(tmp_path, [])) == 1
+    (signer := tmp_path / "coop/signer").mkdir(parents=True)
+    assert len(check_signing(tmp_path, ["coop"])) == 1
+    write_evidence(signer, (Evidence("standby", bytes(32), "height 7"),))
+    assert len(check_signing(tmp_path, ["coop"])) == 2
 
 
 def test_a_ledger_that_lacks_or_changes_an_acknowledged_transaction_is_detected(office):
