@@ -11,7 +11,6 @@ import time
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from pathlib import Path
-from typing import Literal, NamedTuple
 
 from gridpact.core.codec import WireType, decode
 from gridpact.core.errors import GridpactError, InputError, Problem
@@ -30,6 +29,7 @@ from gridpact.node.replica.accepted_keys import read_rotations
 from gridpact.node.replica.folders import LEDGER, SIGNER
 from gridpact.node.replica.settings import NODE
 from gridpact.node.rpc.messages import NodeState
+from gridpact.node.runtime.metrics import Condition
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.unusual_bookings import BookingSearch
 
@@ -37,23 +37,6 @@ REVIEWED = "reviewed-bookings.txt"
 """File with the height up to which a person has reviewed the unusual bookings."""
 STALLED_AFTER_S = 60
 """Time without a block after which a waiting request is stuck; a change of leader takes seconds."""
-ERRORS = ("stopped", "no-quorum", "silent", "stalled", "not-ready")
-
-
-class Condition(NamedTuple):
-    """A problem with its remedy. Neither names a member, an amount or a path."""
-
-    name: str
-    """A name that is stable for scripts and alert rules."""
-    message: Message
-    remedy: Message
-    detail: str = ""
-    """Text of an error, which may name files and is therefore only for `doctor`."""
-
-    @property
-    def level(self) -> Literal["warning", "error"]:
-        """The severity."""
-        return "error" if self.name in ERRORS else "warning"
 
 
 class _StoredState:

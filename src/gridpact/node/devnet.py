@@ -18,6 +18,7 @@ from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.files import written_aside
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node import cometbft, replica
+from gridpact.node.conditions import Monitor
 from gridpact.node.engine.identity import COMETBFT, stored_engine
 from gridpact.node.replica.settings import NODE
 from gridpact.node.rpc import NodeStatus, RemoteEngine, door_path
@@ -50,10 +51,11 @@ async def serve_home(
     """Run the validator of a home folder until SIGTERM or SIGINT; raise any fatal error."""
     asyncio.get_running_loop().set_exception_handler(report_uncaught)
     check_private_files(home)
+    conditions = Monitor(home).list_conditions
     if (home / COMETBFT).is_dir():
-        await cometbft.serve(home, overdue, metrics)
+        await cometbft.serve(home, overdue, metrics, conditions)
     else:
-        await replica.serve(home, overdue, metrics)
+        await replica.serve(home, overdue, metrics, conditions)
 
 
 def find_engine(store: LedgerStore) -> str:

@@ -92,6 +92,8 @@ def net(original, tmp_path):
 def test_the_conditions_of_a_running_validator(net):
     validator = net.run(ReplicaValidator.start(net.home))
     net.running.append(validator)
+    monitor = Monitor(net.home)
+    validator._metrics.conditions = lambda: monitor.list_conditions(validator.report_state())
     validator._tasks[-1].get_loop().call_soon_threadsafe(validator._tasks[-1].cancel)  # the sampler
 
     def report(health=WELL, **signing):

@@ -19,11 +19,10 @@ from tests.unit.node.runtime.test_metrics import COUNTS, STATUS, get
 from gridpact.core.text.translation import Message
 from gridpact.ledger.governance.types import RoleChange
 from gridpact.ledger.rules.interfaces import RULES_VERSION
-from gridpact.node.conditions import Condition
 from gridpact.node.monitoring import read_ledger_gauges, read_peer_gauges
 from gridpact.node.p2p import Counts
 from gridpact.node.p2p.status import ReceivedStatus, Status
-from gridpact.node.runtime.metrics import Health, Metrics
+from gridpact.node.runtime.metrics import Condition, Health, Metrics
 from gridpact.node.runtime.ports import free_ports
 
 RULES = (files("gridpact") / "data" / "alerts.yml").read_text()

@@ -13,17 +13,17 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from select import select
 from socketserver import ThreadingMixIn
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 from wsgiref.simple_server import WSGIRequestHandler, WSGIServer, make_server
 
 from gridpact.core.errors import StoreError
+from gridpact.core.text.translation import Message
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.rpc import NodeStatus
+from gridpact.node.rpc.messages import NodeState
 
 if TYPE_CHECKING:
     from prometheus_client.core import Metric
-
-    from gridpact.node.conditions import Condition
 
 REQUEST_WAITS_S = 5.0
 """Timeout for reading a client's request."""
@@ -51,6 +51,27 @@ Counts = Mapping[tuple[str, Labels], float]
 Address = tuple[str, int]
 OverdueWork = Callable[[], Sequence[Mapping[str, object]]]
 """Returns the market's overdue work as JSON objects."""
+ERRORS = ("stopped", "no-quorum", "silent", "stalled", "not-ready")
+"""The conditions in which a validator cannot get a transaction committed."""
+
+
+class Condition(NamedTuple):
+    """A problem with its remedy. Neither names a member, an amount or a path."""
+
+    name: str
+    """A name that is stable for scripts and alert rules."""
+    message: Message
+    remedy: Message
+    detail: str = ""
+    """Text of an error, which may name files and is therefore only for `doctor`."""
+
+    @property
+    def level(self) -> Literal["warning", "error"]:
+        """The severity."""
+        return "error" if self.name in ERRORS else "warning"
+
+
+ListConditions = Callable[[NodeState], Sequence[Condition]]
 
 
 @dataclass(frozen=True, slots=True)

@@ -133,6 +133,7 @@ def test_a_validator_without_a_quorum_lists_the_overdue_work(tmp_path, monkeypat
         wait_until(lambda: "gridpact_has_quorum 0.0" in get(port, "/metrics")[1])
         assert {
             'gridpact_peer_connected{peer="operator"} 0.0',
+            'gridpact_condition{name="no-quorum"} 1.0',
             'gridpact_overdue_work{responsible="price authority"} 1.0',
         } <= set(get(port, "/metrics")[1].splitlines())
 
