@@ -19,7 +19,14 @@ from gridpact.node.privacy.eraser import Eraser
 from gridpact.node.rpc import LocalApi, NodeStatus, door_path
 from gridpact.node.rpc.messages import NodeState
 from gridpact.node.rpc.server import build_status
-from gridpact.node.runtime.metrics import Address, Counts, Health, Metrics, OverdueWork
+from gridpact.node.runtime.metrics import (
+    Address,
+    Counts,
+    Health,
+    ListConditions,
+    Metrics,
+    OverdueWork,
+)
 
 _log = get_logger(__name__)
 
@@ -105,7 +112,12 @@ class Validator(ABC):
         return build_status(self._engine, self._name, number)
 
     async def serve(
-        self, home: Path, address: str, overdue: OverdueWork = list, metrics: Address | None = None
+        self,
+        home: Path,
+        address: str,
+        overdue: OverdueWork = list,
+        metrics: Address | None = None,
+        conditions: ListConditions | None = None,
     ) -> None:
         """Serve until SIGTERM or SIGINT; raise any fatal error.
 
@@ -114,8 +126,11 @@ class Validator(ABC):
             address: its peer address, for the log.
             overdue: lists the overdue work for `/health`.
             metrics: the address of the metrics server, instead of that in `node.json`.
+            conditions: lists the conditions for `/health` and the metrics.
         """
         self._metrics.overdue = overdue
+        if conditions is not None:
+            self._metrics.conditions = lambda: conditions(self.report_state())
         for number in (signal.SIGTERM, signal.SIGINT):
             asyncio.get_running_loop().add_signal_handler(number, self._over.set)
         engine = self._engine.ledger.engine
@@ -138,15 +153,10 @@ class Validator(ABC):
             raise self.failure
 
     async def _start_serving(self, home: Path, metrics_host: str, metrics_port: int) -> None:
-        # The monitor reads the replica's files, and that package imports this module.
-        from gridpact.node.conditions import Monitor
-
         await self._local_api.start(door_path(home))
         self._copies = open_exchange(home, self._engine, self._get_peers, self._send_frame)
         workers = Eraser(self._name, self._engine, self.purge_log), self._copies, self._stall
         self._tasks = [asyncio.create_task(worker.run()) for worker in workers if worker]
-        monitor = Monitor(home)
-        self._metrics.conditions = lambda: monitor.list_conditions(self.report_state())
         if metrics_port:
             self._metrics.start(metrics_host, metrics_port)
 

@@ -33,6 +33,7 @@ from gridpact.node.runtime.metrics import (
     Address,
     Counts,
     Health,
+    ListConditions,
     OverdueWork,
     link_counts,
     verdict_counts,
@@ -247,8 +248,13 @@ class CometbftValidator(Validator):
         return {**verdict_counts(self.engine.transactions), **link_counts(self.link.mesh.counts)}
 
 
-async def serve(home: Path, overdue: OverdueWork = list, metrics: Address | None = None) -> None:
+async def serve(
+    home: Path,
+    overdue: OverdueWork = list,
+    metrics: Address | None = None,
+    conditions: ListConditions | None = None,
+) -> None:
     """Run a validator until SIGTERM or SIGINT; raise any fatal error."""
     validator = await CometbftValidator.start(home)
     own = read_settings(home).listening
-    await validator.serve(home, f"{own.host}:{own.port}", overdue, metrics)
+    await validator.serve(home, f"{own.host}:{own.port}", overdue, metrics, conditions)

@@ -46,6 +46,7 @@ from gridpact.node.runtime.metrics import (
     Address,
     Counts,
     Health,
+    ListConditions,
     OverdueWork,
     link_counts,
     verdict_counts,
@@ -246,8 +247,13 @@ class ReplicaValidator(Validator):
         self.engine.on_output(output)
 
 
-async def serve(home: Path, overdue: OverdueWork = list, metrics: Address | None = None) -> None:
+async def serve(
+    home: Path,
+    overdue: OverdueWork = list,
+    metrics: Address | None = None,
+    conditions: ListConditions | None = None,
+) -> None:
     """Run a validator until SIGTERM or SIGINT; raise any fatal error."""
     validator = await ReplicaValidator.start(home)
     own = validator.settings.listening
-    await validator.serve(home, f"{own.host}:{own.port}", overdue, metrics)
+    await validator.serve(home, f"{own.host}:{own.port}", overdue, metrics, conditions)
