@@ -87,17 +87,9 @@ class _DecideWithProof(_DecideWithoutProof, frozen=True, array_like=True, tag="D
     proof: bytes
 
 
-class _JudgeWithoutKeys(msgspec.Struct, frozen=True, array_like=True, tag="Judge"):
-    """The encoding of a `Judge` without keys, kept so that old traces' digests match."""
-
-    token: int
-    payload: bytes
-    weights: tuple[tuple[str, int], ...]
-
-
 def digest(effect: Effect) -> bytes:
     """Return a short hash of an effect. `Decide.acknowledged` is excluded: old traces lack it."""
-    hashed: msgspec.Struct = effect
+    hashed: object = effect
     if type(effect) is Decide:
         fields = effect.height, effect.payload, effect.finality
         hashed = (
@@ -105,8 +97,10 @@ def digest(effect: Effect) -> bytes:
             if effect.proof
             else _DecideWithoutProof(*fields)
         )
-    elif type(effect) is Judge and not effect.keys:
-        hashed = _JudgeWithoutKeys(effect.token, effect.payload, effect.weights)
+    elif type(effect) is Judge:
+        # Empty fields at the end are omitted, because old traces lack them.
+        count = 5 if effect.rotated else 4 if effect.keys else 3
+        hashed = ("Judge", *msgspec.structs.astuple(effect)[:count])
     return hashlib.sha256(_encode(hashed)).digest()[:DIGEST_BYTES]
 
 

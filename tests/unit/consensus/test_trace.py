@@ -117,6 +117,13 @@ def test_different_effects_have_different_digests() -> None:
     assert {len(value) for value in digests} == {DIGEST_BYTES}
 
 
+def test_a_validation_request_without_rotated_keys_has_the_digest_of_old_traces() -> None:
+    weights, keys = (("a", 1),), (("a", b"key"),)
+    assert digest(Judge(1, b"", weights)).hex() == "ba53ab431e68d3a3"
+    assert digest(Judge(1, b"", weights, keys)).hex() == "a7cad7d40dc515b4"
+    assert digest(Judge(1, b"", weights, (), keys)) != digest(Judge(1, b"", weights))
+
+
 def test_a_decision_without_a_proof_has_the_digest_of_old_traces() -> None:
     plain = Decide(1, b"r", Finality.CRASH)
     assert digest(plain).hex() == "2782f60812dff8e1"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from types import SimpleNamespace
 
 import pytest
@@ -25,9 +26,19 @@ from gridpact.ledger.rules import seat_keys
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.seat_keys import RotateSeatKey, format_statement, list_retired_keys
 from gridpact.node import SimulatedKeys
-from gridpact.node.cometbft.messages import PublicKey, ValidatorUpdate
+from gridpact.node.cometbft.messages import (
+    DUPLICATE_VOTE,
+    FINALIZE_BLOCK,
+    Misbehavior,
+    PublicKey,
+    Validator,
+    ValidatorUpdate,
+)
 from gridpact.node.engine import clock
+from gridpact.node.guard.cometbft import CometbftGuard
+from gridpact.node.guard.report import read_report
 from gridpact.node.replica.proposal_checks import ProposalChecks
+from gridpact.node.signer import make_key
 from gridpact.node.signer.keyfile import SigningKey
 
 OWN, OTHER, _ = VALIDATORS
@@ -103,6 +114,41 @@ def test_validators_vote_only_under_the_ledgers_keys(payload, label, subject) ->
     checks = ProposalChecks(ledger, SimpleNamespace(feed=fed.append), lambda: weights)
     checks.ask(Judge(1, payload, weights, (), rotated))
     assert fed == [Judged(1, subject)]
+
+
+def test_cometbft_charges_a_duplicate_vote_to_the_key_that_signed_it(tmp_path, monkeypatch):
+    monkeypatch.setattr(clock, "read_wall_s", lambda: 0.0)
+    bench = make_bench()
+    bench.application.engine = engine_of(bench.genesis, "cometbft")
+    node, folder = Dialogue(tmp_path, bench), tmp_path / "signer"
+    node.block(rotate(bench, OWN, "second"))
+    node.block()
+    name, current = VALIDATORS[-1], key("second").public
+    make_key(folder, kind="cometbft", chain=bytes(32), name=name, passphrase=None, chain_id="c")
+    roster = SimpleNamespace(
+        others=[],
+        list_live=lambda: node.adapter.seats.active,
+        list_keys=lambda: {seat.name: seat.consensus_key for seat in node.adapter.seats.active},
+    )
+    link = SimpleNamespace(handlers={}, mesh=SimpleNamespace())
+    guard = CometbftGuard(folder, roster, node.adapter, link)
+    offences = [(DUPLICATE_VOTE, OWN, 1), (DUPLICATE_VOTE + 1, "second", 2)]
+    offences += [(DUPLICATE_VOTE, "stranger", 2), *[(DUPLICATE_VOTE, "second", 3)] * 2]
+    misbehavior = tuple(
+        Misbehavior(kind, Validator(sha256(key(label).public)[:20]), height)
+        for kind, label, height in offences
+    )
+
+    async def commit() -> None:
+        guard.start(lambda: None)
+        await node.adapter.answer(FINALIZE_BLOCK, replace(node.request(), misbehavior=misbehavior))
+        guard.close()
+
+    asyncio.run(commit())
+    reported = [(case.validator, case.key, case.position) for case in guard.report().evidence]
+    assert reported == [(OWN, current, "height 3")], "the thief of the old key frames nobody"
+    stored = [case.key for case in read_report(folder).evidence]
+    assert stored == [key(OWN).public, b"", current]
 
 
 def test_cometbft_counts_the_new_key_one_block_later_even_after_a_restart(tmp_path, monkeypatch):

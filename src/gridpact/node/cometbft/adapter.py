@@ -96,8 +96,8 @@ class Adapter(CometbftLedger):
         """Called for each transaction that the mempool rejects or evicts."""
         self.advanced: Callable[[], None] = lambda: None
         """Called after each block of CometBFT, even an empty one."""
-        self.misbehaved: Callable[[str, int], None] = lambda _name, _height: None
-        """Called with the name and CometBFT height of a double vote, also during a replay."""
+        self.misbehaved: Callable[[str, bytes, int], None] = lambda _name, _key, _height: None
+        """Called with the name, key and CometBFT height of a double vote, also during a replay."""
         self.peer_filter = PeerFilter()
         self.clock_offset_s = 0.0
         """The local clock minus the validators' median time, when that was last fresh."""
@@ -324,15 +324,16 @@ class Adapter(CometbftLedger):
     def _report_duplicate_votes(self, offences: Sequence[abci.Misbehavior]) -> None:
         for offence in offences:
             if offence.type == abci.DUPLICATE_VOTE:
-                self.misbehaved(self._find_name(offence.validator.address), offence.height)
+                self.misbehaved(*self._find_signer(offence.validator.address), offence.height)
 
-    def _find_name(self, address: bytes) -> str:
-        """Return the validator whose key has this address, or else the address in hexadecimal."""
+    def _find_signer(self, address: bytes) -> tuple[str, bytes]:
+        """Return the validator and the key with this address, or else the address and b""."""
         seats = self.seats
         keys = [(seat.name, seat.consensus_key) for seat in (*seats.active, *seats.former)]
         retired = list_retired_keys(self.application.state.draft(self.application.phase))
         keys += [*self._keys.items(), *((item.name, item.key) for item in retired)]
-        return next((name for name, key in keys if sha256(key)[:20] == address), address.hex())
+        matches = ((name, key) for name, key in keys if sha256(key)[:20] == address)
+        return next(matches, (address.hex(), b""))
 
     def _execute(self, request: abci.RequestBlock) -> _Pending:
         proposal = self._proposal(request)

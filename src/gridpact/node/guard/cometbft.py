@@ -125,9 +125,8 @@ class CometbftGuard:
         self._service.receive(peer, data)
         self._service.write_statements()
 
-    def _note_misbehavior(self, validator: str, height: int) -> None:
-        """Keep a duplicate vote that CometBFT has verified and committed in a block."""
-        key = self._validators.get_key(validator)
+    def _note_misbehavior(self, validator: str, key: bytes, height: int) -> None:
+        """Keep a duplicate vote that CometBFT has committed, which may be by a retired key."""
         self._service.guard.witness.add(Evidence(validator, key, f"height {height}"))
         self._service.flush()
 

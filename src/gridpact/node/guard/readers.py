@@ -20,6 +20,7 @@ ELECTION, PROGRESS, PROPOSAL = range(3)
 """Lanes: view changes and Raft's votes; votes for blocks and acknowledgements; PBFT's proposals."""
 _VOTED, _LOCKED = 1, 2
 """Steps within one position."""
+_NAME_BYTES_MAX = 64
 _UNREADABLE = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
 _decode_frame = msgspec.msgpack.Decoder(Frame).decode
 
@@ -49,6 +50,8 @@ class FrameReader(ABC):
         if not data.startswith(prefix):
             return None, None
         receiver, _, body = data[len(prefix) :].partition(b"\x00")
+        if len(receiver) > _NAME_BYTES_MAX:
+            return None, None  # padding, with which a peer's stored votes would fill the memory
         try:
             message = self._decode(body)
         except _UNREADABLE:
@@ -128,6 +131,10 @@ class PbftReader(FrameReader):
 
     def is_above(self, message: Any, mark: Mark | None, floor: Floor) -> bool:
         """Compare view and height only, because a later step may be for a forgotten vote."""
+        if isinstance(message, pbft.ViewChange):
+            # The others may need it again to start that view. It hides no lock, because those
+            # that were forgotten have expired.
+            return message.view >= floor.point[0]
         return mark is None or mark.point[:2] > floor.point[:2]
 
 

@@ -32,7 +32,7 @@ class Evidence(msgspec.Struct, frozen=True):
     position: str
     """The position with two signatures, in words."""
     statements: Annotated[tuple[Statement, ...], Meta(max_length=2)] = ()
-    """Both statements. Empty if CometBFT's block holds them, or an erasure has removed them."""
+    """Both statements. Empty if CometBFT holds them, or they held a block that was removed."""
 
 
 class Witness:
@@ -122,7 +122,10 @@ class Witness:
         is_known = any(known.position == evidence.position for known in cases)
         if is_known or sum(known.key == evidence.key for known in cases) >= EVIDENCE_PER_KEY:
             return None
-        self.evidence = (*self.evidence, evidence)
+        # Otherwise a validator could make its peers store more blocks with every rotation.
+        closed = [known for known in cases if known.key != evidence.key]
+        kept = (self._strip_blocks(known) if known in closed else known for known in self.evidence)
+        self.evidence = (*kept, evidence)
         return evidence
 
     def list_latest(self, signer: str) -> list[Statement]:
@@ -145,11 +148,9 @@ class Witness:
         for entries in tables:
             for place in [place for place, (mark, _) in entries.items() if mark.has_block]:
                 del entries[place]
-        self.evidence = tuple(
-            msgspec.structs.replace(known, statements=()) if self._has_block(known) else known
-            for known in self.evidence
-        )
+        self.evidence = tuple(map(self._strip_blocks, self.evidence))
 
-    def _has_block(self, evidence: Evidence) -> bool:
+    def _strip_blocks(self, evidence: Evidence) -> Evidence:
         marks = (self._reader.read(s.signer, s.data) for s in evidence.statements)
-        return any(mark is None or mark.has_block for mark in marks)
+        has_block = any(mark is None or mark.has_block for mark in marks)
+        return msgspec.structs.replace(evidence, statements=()) if has_block else evidence

@@ -343,4 +343,4 @@ def test_duplicate_votes_are_reported_by_name(tmp_path: Path) -> None:
     )
     dialogue.finalize(abci.RequestBlock((), b"hash", 1, abci.Timestamp(1), offences))
     dialogue.adapter.close()
-    assert reports == [(name, 7)]
+    assert reports == [(name, key, 7)]

@@ -7,21 +7,23 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.engines import protocol_of
 from gridpact.consensus.frames import Frame, Framing, signed
+from gridpact.consensus.pbft import PbftMessage, PbftReplica, recover
 from gridpact.consensus.pbft.messages import Commit, Prepare, PrePrepare, Question, ViewChange
-from gridpact.consensus.pbft.sign_state import PbftPosition
+from gridpact.consensus.pbft.sign_state import PbftPosition, PbftPromises
 from gridpact.consensus.raft.messages import AppendReply, VoteReply
 from gridpact.consensus.raft.sign_state import RaftPosition
-from gridpact.consensus.state_machine import Propose, Received, Refused, SetTimer, TimerFired
+from gridpact.consensus.state_machine import Propose, Received, Refused, Send, SetTimer, TimerFired
 from gridpact.core.errors import StoreError
 from gridpact.lab.simulator.keys import Keyring
-from gridpact.lab.simulator.rollbacks.validator import FixedValidators
+from gridpact.lab.simulator.rollbacks.validator import FixedValidators, GuardedReplica
 from gridpact.node.guard import files
 from gridpact.node.guard.copies import REPORTED_MS
 from gridpact.node.guard.gate import RETRY_MS, Gate
 from gridpact.node.guard.messages import Accuse, Answer, Ask, Share, encode_message
-from gridpact.node.guard.readers import make_reader
+from gridpact.node.guard.readers import PbftReader, make_reader
 from gridpact.node.guard.state_machine import Guard, Phase
 from gridpact.node.guard.statements import Floor, Statement
 from gridpact.node.guard.witness import EVIDENCE_PER_KEY, Witness
@@ -159,10 +161,27 @@ def test_an_allowed_validator_catches_up_and_stays_above_its_floor() -> None:
     validator.log = PbftPosition(decided=8)
     assert not validator.signs(Commit(2, 8, BLUE, b"block"))
     assert not validator.signs(Prepare(1, 9, BLUE, b"block"))
+    assert not validator.signs(ViewChange(1, 8, None, None))
     assert not validator.receive("b", PrePrepare(1, 9, b"block"))
     assert validator.signs(Prepare(2, 9, BLUE, b"block"))
     validator.show("b", vote("a", 12, view=2))
     assert validator.guard.phase is Phase.SILENT, "the permission covers only what was shown"
+
+
+def test_three_replace_a_leader_although_one_forgot_that_it_had_asked_for_the_next_view() -> None:
+    replicas = {}
+    for name in "abc":  # d is down, and the others have restarted since a's view change
+        floor = Floor((1, 0, 0), 0) if name == "a" else None
+        gate = Validator(name, must_ask=False, floor=floor).gate
+        stored = recover(configuration_of(0, dict.fromkeys("abcd", 1)), [])
+        framing = Framing[object](CHAIN, name, PbftMessage, gate, KEYS)
+        replica = PbftReplica(name, stored, "abcd", 100, framing)
+        replicas[name] = GuardedReplica(replica, gate, lambda _files: None, 100)
+    events = [(name, TimerFired("patience")) for name in "bcbc"]
+    for name, event in events:
+        sent = [effect for effect in replicas[name].step(event, 0) if isinstance(effect, Send)]
+        events += [(send.peer, Received(name, send.data)) for send in sent if send.peer != "d"]
+    assert [replica.leader for replica in replicas.values()] == ["b", "b", "b"]
 
 
 def test_raft_neither_votes_again_nor_serves_a_deposed_leader() -> None:
@@ -234,6 +253,22 @@ def test_evidence_is_bounded_and_holds_no_transactions_after_an_erasure() -> Non
     remaining = (validator.witness.evidence, validator.witness.list_latest("d"))
     assert b"Ada" not in encode_message(remaining)
     assert len(validator.witness.evidence) == EVIDENCE_PER_KEY
+
+
+def test_rotations_do_not_let_a_validator_fill_the_disk_with_evidence() -> None:
+    key = b""
+    witness = Witness(PbftReader(CHAIN, PbftPromises()), lambda _statement: key)
+    for height in range(3 * EVIDENCE_PER_KEY):
+        key = bytes([height // EVIDENCE_PER_KEY])
+        witness.accuse(sign("d", PrePrepare(0, height, b"block")), vote("d", height))
+    whole = [evidence.key for evidence in witness.evidence if evidence.statements]
+    assert (len(witness.evidence), whole) == (3 * EVIDENCE_PER_KEY, [key] * EVIDENCE_PER_KEY)
+
+
+def test_a_vote_that_is_padded_to_fill_the_memory_is_not_kept() -> None:
+    validator = Validator()
+    validator.hear("d", Share([sign("d", Prepare(0, 3, RED, b"block"), "a" * 60_000)]))
+    assert validator.witness.list_latest("d") == []
 
 
 def test_junk_neither_hides_a_vote_nor_spoils_the_memory() -> None:

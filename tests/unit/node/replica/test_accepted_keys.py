@@ -13,8 +13,14 @@ from gridpact.consensus.pbft.messages import Certificate, Commit, Proof, ViewCha
 from gridpact.core.errors import InputError
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.node import SimulatedKeys
-from gridpact.node.replica import accept_rotation, read_settings, trusted_by, write_homes
-from gridpact.node.replica.accepted_keys import ROTATIONS
+from gridpact.node.replica import (
+    accept_rotation,
+    accepted_keys,
+    read_settings,
+    trusted_by,
+    write_homes,
+)
+from gridpact.node.replica.accepted_keys import ROTATIONS, _is_until
 from gridpact.node.replica.folders import SIGNER
 from gridpact.node.replica.newcomers import make_newcomer
 from gridpact.node.replica.roster import Roster
@@ -79,6 +85,32 @@ def test_an_old_key_counts_only_up_to_the_first_commit_of_its_successor(tmp_path
     keys = trusted_by(folders.peer).keys
     assert keys.verify(OWNER, *folders.sign(1, commit(0, 4)))
     assert not keys.verify(OWNER, *folders.sign(1, commit(1, 6)))
+
+
+def list_verdicts(folders: Folders) -> list[bool]:
+    """Return whether the old key counts before, at and beyond its successor's first commit."""
+    folders.rotate()
+    folders.note_commit(1, 0, 3)
+    verdicts = [folders.counts(1, commit(0, 4))]
+    folders.note_commit(2, 1, 5)
+    return verdicts + [folders.counts(1, commit(*place)) for place in ((1, 5), (1, 6), (2, 5))]
+
+
+MUTANTS = {
+    "no cut-off": ("_is_until", lambda *_: True),
+    "no history": ("_is_until", lambda *_: False),
+    "later heights count": ("_is_until", lambda data, until: _is_until(data, (until[0], 99))),
+    "later views count": ("_is_until", lambda data, until: _is_until(data, (99, until[1]))),
+    "the old key closes itself": ("vouching", lambda *_: lambda *_: True),
+    "the cut-off is not stored": ("write_rotations", lambda *_: None),
+}
+
+
+@pytest.mark.parametrize("mutant", [None, *MUTANTS])
+def test_every_mutant_of_the_cut_off_is_detected(tmp_path, monkeypatch, mutant):
+    if mutant:
+        monkeypatch.setattr(accepted_keys, *MUTANTS[mutant])
+    assert (list_verdicts(Folders(tmp_path)) == [True, True, False, False]) == (mutant is None)
 
 
 def test_raft_needs_no_old_key(tmp_path):

@@ -96,7 +96,8 @@ class SigningWatch:
             )
         if self._bound[0] >= 0 and not self.is_allowed:
             raise Violation(STAYS_SILENT, f"{name} at {vote} after a forgotten vote, {self._bound}")
-        if vote <= self._bound:
+        may_repeat = isinstance(found[1], ViewChange) and vote[0] == self._bound[0]
+        if vote <= self._bound and not may_repeat:
             raise Violation(NEVER_AGAIN, f"{name} at {vote} after a vote at {self._bound}")
         if height < self._bound[1]:
             raise Violation(CATCHES_UP, f"{name} at height {height} after a vote at {self._bound}")

@@ -10,7 +10,7 @@ from gridpact.consensus.pbft.certificates import Checker
 from gridpact.consensus.pbft.messages import Certificate, PrePrepare
 from gridpact.consensus.pbft.state_transfer import StateTransfer
 from gridpact.consensus.pbft.voting import OWN_SUBJECT, Voting
-from gridpact.consensus.state_machine import Effect
+from gridpact.consensus.state_machine import Effect, Judge
 from gridpact.consensus.votes import Vouches, vouching
 from gridpact.lab.simulator.seats.trial import CHECKPOINTS, MEMBERSHIP
 from gridpact.lab.simulator.subjects import MakeReplica, with_parts
@@ -98,6 +98,24 @@ class TrustingVoting(Voting):
         self.on_judged(self._validation_token, OWN_SUBJECT)
 
 
+class _AnyKeys(tuple[tuple[str, bytes], ...]):
+    """Equals whichever keys the application expects."""
+
+    __slots__ = ()
+    __hash__ = tuple.__hash__
+
+    def __eq__(self, other: object) -> bool:
+        return True
+
+
+class RetiredKeyVoting(Voting):
+    """Votes for a block although the ledger has retired a key that would commit it."""
+
+    def _judge_block(self, proposal: PrePrepare) -> None:
+        token, voters = self._validation_token, self._state.members.voters
+        self._state.effects.append(Judge(token, proposal.payload, voters, (), _AnyKeys()))
+
+
 @dataclass(frozen=True, slots=True)
 class SeatsMutant:
     """A mutant and the violation that it must cause in a run with twins."""
@@ -132,6 +150,9 @@ BROKEN_KEYS = {
     "buffered votes are not verified": SeatsMutant(UnverifiedBufferReplica, _FORGERY, 10),
     "rotated keys are not validated": SeatsMutant(
         with_parts(PbftReplica, voting_kind=TrustingVoting), (*_FORGERY, LIVENESS), 10
+    ),
+    "blocks commit under a retired key": SeatsMutant(
+        with_parts(PbftReplica, voting_kind=RetiredKeyVoting), (MEMBERSHIP,), 10
     ),
     "old certificates need the new key": SeatsMutant(
         with_parts(CheckerReplica, checker_kind=LatestKeyChecker), (LIVENESS, CHECKPOINTS), 10

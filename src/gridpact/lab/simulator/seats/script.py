@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from functools import cached_property
 from random import Random
 
 from gridpact.consensus.state_machine import Keys
@@ -13,7 +14,7 @@ SEATS_MIN = 4
 """Smallest number of validators, so that every membership tolerates one Byzantine replica."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Seats:
     """The ledger's validators after a number of commands."""
 
@@ -28,7 +29,7 @@ class Seats:
         """Return the name under which the keyring holds a validator's current key."""
         return name + "'" * self.rotations.count(name)
 
-    @property
+    @cached_property
     def rotated(self) -> Keys:
         """The current keys of the voters that have replaced their first one."""
         return tuple((n, self.name_key(n).encode()) for n in self.active if n in self.rotations)
@@ -38,7 +39,7 @@ class Seats:
         """The validators that the others connect to."""
         return {*self.active, *self.joining}
 
-    @property
+    @cached_property
     def weights(self) -> tuple[tuple[str, int], ...]:
         """The voting weights, which are all 1."""
         return tuple((name, 1) for name in self.active)

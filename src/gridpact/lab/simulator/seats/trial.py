@@ -51,6 +51,7 @@ class SeatsSubject(PbftSubject):
         self._verifier = KnownKeys(keys, founders.active)
         # Without disconnection, only the protocol protects against removed validators.
         self._disconnects = random.random() < 0.5
+        self._liars_keep_keys = random.random() < 0.5
         self.twins = {name for name, hosts in by_name.items() if len(hosts) > 1}
         self._liars = [hosts[1] for hosts in by_name.values() if len(hosts) > 1]
 
@@ -86,6 +87,7 @@ class SeatsSubject(PbftSubject):
             self.watch.payloads,
             own_key if host in self._liars else list_true_keys,
             disconnects=self._disconnects,
+            keeps_keys=self._liars_keep_keys and host in self._liars,
         )
         validator.connect(self.script[self.position].live)
         return cast(Replica, validator)

@@ -72,6 +72,7 @@ class Validator:
         payloads: All committed payloads, from which a snapshot's position is derived.
         certified: Returns the newcomers' and the rotated keys that a change must certify.
         disconnects: Whether removed validators are disconnected at all.
+        keeps_keys: Whether it is a Byzantine leader that proposes blocks instead of rotations.
     """
 
     def __init__(
@@ -83,7 +84,9 @@ class Validator:
         certified: Callable[[Seats], tuple[Keys, Keys]],
         *,
         disconnects: bool,
+        keeps_keys: bool,
     ) -> None:
+        self._keeps_keys = keeps_keys
         self._replica, self._script, self._known = replica, script, known
         self._payloads, self._certified, self._disconnects = payloads, certified, disconnects
         self.position = 0
@@ -128,7 +131,8 @@ class Validator:
             return []
         if seats.rotated == period.rotated and self._snapshot is not None:
             effects, self._snapshot = replica.step(self._snapshot, now_ms), None
-        if is_due and (seats.weights, seats.rotated) != (period.members.voters, period.rotated):
+        wanted = seats.weights, period.rotated if self._keeps_keys else seats.rotated
+        if is_due and wanted != (period.members.voters, period.rotated):
             change = Reconfigure(CHANGE_TOKENS, seats.weights, *self._certified(seats))
             effects += [e for e in replica.step(change, now_ms) if not isinstance(e, Refused)]
         return self._handle([*effects, *replica.step(event, now_ms)])
@@ -158,5 +162,6 @@ class Validator:
 
     def _is_valid(self, question: Judge) -> bool:
         seats = self.seats
-        keys = ((), seats.rotated) if question.payload else self._certified(seats)
+        rotated = question.rotated if self._keeps_keys else seats.rotated
+        keys = ((), rotated) if question.payload else self._certified(seats)
         return (question.weights, question.keys, question.rotated) == (seats.weights, *keys)
