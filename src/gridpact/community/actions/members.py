@@ -31,6 +31,7 @@ from gridpact.community.membership.mandates import read_debited_mandates, reuses
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.change_requests import check_reverted_requests
 from gridpact.community.views.erasure import describe_erasures
+from gridpact.community.views.office_copy import list_unerased_folders
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
 
@@ -212,6 +213,12 @@ class EraseMember(Action[Person, Erasure]):
             *list_findings("erasure_progress", Level.NOTE, progress),
             Finding("copies_remain", Level.NOTE, copies),
         ]
+        for path in list_unerased_folders(session.office):
+            text = Message(
+                "{folder} has earlier records, which erasure does not reach. Delete it.",
+                folder=str(path),
+            )
+            findings.append(Finding("earlier_records_remain", Level.WARNING, text))
         if erasure.until is not None:
             text = Message(
                 "By law, the member's invoices must be kept until {day}.", day=erasure.until

@@ -20,6 +20,7 @@ from gridpact.community.database.reminders import Reminder
 from gridpact.community.findings import Finding, Level
 from gridpact.community.mail_server.failures import MailFailure
 from gridpact.community.payments.holds import find_suggested_members
+from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.records import Records, read_records
@@ -79,6 +80,7 @@ class Remind(Action[Reminders, list[Reminder]]):
         due = plan_reminders(office, records, today, self.days)
         likely = set(find_suggested_members(Reconciliation(office)))
         payers = likely | list_gap_payers(office, records, due.reminders)
+        payers |= sum_foreign_bookings(office).keys()
         if self.selected is None:
             chosen = [item for item in due.reminders if item.member not in payers]
         else:
