@@ -34,6 +34,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import sync_folder
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.keys import closure_key
+from gridpact.node.office_copy.store import CopyStore
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -267,6 +268,8 @@ def confirm_restore(office: Office, last_number: str | None = None) -> None:
         with write_database(office.folder) as db:
             for issuer, serial in serials.items():
                 reserve_serial(db, issuer, serial)
+    if (office.folder / MARK).exists():  # A backup may have been copied over the newer folder.
+        CopyStore(office.folder, office.genesis_hash).drop_sealing()
     # The list is empty for a copy without a mark, in which every bank entry may be new.
     marks = [mark for name in (RESTORED, MARK) for mark in read_list(office.folder / name, _Mark)]
     write_list(office.folder / RESTORED, marks)

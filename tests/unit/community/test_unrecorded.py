@@ -4,10 +4,11 @@ import shutil
 import sqlite3
 from contextlib import closing
 from dataclasses import replace
-from datetime import date
+from datetime import UTC, date, datetime
 
 import pytest
 from tests.support.community_folder import day_file, join, statement, take
+from tests.support.consortium import key_of
 from tests.support.restored_office import (
     JULY,
     JUNE,
@@ -18,7 +19,7 @@ from tests.support.restored_office import (
     restore,
     steal,
 )
-from tests.support.sepa_office import TABLE, Run, build_office, close_month, configure
+from tests.support.sepa_office import ADA_IBAN, TABLE, Run, build_office, close_month, configure
 from tests.support.trading_community import run
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 
@@ -33,7 +34,9 @@ from gridpact.community.invoicing import pdf
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, MARKET, Office
 from gridpact.community.payments.balances import dues
+from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.periods.issue_log import issued_documents, read_bills
+from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
 from gridpact.community.views.unrecorded import list_unrecorded
@@ -286,6 +289,7 @@ def test_forged_entries_are_reversed_and_bill_nobody(folder):
         (Kind.MEMBERSHIP, SetMembership(MARKET, "thief", 0), terms),
     )
     assert len(list_ids(folder)) == len(names) + 3
+    assert days_with_readings(Office.open(folder))[-1] == JUNE
     assert "community unrecorded" in run("community", "status", folder)
     assert "m3:bookings" in run("community", "unrecorded", folder)
     assert do(folder, RecoverDocuments()).result == []
@@ -309,8 +313,40 @@ def test_forged_entries_are_reversed_and_bill_nobody(folder):
     verify_all(folder, "2026-06", "2026-07")
 
 
-def test_a_forged_booking_stays_listed_while_real_payments_are_booked(folder):
+def test_a_member_whose_payment_only_the_ledger_has_is_not_debited_again(folder):
+    def list_debited(office):
+        files = files_for_bank(Office.open(office), datetime(2026, 8, 20, tzinfo=UTC))
+        return [item.iban for batch in files.batches for item in batch.items if item.cents > 0]
+
     do(folder, ClosePeriod("2026-06"))
+    backup = back_up(folder)
+    assert ADA_IBAN in list_debited(folder)
+    book_payment(folder)
+    assert list_debited(restore(backup, folder)) == list_debited(folder) != []
+
+
+def test_the_approval_of_a_reversal_outlasts_the_booking_of_payments(folder, built):
+    forge_document(folder, "m1", "2026-05", -MILLION)
+    before = read_balances(folder)
+    steal(folder, (Kind.DEPOSIT, Deposit("m3", 0), MoneyPayload(MILLION, "gift")))
+    run("proposal", "new", folder, "--rules", 7)
+    for number in (2, 3):
+        run("proposal", "approve", folder, 1, "--key", key_of(built, number))
+    with pytest.raises(InputError) as error:
+        do(folder, ReverseEntries(["all"]))
+    assert list_codes(error) == {"approval_waiting"}
+    run("approval", "approve", folder, "m3-1", "--key", key_of(built, 2))
+    run("approval", "book", folder)  # as a running server does after each approval
+    do(folder, ReverseEntries(["m3:bookings"]))
+    assert (list_ids(folder), read_balances(folder)) == ([], [before[0] + MILLION, *before[1:]])
+
+
+@pytest.mark.parametrize("is_of_last_release", [False, True])
+def test_a_forged_booking_stays_listed_while_real_payments_are_booked(folder, is_of_last_release):
+    do(folder, ClosePeriod("2026-06"))
+    if is_of_last_release:
+        with write_database(folder) as db:
+            db.execute("DROP TABLE booked_payments")
     before = read_balances(folder)[0]
     steal(folder, (Kind.DEPOSIT, Deposit("m1", 0), MoneyPayload(MILLION, "gift")))
     paid_nano = book_payment(folder)

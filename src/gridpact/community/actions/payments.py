@@ -37,6 +37,7 @@ from gridpact.community.payments.ledger_balances import check_balances, plan_man
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.restore import require_confirmed_restore, require_matched_entries
 from gridpact.community.views.checks import check_batches, check_statements
+from gridpact.community.views.office_copy import require_latest_records
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -260,6 +261,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
     def plan(self, office: Office, today: date) -> Plan[SepaFiles]:
         """List the payments."""
         require_confirmed_restore(office)
+        require_latest_records(office.folder)  # The partners' may have these debits already.
         require_matched_entries(office)
         files = files_for_bank(office, datetime.combine(today, time()))
         findings = [

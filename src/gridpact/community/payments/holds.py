@@ -23,6 +23,7 @@ from gridpact.community.payments.balances import (
     sum_write_offs,
     to_replace,
 )
+from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.set_offs import find_account
 from gridpact.core.errors import Problem
@@ -73,6 +74,24 @@ def hold_for_unmatched(
         else:
             ready.append(order)
     return ready, problems
+
+
+def hold_for_unrecorded(
+    office: Office, orders: Sequence[Order]
+) -> tuple[list[Order], list[Problem]]:
+    """Leave out the members who, as the ledger says, have payments that the books lack."""
+    if not (orders and (members := sum_foreign_bookings(office))):
+        return list(orders), []
+    owners = read_owners(office)
+    text = Message(
+        "The ledger has payments of this member that the books lack. Book the bank's statements, "
+        "or reverse the unrecorded entry."
+    )
+    return [order for order in orders if owners[order.item.reference] not in members], [
+        Problem(locate(order.item), text, "member_has_unrecorded_booking")
+        for order in orders
+        if owners[order.item.reference] in members
+    ]
 
 
 def skip_carried(office: Office, orders: Sequence[Order]) -> list[Order]:

@@ -62,6 +62,9 @@ def update_ledger_balances(office: Office, key: SigningKey) -> None:
         office.write([task for task in tasks if task.body not in waiting], key)
     request_approvals(office, key, excesses)
     members = office.view.list_names(requests_key(""))
+    # The request of a member with a foreign booking may be for the reversal of that.
+    foreign = sum_foreign_bookings(office) if members else {}
+    members = [member for member in members if member not in foreign]
     withdraw_requests(office, key, Purpose.PAYMENT, members, excesses)
 
 
@@ -91,6 +94,7 @@ def book_manually(
     Raises:
         InputError: they wait for an approval, so the caller has not stored them.
     """
+    begin_tracking(office)
     require_approval(office, key, plan_manual_bookings(office, cents, note))
     yield
     office.write(plan_manual_bookings(office, cents, note), key)

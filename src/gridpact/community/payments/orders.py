@@ -39,6 +39,7 @@ from gridpact.community.payments.balances import (
 from gridpact.community.payments.debit_history import DebitHistory
 from gridpact.community.payments.holds import (
     hold_for_unmatched,
+    hold_for_unrecorded,
     hold_payouts_to_debtors,
     limit_orders,
     skip_carried,
@@ -73,7 +74,8 @@ def plan_files(
     """Return the direct debits and payouts that can be sent and are in none of `batches`.
 
     Args:
-        with_held: whether to include the members who have arrears or an unmatched bank entry.
+        with_held: whether to include the members who have arrears, an unmatched bank entry or
+            an unrecorded booking.
     Raises:
         InputError: the community's own data are wrong.
     """
@@ -83,8 +85,9 @@ def plan_files(
     orders, problems = _make_orders(office, debits, batches)
     orders, limited = limit_orders(office, skip_carried(office, orders), attempts)
     orders, unmatched = (orders, []) if with_held else hold_for_unmatched(office, orders)
+    orders, unrecorded = (orders, []) if with_held else hold_for_unrecorded(office, orders)
     held = to_replace(office)
-    problems += [*limited, *unmatched, *_explain_cancelled(items, attempts, held)]
+    problems += [*limited, *unmatched, *unrecorded, *_explain_cancelled(items, attempts, held)]
     if not office.settings.general_profile.sepa or is_outside_sepa(community.iban):
         orders, in_arrears = hold_payouts_to_debtors(office, orders, attempts, now.date())
         manual = _list_manual_payments(orders, office.settings)

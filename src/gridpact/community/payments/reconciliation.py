@@ -28,7 +28,11 @@ from gridpact.community.payments.balances import (
     read_sales_accounts,
     read_set_offs,
 )
-from gridpact.community.payments.ledger_balances import book_manually, update_ledger_balances
+from gridpact.community.payments.ledger_balances import (
+    begin_tracking,
+    book_manually,
+    update_ledger_balances,
+)
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -235,6 +239,7 @@ class Reconciliation:
                 )
                 raise InputError([Problem(reference, text)])
         self.office.finish(key)
+        begin_tracking(self.office)  # Otherwise a forged booking would be evened out unseen.
         if changes or self._adopted:
             written_off = self.sum_by_member(
                 part

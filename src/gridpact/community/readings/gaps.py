@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 from itertools import groupby
 from typing import TYPE_CHECKING
 
@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
+_FIRST_YEAR = 2000
+
 
 def days_with_readings(office: Office, new: Iterable[date] = ()) -> list[date]:
     """Return all days from the first one with readings to the last.
@@ -30,7 +32,11 @@ def days_with_readings(office: Office, new: Iterable[date] = ()) -> list[date]:
     Args:
         new: days of readings that are about to be written.
     """
-    days = {*office.entries.list_days("energy"), *office.open_days(), *new}
+    days = {*office.entries.list_days("energy"), *office.open_days()}
+    if office.has_partners:  # A stolen key may have reported a day that is millennia away.
+        last_year = datetime.fromtimestamp(office.now_s(), office.settings.zone).year + 1
+        days = {day for day in days if _FIRST_YEAR <= day.year <= last_year}
+    days.update(new)
     return days_between(min(days), max(days)) if days else []
 
 

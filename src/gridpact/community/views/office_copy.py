@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from gridpact.community.findings import Finding, Level, build_stop
-from gridpact.community.office import LEDGER, command_line
+from gridpact.community.office import LEDGER, Office, command_line
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.core.errors import Problem
@@ -14,13 +14,15 @@ from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.office_copy.heads import Head
-from gridpact.node.office_copy.status import CopyStatus, read_copy_status
-from gridpact.node.office_copy.store import CopyStore
+from gridpact.node.office_copy.status import CopyStatus, keeps_copies, read_copy_status
+from gridpact.node.office_copy.store import FOLDER, HEAD, CopyStore
 from gridpact.operations.view import read_ledger
 
 UNCONFIRMED = "copy_unconfirmed"
 RELEASED = "released.json"
 """File of the store with the files that a person has let go without a copy."""
+RETIRED = "retired-records-"
+"""Prefix of the folders with the records that a takeover has replaced."""
 
 
 def open_store(folder: Path) -> CopyStore:
@@ -35,6 +37,15 @@ def read_status(folder: Path) -> CopyStatus | None:
         return None
     with read_ledger(folder / LEDGER) as view:
         return read_copy_status(folder, view.genesis, view)
+
+
+def list_unerased_folders(office: Office) -> list[Path]:
+    """Return the records that a takeover has set aside, and a copy that is no longer renewed."""
+    folders, copy = sorted(office.folder.glob(f"{RETIRED}*")), office.folder / FOLDER
+    is_left_over = (copy / HEAD).exists() and not keeps_copies(
+        office.folder, office.genesis, office.view
+    )
+    return [*folders, copy] if is_left_over else folders
 
 
 def list_outgoing(folder: Path) -> list[Path]:
@@ -95,6 +106,12 @@ def require_current_office(folder: Path) -> None:
     """Raise InputError if the office has moved on to another folder."""
     if (status := read_status(folder)) is not None and status.state == "replaced":
         raise build_stop("office_replaced", [Problem("", describe_state(folder, status))])
+
+
+def require_latest_records(folder: Path) -> None:
+    """Raise InputError while a person has to choose between the folder's records and the copy."""
+    if (status := read_status(folder)) is not None and status.state == "diverged":
+        raise build_stop("copy_diverged", [Problem("", describe_state(folder, status))])
 
 
 def describe_state(folder: Path, status: CopyStatus) -> Message:

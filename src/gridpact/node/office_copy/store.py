@@ -98,6 +98,12 @@ class CopyStore:
         """Return the office's note, or None if this folder has never made a copy."""
         return self.read_state(SEALED, Sealing)
 
+    def drop_sealing(self) -> None:
+        """Delete the office's note, so that only a person's decision replaces the copy."""
+        if (self.folder / SEALED).exists():
+            (self.folder / SEALED).unlink(missing_ok=True)
+            sync_folder(self.folder)
+
     def read_state(self, name: str, state_type: type[_State]) -> _State | None:
         """Read a JSON file of the store; None if it is missing or damaged."""
         try:

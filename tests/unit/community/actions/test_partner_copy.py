@@ -30,10 +30,12 @@ from gridpact.community.actions.node_key import NodeKey
 from gridpact.community.actions.office_key import recovered, replace_key
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.agents import may_sign_for, open_author
+from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, MARKET, Office
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.restore import mark_as_backup
 from gridpact.community.views.office_copy import list_held_back, open_store, read_status
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import SlotOrders
@@ -47,6 +49,7 @@ NOT_COPIED = {
     *("ledger/", "office-key.json", "recovery-key.json", "duty-key.json", "node.json"),
     *("office-copy/", "deputy-key.json", "retired-records-N/", "address-test.json"),
     *("last-backup.json", "last-audit.json", "backup-schedule.json", "backup-failure.json"),
+    *("next-key.json", "duty-key-NAME-KEY.json", ".node-key-handover", ".server-key-handover"),
 }
 """The ledger, keys, and what holds only for one computer."""
 
@@ -222,6 +225,60 @@ def test_an_older_folder_replaces_the_copy_only_on_request(partners, tmp_path, r
     assert read_status(office).state == "current"
     assert (office / "launch-dismissed").exists() == (remedy == "takeover")
     assert open_store(partners.third).read_head() == open_store(office).read_head() != good
+
+
+@pytest.mark.parametrize("loss", ["older database", "no database", "backup on top"])
+def test_records_that_are_lost_in_place_do_not_overwrite_the_copy(partners, loss):
+    office, key = partners.office, unlock(partners.office / KEY)
+    older = {name: (office / name).read_bytes() for name in (DATABASE, REVISION)}
+    run("community", "row", "add", office, "Ben Kern", "Wallbox", "--amount", 30)
+    update_copy(office, key)
+    partners.exchange()
+    good = open_store(partners.third).read_head()
+    if loss == "no database":
+        (office / DATABASE).unlink()
+    elif loss == "older database":
+        for name, content in older.items():
+            (office / name).write_bytes(content)
+    else:
+        mark_as_backup(office, good.head.made)
+        run("community", "confirm-restore", office)
+    update_copy(office, key)
+    partners.exchange()
+    assert open_store(partners.third).read_head() == good
+    assert read_status(office).state == "diverged"
+    if loss != "no database":  # The partners' records may have later direct debits.
+        with pytest.raises(InputError) as error:
+            CreateBankFiles().plan(Office.open(office), day(32))
+        assert [problem.code for problem in error.value.problems] == ["copy_diverged"]
+    run("community", "takeover", office)
+    assert "Wallbox" in run("community", "row", "list", office)
+
+
+def test_an_erasure_names_the_records_that_a_takeover_has_set_aside(partners):
+    office = partners.office
+    admit(office, f"{TABLE}Eva Lang;;;29.11.2026;;;;;\n")
+    run("community", "close", office, PERIOD)
+    (office / "retired-records-1").mkdir()
+    assert "retired-records-1" in run("community", "forget", office, "Eva Lang")
+
+
+def test_traded_days_are_recovered_when_the_copy_lacks_a_close(partners):
+    office = partners.office
+    partners.name_deputy(partners.deputy)
+    update_copy(office, unlock(office / KEY))
+    partners.exchange()
+    go_offline(partners)
+    run("community", "close", office, PERIOD)
+    expected = [(due.item.reference, due.cents) for due in dues(Office.open(office))]
+    partners.offline = {"operator"}
+    partners.adopt("--hand-over")
+    run("community", "takeover", partners.deputy)
+    # The close has made the days final, so the ledger lacks the readings of the charts.
+    run("community", "recover", partners.deputy, "--accept", "all")
+    assert not list_codes("recover", partners.deputy) & {"entries_unrecorded", "rows_unknown"}
+    found = [(due.item.reference, due.cents) for due in dues(Office.open(partners.deputy))]
+    assert found == expected != []
 
 
 def test_nothing_leaves_without_a_copy_unless_a_person_releases_it(partners):

@@ -15,6 +15,7 @@ from nacl.exceptions import CryptoError
 
 from gridpact.community.actions.backups.records import OFFICE_ONLY, stamp_records
 from gridpact.community.actions.types import compute_digest
+from gridpact.community.database.connection import read_database
 from gridpact.community.database.versions import DATABASE
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import LEDGER, OFFICE, SETTINGS
@@ -27,7 +28,7 @@ from gridpact.community.views.office_copy import (
     open_store,
     read_status,
 )
-from gridpact.core.errors import StoreError
+from gridpact.core.errors import InputError, StoreError
 from gridpact.core.log import get_logger
 from gridpact.ledger.governance.policy import get_deputy
 from gridpact.node.office_copy.encryption import CopyWriter, Reference, seal_box
@@ -86,6 +87,9 @@ def _update(folder: Path, store: CopyStore, key: SigningKey, *, is_decided: bool
     last, sealing = store.read_head(), store.read_sealing()
     if last is None or sealing is None or last.position not in sealing.heads or is_decided:
         sealing = None
+    if sealing is not None and _has_lost_changes(folder, sealing):
+        store.drop_sealing()  # Later changes must not hide that the folder has diverged.
+        return False
     if (folder / MARK).exists() or (last is not None and sealing is None and not is_decided):
         return False
     readers = [key.public] if deputy is None else [*dict.fromkeys([key.public, deputy.public_key])]
@@ -120,6 +124,17 @@ def _update(folder: Path, store: CopyStore, key: SigningKey, *, is_decided: bool
     store.write_state(SEALED, Sealing(heads, *note))
     store.commit(signed)
     return True
+
+
+def _has_lost_changes(folder: Path, sealing: Sealing) -> bool:
+    """Return whether the database is missing, or is older than the one in the last copy."""
+    try:
+        with read_database(folder) as db:
+            revision: int = db.execute("SELECT revision FROM office").fetchone()[0]
+    except InputError:
+        return True
+    copied = sealing.revision.strip()
+    return copied.isdecimal() and revision < int(copied)
 
 
 def _seal_for(readers: list[bytes], root_key: bytes) -> Iterator[tuple[bytes, bytes]]:

@@ -28,7 +28,7 @@ from gridpact.community.membership.keys import is_key_pending, key_changes
 from gridpact.community.office import KEY, LEDGER, OFFICE, SETTINGS, Office, Task, command_line
 from gridpact.community.periods.run_log import stop_runs
 from gridpact.community.restore import MARK, confirm_restore, mark_as_backup
-from gridpact.community.views.office_copy import open_store, read_status
+from gridpact.community.views.office_copy import RETIRED, open_store, read_status
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, sync_folder, write_atomically, written_aside
 from gridpact.ledger.rules.seats import get_seats
@@ -271,7 +271,7 @@ def _install_records(folder: Path, store: CopyStore, head: Head, key: SigningKey
         old = [path for name in names for path in _list_with_journals(folder, name)]
         retired = None
         if old:
-            places = (folder / f"retired-records-{number}" for number in count(1))
+            places = (folder / f"{RETIRED}{number}" for number in count(1))
             retired = next(place for place in places if not place.exists())
             retired.mkdir(mode=0o700)
             for path in old:  # The settings go first and come last: without them it is no office.
