@@ -121,5 +121,7 @@ class FaultSchedule:
         others = max((blocks[name] for name in blocks if name not in names), default=0)
         cut_off = max(blocks.get(name, 0) for name in names)
         self.records.append(FaultRecord(fault, names, seconds, others, cut_off))
+        # Without a quorum all heights stayed equal, so only a new block shows the recovery.
+        await consortium.wait_for_blocks(1)
         await consortium.wait_until_caught_up()
         consortium.log(f"recovered; the others committed {others} blocks meanwhile")
