@@ -85,9 +85,11 @@ class FaultSchedule:
         self.rotations += await rotate_keys(self._office, validator, member)
 
     async def _roll_back(self) -> None:
-        name = self._rng.choice(sorted(self._consortium.nodes.keys() - {self._office.name}))
+        name, other = self._rng.sample(
+            sorted(self._consortium.nodes.keys() - {self._office.name}), 2
+        )
         await self._consortium.wait_until_caught_up()
-        await roll_back(self._consortium, name)
+        await roll_back(self._consortium, name, other)
         self.rollbacks.append(name)
 
     async def _inject(self, fault: str) -> None:

@@ -18,10 +18,10 @@ def consortium(tmp_path):
 
 
 def test_a_rolled_back_validator_that_signs_is_detected(consortium, monkeypatch):
-    positions = [SimpleNamespace(position=height) for height in (7, 8)]
+    positions = [SimpleNamespace(position=SimpleNamespace(height=height)) for height in (7, 8, 8)]
     monkeypatch.setattr(rollback, "show", Mock(side_effect=positions))
     with pytest.raises(RehearsalError, match="has signed"):
-        asyncio.run(rollback.roll_back(consortium, "coop"))
+        asyncio.run(rollback.roll_back(consortium, "coop", "standby"))
 
 
 def test_a_rotation_that_leaves_the_old_key_is_detected(consortium, monkeypatch):
