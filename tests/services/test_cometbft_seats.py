@@ -22,8 +22,7 @@ from gridpact.ledger.app.genesis_files import genesis_to_json
 from gridpact.ledger.governance.types import list_proposals
 from gridpact.ledger.rules.erasures import ErasureRequest, erasure_key
 from gridpact.ledger.rules.genesis import FallbackRule, GenesisParty, Validator
-from gridpact.ledger.rules.interfaces import RULES_VERSION
-from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
 from gridpact.node import SimulatedKeys, audit_ledger
 from gridpact.node.candidacy import read_candidate
@@ -242,7 +241,7 @@ def test_a_node_without_a_seat_is_refused_and_pruned_blocks_need_no_replay(tmp_p
 
 def test_an_older_release_stops_at_new_rules_and_rejoins_after_its_upgrade(tmp_path):
     keys = SimulatedKeys(7)
-    bench = Bench(decided_by(FOUNDERS, keys), keys, rules=RULES_VERSION - 1)
+    bench = Bench(decided_by(FOUNDERS, keys), keys, rules=GOVERNANCE_SINCE - 1)
     network = Devnet.create(tmp_path / "net", bench.genesis, "cometbft")
     north = network.homes["north"]
     try:
@@ -250,9 +249,9 @@ def test_an_older_release_stops_at_new_rules_and_rejoins_after_its_upgrade(tmp_p
         network.program = (sys.executable, str(Path(__file__).with_name("older_validator.py")))
         network.start("west")
         send(north, bench.register("ann"))
-        send(north, bench.write(OPERATOR, Kind.RAISE_RULES, RaiseRules(RULES_VERSION, 0)))
+        send(north, bench.write(OPERATOR, Kind.RAISE_RULES, RaiseRules(GOVERNANCE_SINCE, 0)))
         assert network.wait("west", HANG_S) == 1
-        assert f"rules version {RULES_VERSION} is of a newer gridpact" in network.log_end("west")[0]
+        assert f"rules version {GOVERNANCE_SINCE} is of a newer" in network.log_end("west")[0]
         send(north, bench.tariff(), bench.phase(Phase.OPEN))
         network.program = PROGRAM
         network.start("west")
