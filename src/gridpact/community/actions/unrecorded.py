@@ -202,7 +202,7 @@ class ReverseEntries(Action[list[UnrecordedEntry], int]):
 
 def _plan_reversals(office: Office) -> Iterator[Task]:
     """Yield a document with the opposite amount for each reversed entry that has none yet."""
-    ledger, counts = LedgerBills(office.folder, office.entries), {}
+    ledger, counts = LedgerBills(office.folder, office.entries), dict[str, int]()
     for key in ledger.list_pending_reversals():
         member, name = ledger.locate_reversal(key)
         seller = parse_seller(name) if has_supply_contracts(office.market) else ""

@@ -168,9 +168,9 @@ def _draft_documents(
     with office.ledger() as store, store.one_moment():
         if step.kind == "replaced":
             closed[period] = read_bills(office, period)
-            index = _EarlierLines(store, office, closed)
-            draft = partial(draft_replacements, index, rows, closed, period, issue_date)
-            bills = _fit_corrections(ledger, index, draft)
+            earlier = _EarlierLines(store, office, closed)
+            draft = partial(draft_replacements, earlier, rows, closed, period, issue_date)
+            bills = _fit_corrections(ledger, earlier, draft)
         else:
             closed.pop(period, None)  # Other members' bills may be recovered already.
             _, last_day = office.settings.days_of(period)
