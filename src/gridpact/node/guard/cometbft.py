@@ -28,7 +28,7 @@ from gridpact.node.replica.roster import Roster
 from gridpact.node.runtime.ports import unix_address
 from gridpact.node.signer.cometbft_signer import PRECOMMIT, PREVOTE, PROPOSE, CometbftPosition
 from gridpact.node.signer.folder import POSITION, read_settings
-from gridpact.node.signer.guard_link import ASKING, GUARD_SOCKET, REFUSED
+from gridpact.node.signer.guard_link import ASKING, FLOORED, GUARD_SOCKET, INDISPENSABLE, REFUSED
 from gridpact.node.signer.privval_messages import PRECOMMIT_TYPE, PREVOTE_TYPE, PROPOSAL_TYPE
 from gridpact.node.signer.sign_state import read_position
 from gridpact.node.storage.errors import store_errors
@@ -79,7 +79,7 @@ class CometbftGuard:
 
     def __init__(self, folder: Path, roster: Roster, adapter: Adapter, link: PayloadLink) -> None:
         self._folder, self._roster, self._adapter, self._link = folder, roster, adapter, link
-        self._was_refused = False
+        self._was_refused = self._was_floored = False
         self._settled = asyncio.Event()
         self._cleanup = contextlib.ExitStack()
         self.report: Callable[[], SigningReport] = SigningReport
@@ -124,6 +124,17 @@ class CometbftGuard:
             self._service.guard.on_signed(current)
         self._service.receive(peer, data)
         self._service.write_statements()
+        self._lift_floor()
+
+    def _lift_floor(self) -> None:
+        """Let the signer vote at its floor's height if the others cannot commit it alone."""
+        guard, path = self._service.guard, self._folder / INDISPENSABLE
+        if guard.floor is None or not guard.is_indispensable or path.exists():
+            return
+        with store_errors(self._folder):
+            path.touch(OWNER_ONLY)
+        self._was_refused |= self._was_floored
+        self._on_change()
 
     def _note_misbehavior(self, validator: str, key: bytes, height: int) -> None:
         """Keep a duplicate vote that CometBFT has committed, which may be by a retired key."""
@@ -135,6 +146,7 @@ class CometbftGuard:
         listener = self._cleanup.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
         with store_errors(self._folder), unix_address(path) as address:
             (self._folder / ASKING).touch(OWNER_ONLY)
+            (self._folder / INDISPENSABLE).unlink(missing_ok=True)
             path.unlink(missing_ok=True)
             listener.bind(address)
         self._cleanup.callback(path.unlink, missing_ok=True)
@@ -156,6 +168,10 @@ class CometbftGuard:
             if datagram == REFUSED:
                 self._was_refused = True
                 self._on_change()
+                return
+            if datagram == FLOORED:
+                self._was_floored = True
+                self._lift_floor()  # the fetched blocks may have changed the voters
                 return
             signature, data = datagram[:_SIGNATURE_BYTES], datagram[_SIGNATURE_BYTES:]
             self._service.guard.share([Statement(self._name, data, signature)])

@@ -71,7 +71,8 @@ class Gate:
         if not self._has_caught_up:
             floor = self.guard.floor
             self._has_caught_up = floor is None or self._reader.has_reached(self._read_log(), floor)
-        return self._has_caught_up
+        # Without this validator the others may never commit the floor's height.
+        return self._has_caught_up or self.guard.is_indispensable
 
     def intercept(self, event: Event) -> list[Effect] | None:
         """Return None if the replica may handle an event, and otherwise the effects instead."""
@@ -128,7 +129,10 @@ class Gate:
             return self.may_fetch and self._reader.is_catch_up(message, None)
         if not self.is_open:
             return self._reader.is_catch_up(message, floor)
-        return floor is None or self._reader.is_above(message, mark, floor)
+        if floor is None or self._reader.is_above(message, mark, floor):
+            return True
+        # Raft's pre-votes and denials promise nothing, and may be the only way to learn the term.
+        return mark is None and self.guard.is_indispensable
 
     def _hold(self, source: str, event: Event) -> None:
         self._held.setdefault(source, deque(maxlen=HELD_MAX)).append(event)

@@ -7,6 +7,7 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
+from gridpact.core.codec import Name
 from gridpact.node.guard.statements import Statement
 
 GUARD_CHANNEL = 13
@@ -51,7 +52,15 @@ class Accuse(_Message, frozen=True, tag=4):
     second: Statement
 
 
-Message = Ask | Answer | Share | Accuse
+class Unanimous(_Message, frozen=True, tag=5):
+    """Precedes an `Answer` if every quorum needs every voter, as far as the sender knows."""
+
+    instance: Instance
+    voters: Annotated[list[Name], Meta(max_length=3)]
+    """Sorted. Four or more voters always tolerate the loss of one."""
+
+
+Message = Ask | Answer | Share | Accuse | Unanimous
 encode_message = msgspec.msgpack.Encoder().encode
 _decode = msgspec.msgpack.Decoder(Message).decode
 

@@ -18,6 +18,7 @@ from gridpact.node.guard.messages import (
     Ask,
     Message,
     Share,
+    Unanimous,
     decode_message,
     encode_message,
 )
@@ -53,6 +54,9 @@ class Validators(Protocol):
     def is_quorum(self, names: Collection[str]) -> bool:
         """Return whether these validators are a quorum."""
 
+    def list_unanimous(self) -> list[str]:
+        """Return the sorted voters if every quorum needs them all, and otherwise nothing."""
+
     def find_key(self, statement: Statement) -> bytes | None:
         """Return the signer's current public key if it verifies the statement."""
 
@@ -87,6 +91,8 @@ class Guard:
         self._signed: dict[int, tuple[Point, Point]] = {}
         """The first and the last point of each lane that this process has signed."""
         self._answered = {name}
+        self._unanimous: dict[str, list[str]] = {}
+        """The voters that each peer has named in `Unanimous`."""
         self._is_waiting = must_ask
         self._copies = CopyDetector()
         self._copy_reports_ms: dict[str, int] = {}
@@ -99,6 +105,16 @@ class Guard:
         if self.shown is not None:
             return Phase.SILENT
         return Phase.ASKING if self._is_waiting else Phase.CLEARED
+
+    @property
+    def is_indispensable(self) -> bool:
+        """Whether every quorum needs every voter, so that the others guard what this one forgot.
+
+        They must all confirm it, because a restored log may predate the admission of more voters.
+        """
+        voters = self._validators.list_unanimous() if self._unanimous else []
+        others = (name for name in voters if name != self.name)
+        return self.name in voters and all(self._unanimous.get(name) == voters for name in others)
 
     def take_messages(self) -> list[tuple[str, bytes]]:
         """Return and forget the pending (peer, message) pairs."""
@@ -146,6 +162,8 @@ class Guard:
                 if instance == self._instance:
                     self._answered.add(peer)
                     self._count_answers()
+            case Unanimous(instance, voters) if instance == self._instance:
+                self._unanimous[peer] = voters
             case Share(statements):
                 for statement in statements:
                     mark = self._examine(statement)
@@ -180,6 +198,8 @@ class Guard:
     def _answer(self, peer: str, now_ms: int) -> None:
         """Answer in every phase; otherwise validators that start together would wait forever."""
         if instance := self._copies.get_instance(peer):
+            if voters := self._validators.list_unanimous():
+                self._send(peer, Unanimous(instance, voters))
             sees_copy = peer in self._copies.list_copies(now_ms)
             self._send(peer, Answer(instance, self.witness.list_latest(peer), sees_copy))
 

@@ -17,6 +17,16 @@ if TYPE_CHECKING:
     from gridpact.node.replica.roster import Roster
 
 
+def list_unanimous(engine: str, weights: Mapping[str, int]) -> list[str]:
+    """Return the sorted voters if there are several and every quorum needs them all.
+
+    >>> [list_unanimous(engine, dict.fromkeys("abc", 1)) for engine in ("pbft", "cometbft")]
+    [[], ['a', 'b', 'c']]
+    """
+    can_spare_one = any(has_quorum(engine, weights, weights.keys() - {name}) for name in weights)
+    return sorted(weights) if len(weights) > 1 and not can_spare_one else []
+
+
 class RosterValidators:
     """Implements `Validators` for a node.
 
@@ -51,6 +61,10 @@ class RosterValidators:
         seats = {seat.name: 1 for seat in self._roster.list_live()}
         groups = (self._read_weights(), seats)
         return any(weights and has_quorum(self._engine, weights, names) for weights in groups)
+
+    def list_unanimous(self) -> list[str]:
+        """Return the sorted voters if every quorum needs them all, and otherwise nothing."""
+        return list_unanimous(self._engine, self._read_weights())
 
     def get_key(self, name: str) -> bytes:
         """Return the current key of a validator that has a seat, and otherwise b""."""

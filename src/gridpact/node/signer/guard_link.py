@@ -11,18 +11,23 @@ import socket
 from pathlib import Path
 
 from gridpact.node.runtime.ports import unix_address
+from gridpact.node.signer.cometbft_signer import PROPOSE, SignRequest
 from gridpact.node.signer.errors import SignerRefusedError
 from gridpact.node.signer.recovery import read_rollback
 
 ASKING = "asking"
 """File that exists while no quorum has answered the node."""
+INDISPENSABLE = "indispensable"
+"""File that exists once the peers have confirmed that every quorum needs every voter."""
 GUARD_SOCKET = "guard.sock"
 REFUSED = b"refused"
-"""Datagram for a request that came during the asking. Any other is a signature and its data."""
+"""Datagram for a request that came during the asking. Longer ones are a signature and its data."""
+FLOORED = b"floored"
+"""Datagram for a vote that only `INDISPENSABLE` would have permitted."""
 
 
-def check_guard(folder: Path, height: int) -> None:
-    """Raise SignerRefusedError if the guard forbids a signature at a height."""
+def check_guard(folder: Path, request: SignRequest) -> None:
+    """Raise SignerRefusedError if the guard forbids a signature."""
     # Read first: the node removes this file only after it has written any rollback.
     is_asking = (folder / ASKING).exists()
     rollback = read_rollback(folder)
@@ -35,8 +40,17 @@ def check_guard(folder: Path, height: int) -> None:
         tell_guard(folder, REFUSED)
         raise SignerRefusedError("no quorum has told this validator yet what it signed last")
     # A lock binds for a whole height, so no later round of that height is safe either.
-    if rollback.floor is not None and height <= rollback.floor.height:
-        raise SignerRefusedError(f"height {height} may have been signed before the rollback")
+    floor, height = rollback.floor, request.height
+    if floor is None or height > floor.height:
+        return
+    # No round ends without an indispensable validator, so it must repeat votes that were lost on
+    # the way. The peers may lack the previous commit too. A second proposal is never needed.
+    is_reproposal = request.step == PROPOSE and (height, request.round, PROPOSE) <= floor.point
+    if height >= floor.height - 1 and not is_reproposal:
+        if (folder / INDISPENSABLE).exists():
+            return
+        tell_guard(folder, FLOORED)
+    raise SignerRefusedError(f"height {height} may have been signed before the rollback")
 
 
 def tell_guard(folder: Path, datagram: bytes) -> None:

@@ -181,7 +181,7 @@ class CometbftService:
             stated,
             lambda time: covered(chain_id, with_time(time)),
         )
-        check_guard(self._path.parent, request.height)
+        check_guard(self._path.parent, request)
         signature, time = self._signer.sign(request)
         tell_guard(self._path.parent, signature + request.covered(time))
         return replace(with_time(time), signature=signature)

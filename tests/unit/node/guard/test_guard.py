@@ -15,14 +15,24 @@ from gridpact.consensus.pbft.messages import Commit, Prepare, PrePrepare, Questi
 from gridpact.consensus.pbft.sign_state import PbftPosition, PbftPromises
 from gridpact.consensus.raft.messages import AppendReply, VoteReply
 from gridpact.consensus.raft.sign_state import RaftPosition
-from gridpact.consensus.state_machine import Propose, Received, Refused, Send, SetTimer, TimerFired
+from gridpact.consensus.state_machine import (
+    Event,
+    Judge,
+    Judged,
+    Propose,
+    Received,
+    Refused,
+    Send,
+    SetTimer,
+    TimerFired,
+)
 from gridpact.core.errors import StoreError
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.rollbacks.validator import FixedValidators, GuardedReplica
 from gridpact.node.guard import files
 from gridpact.node.guard.copies import REPORTED_MS
 from gridpact.node.guard.gate import RETRY_MS, Gate
-from gridpact.node.guard.messages import Accuse, Answer, Ask, Share, encode_message
+from gridpact.node.guard.messages import Accuse, Answer, Ask, Share, Unanimous, encode_message
 from gridpact.node.guard.readers import PbftReader, make_reader
 from gridpact.node.guard.state_machine import Guard, Phase
 from gridpact.node.guard.statements import Floor, Statement
@@ -53,13 +63,14 @@ class Validator:
         engine: str = "pbft",
         must_ask: bool = True,
         floor: Floor | None = None,
+        voters: str = "abcd",
     ) -> None:
         self.promises = protocol_of(engine).promises
         self.name, self.log = name, log or self.promises.none
         self.instance = name.encode() * 16
         reader = make_reader(CHAIN, self.promises)
         assert reader is not None
-        validators = FixedValidators(name, engine, dict.fromkeys("abcd", 1), KEYS)
+        validators = FixedValidators(name, engine, dict.fromkeys(voters, 1), KEYS)
         self.witness = Witness(reader, validators.find_key)
         self.guard = Guard(
             name,
@@ -168,6 +179,24 @@ def test_an_allowed_validator_catches_up_and_stays_above_its_floor() -> None:
     assert validator.guard.phase is Phase.SILENT, "the permission covers only what was shown"
 
 
+@pytest.mark.parametrize(
+    ("voters", "confirmed", "is_open"),
+    [("ab", "ab", True), ("ab", "", False), ("abc", "abc", False), ("abcd", "ab", False)],
+)
+def test_only_an_indispensable_validator_votes_before_its_floor_is_committed(
+    voters: str, confirmed: str, is_open: bool
+) -> None:
+    validator = Validator(must_ask=False, floor=Floor((2, 8, 1), 8), voters=voters)
+    for peer in voters[1:]:
+        validator.hear(peer, Unanimous(b"an earlier start", list(voters)))
+        if confirmed:
+            validator.hear(peer, Unanimous(validator.instance, list(confirmed)))
+        validator.show(peer, vote("a", 8, view=2))
+    assert not validator.signs(Prepare(2, 8, BLUE, b"block"))
+    assert validator.signs(ViewChange(3, 7, None, None)) == is_open
+    assert validator.signs(Prepare(3, 8, BLUE, b"block")) == is_open
+
+
 def test_three_replace_a_leader_although_one_forgot_that_it_had_asked_for_the_next_view() -> None:
     replicas = {}
     for name in "abc":  # d is down, and the others have restarted since a's view change
@@ -182,6 +211,40 @@ def test_three_replace_a_leader_although_one_forgot_that_it_had_asked_for_the_ne
         sent = [effect for effect in replicas[name].step(event, 0) if isinstance(effect, Send)]
         events += [(send.peer, Received(name, send.data)) for send in sent if send.peer != "d"]
     assert [replica.leader for replica in replicas.values()] == ["b", "b", "b"]
+
+
+@pytest.mark.parametrize("lost", "ab")
+def test_two_commit_the_block_whose_lock_one_of_them_forgot(lost: str) -> None:
+    def start(name: str, floor: Floor | None = None) -> GuardedReplica:
+        gate = Validator(name, must_ask=False, floor=floor, voters="ab").gate
+        stored = recover(configuration_of(0, dict.fromkeys("ab", 1)), [])
+        framing = Framing[object](CHAIN, name, PbftMessage, gate, KEYS)
+        replica = PbftReplica(name, stored, "ab", 100, framing)
+        return GuardedReplica(replica, gate, lambda _files: None, 100)
+
+    def run(events: list[tuple[str, Event]], *, drops_commits: bool = False) -> None:
+        for name, event in events:
+            for effect in replicas[name].step(event, 0):
+                if isinstance(effect, Judge):
+                    events.append((name, Judged(effect.token, b"block")))
+                elif isinstance(effect, Send):
+                    if not (drops_commits and replicas[name].state.locked and name == lost):
+                        events.append((effect.peer, Received(name, effect.data)))
+                    elif name == "b" and not replicas["a"].state.locked:  # its prepare
+                        events.append((effect.peer, Received(name, effect.data)))
+                        break
+
+    replicas = {name: start(name) for name in "ab"}
+    run([("a", Propose(1, b"red"))], drops_commits=True)
+    (intact,) = (replicas[name] for name in "ab" if name != lost)
+    assert (intact.state.height, intact.state.locked.height) == (0, 1)
+    replicas[lost] = start(lost, Floor((0, 1, 2), 1))
+    replicas[lost].guard.ask_again()
+    run([(lost, TimerFired("catch-up"))])
+    run([(lost, Propose(2, b"blue")), *[(intact.name, TimerFired("patience"))] * 2])
+    for replica in replicas.values():
+        assert [block.payload for block in replica.state.decided] == [b"red"]
+        assert replica.guard.witness.evidence == ()
 
 
 def test_raft_neither_votes_again_nor_serves_a_deposed_leader() -> None:

@@ -11,10 +11,11 @@ from gridpact.node.guard.cometbft import CometbftReader
 from gridpact.node.guard.report import read_report
 from gridpact.node.guard.statements import Floor
 from gridpact.node.signer import allow, make_key
-from gridpact.node.signer.guard_link import ASKING
+from gridpact.node.signer.guard_link import ASKING, INDISPENSABLE
 from gridpact.node.signer.privval_messages import (
     PRECOMMIT_TYPE,
     PREVOTE_TYPE,
+    PROPOSAL_TYPE,
     Proposal,
     Vote,
     extension_bytes,
@@ -55,4 +56,9 @@ def test_signer_obeys_the_guard(tmp_path: Path) -> None:
     assert not read_report(folder).is_rolled_back
     with Asker(folder) as asker:
         asker.refused(Vote(PREVOTE_TYPE, 7, 5), "height 7")
+        (folder / INDISPENSABLE).touch()
+        asker.refused(Vote(PREVOTE_TYPE, 5), "height 5")
+        asker.refused(Proposal(PROPOSAL_TYPE, height=7, round=0, pol_round=-1), "height 7")
+        asker.gets(Vote(PREVOTE_TYPE, 7))
+        (folder / INDISPENSABLE).unlink()
         asker.gets(Vote(PREVOTE_TYPE, 8))

@@ -1,4 +1,4 @@
-"""A rollback among four PBFT validators in this process, with real signers, files and links."""
+"""Rollbacks among validators in this process, with real signers, files and links."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import asyncio
 import shutil
 from pathlib import Path
 
+import pytest
 from msgspec.structs import replace
 from tests.support.ledger_harness import genesis_with
 from tests.support.waiting import HANG_S
@@ -67,6 +68,42 @@ def test_restored_validator_is_silent_until_allowed(tmp_path: Path) -> None:
         try:
             async with asyncio.timeout(HANG_S):
                 await roll_back(network, tmp_path)
+        finally:
+            await network.stop(*network.running)
+
+    asyncio.run(run())
+
+
+async def lose_one_of_two(network: Network, folder: Path, lost: str) -> None:
+    names, home = list(network.homes), network.homes[lost]
+    shutil.copytree(home, folder / "copy")
+    await network.start(*names)
+    await network.decide(network.bench.register("ann"), at=lost)
+    await network.agreed()
+    await network.stop(lost)
+    shutil.rmtree(home)
+    (folder / "copy").rename(home)
+    await network.start(lost)
+    await until(lambda: network.running[lost].report_signing().is_rolled_back)
+    # The other one restarts too, so that Raft has no leader that could refill the log.
+    await network.stop(*names)
+    allow(home / SIGNER)
+    await network.start(*names)
+    await network.decide(network.bench.register("bob"), at=lost)
+    assert (await network.agreed()).height >= 2
+    for validator in network.running.values():
+        report = validator.report_signing()
+        assert (report.silence, list(report.evidence)) == ("", [])
+
+
+@pytest.mark.parametrize(("engine", "lost"), [("pbft", "val-1"), ("weighted-raft", "val-2")])
+def test_one_of_two_returns_from_an_unused_copy(tmp_path: Path, engine: str, lost: str) -> None:
+    async def run() -> None:
+        genesis = genesis_with(SimulatedKeys(7))
+        network = Network(tmp_path, replace(genesis, validators=genesis.validators[:2]), engine)
+        try:
+            async with asyncio.timeout(HANG_S):
+                await lose_one_of_two(network, tmp_path, lost)
         finally:
             await network.stop(*network.running)
 

@@ -155,8 +155,8 @@ def allow(
 ) -> None:
     """Allow a validator that was restored from an older backup to take part again.
 
-    It does not vote until it has caught up with everything that it confirmed before. Do this only
-    if no other copy of the validator is running.
+    It first catches up with everything that it confirmed before, unless the others cannot commit
+    without it. Do this only if no other copy of the validator is running.
 
     Example: `gridpact signer allow out/devnet/validator-2`
     """

@@ -21,6 +21,7 @@ from gridpact.lab.simulator.keys import Keyring
 from gridpact.node.guard.gate import Gate
 from gridpact.node.guard.state_machine import Phase
 from gridpact.node.guard.statements import Floor, Statement
+from gridpact.node.guard.validators import list_unanimous
 from gridpact.node.monitoring import has_quorum
 from gridpact.node.signer.client import is_withheld
 
@@ -51,6 +52,10 @@ class FixedValidators:
     def is_quorum(self, names: Collection[str]) -> bool:
         """Return whether these validators are a quorum."""
         return has_quorum(self._engine, self._weights, names)
+
+    def list_unanimous(self) -> list[str]:
+        """Return the sorted voters if every quorum needs them all, and otherwise nothing."""
+        return list_unanimous(self._engine, self._weights)
 
     def find_key(self, statement: Statement) -> bytes | None:
         """Return the signer's public key if it verifies the statement."""
