@@ -14,6 +14,8 @@ from gridpact.core.errors import GridpactError
 from gridpact.core.model import Phase
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.node.guard.report import read_report
+from gridpact.node.replica.folders import SIGNER
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
 
@@ -114,7 +116,12 @@ def test_every_founder_is_replaced_while_the_market_runs(consortium, tmp_path):
     shutil.rmtree(homes["werk"])
     shutil.copytree(tmp_path / "safe", homes["werk"])
     consortium.start("werk")
+    processes.wait_until(lambda: read_report(homes["werk"] / SIGNER).is_rolled_back)
+    processes.stop("werk")
+    run("signer", "allow", homes["werk"])
+    processes.start("werk")
     consortium.wait_for_progress("operator", "werk")
+    assert not any(read_report(home / SIGNER).evidence for home in homes.values())
 
     # Two newcomers start before they are admitted.
     files = [f"--admit={consortium.apply(name)}" for name in ("coop", "town")]
