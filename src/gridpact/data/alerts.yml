@@ -106,6 +106,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is silent, because its folder is older than its last vote."
 
+      - alert: GridpactKeyRetired
+        expr: gridpact_condition{name="retired-key"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot vote, because its folder lacks its current key."
+
+      - alert: GridpactPeerSilent
+        expr: gridpact_peer_silent == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.peer }} tells {{ $labels.instance }} that it cannot vote."
+
       - alert: GridpactDoubleSigning
         expr: gridpact_condition{name="double-signing"} == 1
         labels: {severity: critical}

@@ -32,6 +32,7 @@ from gridpact.node.rpc.messages import NodeState
 from gridpact.node.runtime.metrics import Condition
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.unusual_bookings import BookingSearch
+from gridpact.node.voting_watch import has_retired_key
 
 REVIEWED = "reviewed-bookings.txt"
 """File with the height up to which a person has reviewed the unusual bookings."""
@@ -75,6 +76,11 @@ class Monitor:
                 store.one_moment(),
             ):
                 state = _StoredState(store)
+                if has_retired_key(self._home / SIGNER, state.genesis, state):
+                    # The key is the cause of these, and their remedies would mislead.
+                    effects = {"behind", "stalled", "not-ready"}
+                    conditions = [item for item in conditions if item.name not in effects]
+                    conditions.insert(0, _describe_retired_key())
                 conditions.extend(_check_evidence(self._home, state, node))
                 conditions.extend(_check_office(self._home, state))
                 conditions.extend(_check_approvals(state))
@@ -136,6 +142,15 @@ def _describe_rollback() -> Condition:
     return Condition("silent", message, remedy)
 
 
+def _describe_retired_key() -> Condition:
+    message = Message("This validator cannot vote, because its folder lacks its current key.")
+    remedy = Message(
+        "The folder is a copy from before a key rotation. Put the newer `signer/` and "
+        "`duty-key.json` back, as `gridpact manual runbook` describes, or replace the validator."
+    )
+    return Condition("retired-key", message, remedy)
+
+
 def _check_stopped(home: Path) -> Iterator[Condition]:
     message = Message("This validator's node does not respond.")
     yield Condition("stopped", message, Message("Start or restart `gridpact node FOLDER`."))
@@ -151,6 +166,13 @@ def _check_running(node: NodeState) -> Iterator[Condition]:
         yield Condition("no-quorum", message, remedy)
     if node.is_rolled_back:
         yield _describe_rollback()
+    elif node.is_behind:
+        message = Message("This validator stays behind its peers and receives no blocks.")
+        remedy = Message(
+            "Run `gridpact doctor FOLDER`. Read the node's log, and ask the other operators "
+            "whether theirs drop its messages."
+        )
+        yield Condition("behind", message, remedy)
     elif node.has_quorum and node.stalled_s >= STALLED_AFTER_S:
         message = Message("The validators are connected, but commit no waiting transactions.")
         remedy = Message(
@@ -162,6 +184,15 @@ def _check_running(node: NodeState) -> Iterator[Condition]:
         message = Message("This validator cannot commit transactions yet.")
         remedy = Message("That is normal for a moment after a start. Otherwise read its log.")
         yield Condition("not-ready", message, remedy)
+    if node.non_voters:
+        message = Message(
+            "A validator is running, but cannot vote: {names}.", names=", ".join(node.non_voters)
+        )
+        remedy = Message(
+            "It does not count towards the quorum. Its operator finds the reason with "
+            "`gridpact doctor FOLDER`."
+        )
+        yield Condition("non-voting", message, remedy, validators=node.non_voters)
     if node.copies:
         message = Message(
             "A second copy of a validator is running: {names}.", names=", ".join(node.copies)

@@ -88,6 +88,8 @@ def read_peer_gauges(
         ("peer_connected", (("peer", peer),)): peer in reached
         for peer in {*reached, *list(links.missing)}
     }
+    for peer in reached & statuses.keys():
+        gauges["peer_silent", (("peer", peer),)] = statuses[peer].status.is_silent
     gauges["blocks_behind", ()] = compute_blocks_behind(height, current)
     gauges["clock_offset_seconds", ()] = compute_clock_offset_s(current)
     return gauges

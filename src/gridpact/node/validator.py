@@ -27,6 +27,7 @@ from gridpact.node.runtime.metrics import (
     Metrics,
     OverdueWork,
 )
+from gridpact.node.voting_watch import VotingWatch
 
 _log = get_logger(__name__)
 
@@ -46,6 +47,7 @@ class Validator(ABC):
         self._over = asyncio.Event()
         self._name, self._engine = name, engine
         self._stall = StallTimer(engine)
+        self._voting = VotingWatch(name, engine, self.report_signing, self._get_peers)
         self._local_api = LocalApi(
             engine, self.status, waited_for, self._report_peers, self.report_state
         )
@@ -77,6 +79,8 @@ class Validator(ABC):
             signing.is_rolled_back,
             tuple(case.validator for case in signing.evidence),
             tuple(signing.copies),
+            tuple(self._voting.list_non_voters()),
+            self._voting.is_behind,
         )
 
     @abstractmethod
@@ -103,6 +107,10 @@ class Validator(ABC):
         It is called again until it returns True, and only then is an erasure confirmed.
         """
         return False
+
+    def _describe_silent_peers(self) -> list[str]:
+        names = self._voting.list_non_voters()
+        return [f"{name} cannot vote" for name in names if name != self._name]
 
     def _report_peers(self) -> tuple[bool, list[str]]:
         return self.health().is_well, sorted(self._get_peers()[0].reached)
@@ -152,11 +160,14 @@ class Validator(ABC):
         if self.failure is not None:
             raise self.failure
 
-    async def _start_serving(self, home: Path, metrics_host: str, metrics_port: int) -> None:
+    async def _start_serving(
+        self, home: Path, signer_folder: Path, metrics_host: str, metrics_port: int
+    ) -> None:
         await self._local_api.start(door_path(home))
         self._copies = open_exchange(home, self._engine, self._get_peers, self._send_frame)
         workers = Eraser(self._name, self._engine, self.purge_log), self._copies, self._stall
-        self._tasks = [asyncio.create_task(worker.run()) for worker in workers if worker]
+        self._tasks = [asyncio.create_task(self._voting.run(signer_folder))]
+        self._tasks += [asyncio.create_task(worker.run()) for worker in workers if worker]
         if metrics_port:
             self._metrics.start(metrics_host, metrics_port)
 

@@ -109,6 +109,8 @@ tests:
     input_series:
       - {series: 'gridpact_condition{instance="a", name="stalled"}', values: 1x70 stale}
       - {series: 'gridpact_condition{instance="a", name="silent"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="retired-key"}', values: 1x70 stale}
+      - {series: 'gridpact_peer_silent{instance="a", peer="b"}', values: 1x70 0}
       - {series: 'gridpact_condition{instance="a", name="double-signing"}', values: 1x70 stale}
       - {series: 'gridpact_condition{instance="a", name="second-copy"}', values: 1x70 stale}
       - {series: 'gridpact_condition{instance="a", name="unusual-bookings"}', values: 1x70 stale}
@@ -129,6 +131,17 @@ tests:
           - exp_labels: {severity: critical, instance: a, name: silent}
             exp_annotations: {summary: "a is silent, because its folder is older than its last vote."}
       - {eval_time: 72m, alertname: GridpactValidatorSilent}
+      - eval_time: 65m
+        alertname: GridpactKeyRetired
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, name: retired-key}
+            exp_annotations: {summary: "a cannot vote, because its folder lacks its current key."}
+      - eval_time: 65m
+        alertname: GridpactPeerSilent
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, peer: b}
+            exp_annotations: {summary: b tells a that it cannot vote.}
+      - {eval_time: 72m, alertname: GridpactPeerSilent}
       - eval_time: 65m
         alertname: GridpactDoubleSigning
         exp_alerts:

@@ -4,18 +4,20 @@ import json
 import re
 import subprocess
 import sys
+import time
 from contextlib import closing, contextmanager
 from unittest.mock import Mock
 
 import pytest
 from tests.support.consortium import approve_by_fellows, found_consortium, key_of
+from tests.support.node_runs import wait_until
 from tests.support.site_client import connect
 from tests.support.trading_community import admit, run
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.test_health import get_health
 from tests.unit.node.runtime.test_metrics import COUNTS, STATUS, get
 from tests.unit.node.verification.test_unusual_bookings import pass_barrier, pay_out
-from tests.unit.operations.doctor.consortium import B, Consortium, create_consortium
+from tests.unit.operations.doctor.consortium import AlteredStatus, B, Consortium, create_consortium
 
 from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Role
@@ -33,11 +35,13 @@ from gridpact.node.guard.files import EVIDENCE, write_evidence
 from gridpact.node.guard.report import SigningReport
 from gridpact.node.guard.witness import Evidence
 from gridpact.node.office_copy.status import CopyStatus
+from gridpact.node.replica.folders import SIGNER
 from gridpact.node.replica.validator import ReplicaValidator
 from gridpact.node.rpc.messages import NodeState
 from gridpact.node.runtime.metrics import Health, Metrics
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
+from gridpact.node.voting_watch import BEHIND_AFTER_S
 from gridpact.operations.doctor import ports
 from gridpact.operations.doctor.conditions import check_cometbft
 from gridpact.operations.view import read_ledger
@@ -58,7 +62,8 @@ def list_reported(folder, metrics):
     assert (status, node["ok"], not node["reason"]) == (200 if is_well else 503, is_well, is_well)
     assert set(re.findall(r'gridpact_condition{name="(.*)"} 1', scrape)) == set(levels)
     web = get_health(folder)[1]
-    assert web["conditions"] == [{"name": name, "level": level} for name, level in levels.items()]
+    texts = {"message", "remedy"}
+    assert web["conditions"] == [{k: c[k] for k in c.keys() - texts} for c in node["conditions"]]
     assert is_well or not web["ok"]
     findings = call("doctor", folder, "--json").json["findings"]
     assert {row["check"]: row["level"] for row in findings if row["area"] == "conditions"} == levels
@@ -89,6 +94,24 @@ def net(original, tmp_path):
         yield consortium
 
 
+def test_a_validator_that_stays_behind_says_so_but_one_that_waits_for_answers_does_not(net):
+    validator = net.run(ReplicaValidator.start(net.home))
+    net.running.append(validator)
+    links, statuses = validator._get_peers()
+
+    async def list_after(*times_s):
+        for now_s in times_s:
+            validator._voting.sample(net.home / SIGNER, time.monotonic() + now_s)
+        return [item.name for item in Monitor(net.home).list_conditions(validator.report_state())]
+
+    assert validator.report_signing().is_asking
+    assert not {"behind", "non-voting"} & {*net.run(list_after(0, 1000))}
+    net.listen(B, AlteredStatus(height=20))
+    wait_until(lambda: B in statuses.peers and B in links.reached)
+    assert "behind" not in net.run(list_after(0))
+    assert {"behind", "non-voting"} <= {*net.run(list_after(BEHIND_AFTER_S))}
+
+
 def test_the_conditions_of_a_running_validator(net):
     validator = net.run(ReplicaValidator.start(net.home))
     net.running.append(validator)
@@ -108,6 +131,11 @@ def test_the_conditions_of_a_running_validator(net):
     assert report(Health(False, "stays silent"), is_rolled_back=True) == ["silent"]
     evidence = [Evidence(B, b"key", "view 1")]
     assert report(evidence=evidence, copies=[B]) == ["second-copy", "double-signing"]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(validator._voting, "list_non_voters", lambda: [B])
+        assert report() == ["non-voting"]
+        assert get_health(net.home)[1]["conditions"][0]["validators"] == [B]
 
     async def wait_with(nonce):
         author = Author(B, unlock_with(net.parent / B / DUTY_KEY).sign)
@@ -152,7 +180,7 @@ class Office:
 
     def __init__(self, parent, monkeypatch, rules):
         monkeypatch.setattr(founding, "RULES_VERSION", rules)
-        for module in ("apps.web.health", "operations.doctor.conditions"):
+        for module in ("apps.web.health", "operations.doctor.diagnosis"):
             monkeypatch.setattr(f"gridpact.{module}.request_node_state", lambda _: NodeState(0))
         self.folder = found_consortium(parent)
         admit(self.folder)

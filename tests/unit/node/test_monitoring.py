@@ -49,7 +49,8 @@ def test_each_alert_has_a_runbook_entry_and_a_case():
 
 def test_every_metric_of_the_rules_is_served(tmp_path):
     metrics = Metrics(lambda _number: STATUS, lambda: COUNTS, lambda: Health(False, "", (), False))
-    peers = read_peer_gauges(7, Counts(missing={"b": "no answer"}), {})
+    links = Counts(missing={"b": "no answer"}, reached=frozenset("c"))
+    peers = read_peer_gauges(7, links, {"c": report(7, 0)})
     metrics.gauges = lambda: peers | read_ledger_gauges("v1", as_engine(Bench(), tmp_path))
     metrics.conditions = lambda: [Condition("no-deputy", Message("A"), Message("B"))]
     work = [("confirm an erasure", "b"), ("import a", "office"), ("import b", "office")]

@@ -39,7 +39,7 @@ def report_health(request: Request[Any, Any, Any]) -> Response[dict[str, Any]]:
     is_well &= all(item.level != "error" for item in conditions)
     facts: dict[str, Any] = {"ok": is_well, "overdue": overdue}
     if (service.folder / NODE).is_file():
-        facts["conditions"] = [{"name": item.name, "level": item.level} for item in conditions]
+        facts["conditions"] = [item.to_summary() for item in conditions]
     return Response(facts, status_code=200 if is_well else 503)
 
 

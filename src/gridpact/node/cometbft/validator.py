@@ -22,6 +22,7 @@ from gridpact.node.cometbft.server import AbciServer
 from gridpact.node.cometbft.state_sync import StateSync
 from gridpact.node.guard.cometbft import CometbftGuard
 from gridpact.node.guard.report import SigningReport
+from gridpact.node.guard.service import must_ask
 from gridpact.node.monitoring import has_quorum
 from gridpact.node.office_copy.exchange import CHANNELS as COPY_CHANNELS
 from gridpact.node.p2p import Counts as LinkCounts
@@ -88,9 +89,11 @@ class CometbftValidator(Validator):
         except BaseException:
             self.adapter.close()
             raise
-        # Releases that can run only untimed chains close a connection on an unknown channel.
+        # Releases that can run only untimed chains under older rules close a connection on an
+        # unknown channel.
+        is_pushed = self.adapter.application.is_timed or must_ask(self.adapter.application)
         self._statuses = self.link.mesh.statuses = StatusExchange(
-            lambda: self.adapter.application.height, is_pushed=self.adapter.application.is_timed
+            lambda: self.adapter.application.height, is_pushed=is_pushed
         )
         self.adapter.fetch = self.link.fetch
         self.server = AbciServer(self.adapter.answer, self._on_failure)
@@ -139,7 +142,8 @@ class CometbftValidator(Validator):
             validator._seats.start(validator._on_failure)
             await validator.server.start(home / APPLICATION)
             validator.process.start()
-            await validator._start_serving(home, settings.metrics_host, settings.metrics_port)
+            metrics = settings.metrics_host, settings.metrics_port
+            await validator._start_serving(home, home / SIGNER, *metrics)
         except BaseException:
             await validator.close()
             raise
@@ -164,11 +168,14 @@ class CometbftValidator(Validator):
         trouble = self.report_signing().silence or self._sync.trouble or self.process.trouble
         if self._roster.is_waiting and not self.link.mesh.counts.reached:
             trouble = self._roster.describe_wait()
-        reason = str(self.failure or trouble or self.engine.describe_clock_problem())
+        trouble = trouble or self._voting.problem or self.engine.describe_clock_problem()
+        problems = [str(problem)] if (problem := self.failure or trouble) else []
         weights = dict(self.adapter.application.engine_state.validators)
         reached = {self._settings.name, *self.link.mesh.counts.reached}
-        is_quorate = has_quorum(self.engine.ledger.engine, weights, reached)
-        return Health(is_well=not reason, reason=reason, has_quorum=is_quorate)
+        voting = reached.difference(self._voting.list_non_voters())
+        is_quorate = has_quorum(self.engine.ledger.engine, weights, voting)
+        reason = "; ".join([*problems, *self._describe_silent_peers()])
+        return Health(is_well=not problems, reason=reason, has_quorum=is_quorate)
 
     def report_signing(self) -> SigningReport:
         """Return the state of the signing guard."""

@@ -24,6 +24,8 @@ class SigningReport:
     """Verified cases of double signing."""
     copies: Sequence[str] = ()
     """Validators that have run twice in the last ten minutes."""
+    is_asking: bool = False
+    """Whether the silence is only the wait for a quorum's answers after a start."""
 
 
 def describe_rollback(home: Path, position: str) -> str:

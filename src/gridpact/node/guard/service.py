@@ -121,8 +121,9 @@ class GuardService:
         evidence = [
             known for known in self._evidence if known.key == (get_key(known.validator) or None)
         ]
+        copies = self.guard.list_copies(_now_ms())
         return SigningReport(
-            silence, phase is Phase.SILENT, evidence, self.guard.list_copies(_now_ms())
+            silence, phase is Phase.SILENT, evidence, copies, is_asking=phase is Phase.ASKING
         )
 
     def receive(self, peer: str, data: bytes) -> None:

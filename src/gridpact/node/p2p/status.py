@@ -1,8 +1,8 @@
-"""Status reports between validators: clock, height and software version.
+"""Status reports between validators: clock, height, software version and ability to vote.
 
-A validator sends its status when a connection opens, when its clock was set, and once a minute.
-This is the only traffic of an idle network. The encoding is JSON, which ignores unknown fields,
-because the report must be readable between different releases.
+A validator sends its status when a connection opens, when its clock was set, when it falls silent
+or votes again, and once a minute. This is the only traffic of an idle network. The encoding is
+JSON, which ignores unknown fields, because the report must be readable between different releases.
 """
 
 from __future__ import annotations
@@ -39,6 +39,8 @@ class Status(msgspec.Struct, frozen=True):
     """The newest rules version that it can execute."""
     dial_error: str = ""
     """Why it cannot connect to the recipient; empty if it can."""
+    is_silent: bool = False
+    """Whether it cannot vote. Only monitoring may use this, because it is an unverified claim."""
 
 
 class ReceivedStatus(NamedTuple):
@@ -71,6 +73,8 @@ class StatusExchange:
         """
         self.peers: dict[str, ReceivedStatus] = {}
         """The latest status by peer. It is replaced whole, because other threads read it."""
+        self.is_silent = False
+        """Whether this validator reports that it cannot vote."""
         self.on_news: Callable[[], None] = lambda: None
         """Called when a connection opens or closes, and when a peer reports a greater height."""
         self._read_height, self._is_pushed = read_height, is_pushed
@@ -96,7 +100,8 @@ class StatusExchange:
     def encode(self, dial_error: str = "") -> bytes:
         """Return this validator's present status."""
         wall_ms = int(clock.read_wall_s() * 1000)
-        status = Status(wall_ms, self._read_height(), __version__, RULES_VERSION, dial_error)
+        height = self._read_height()
+        status = Status(wall_ms, height, __version__, RULES_VERSION, dial_error, self.is_silent)
         return msgspec.json.encode(status)
 
     def on_connected(self, peer: str) -> None:
@@ -125,6 +130,12 @@ class StatusExchange:
         origin_s, loop = _read_origin_s(), self._loop
         if loop is not None and abs(origin_s - self._origin_s) > JUMP_S:
             self._origin_s = origin_s
+            loop.call_soon_threadsafe(self._broadcast)
+
+    def report_silence(self, *, is_silent: bool) -> None:
+        """Broadcast early if the ability to vote has changed. Any thread may call it."""
+        has_changed, self.is_silent = is_silent != self.is_silent, is_silent
+        if has_changed and (loop := self._loop) is not None:
             loop.call_soon_threadsafe(self._broadcast)
 
     def _broadcast(self) -> None:

@@ -134,7 +134,8 @@ class ReplicaValidator(Validator):
             _log.warning("all validators count alike", engine=settings.engine, voting=voting)
         try:
             await validator._network.start()
-            await validator._start_serving(home, settings.metrics_host, settings.metrics_port)
+            metrics = settings.metrics_host, settings.metrics_port
+            await validator._start_serving(home, home / SIGNER, *metrics)
         except BaseException:
             await validator.close()
             raise
@@ -189,11 +190,13 @@ class ReplicaValidator(Validator):
             return Health(is_well=False, reason=str(self.failure))
         missing = {} if self._network.links is None else dict(self._network.links.missing)
         weights = dict(self.engine.leadership.weights)
-        is_quorate = has_quorum(self.settings.engine, weights, weights.keys() - missing.keys())
+        voting = weights.keys() - {*missing, *self._voting.list_non_voters()}
+        is_quorate = has_quorum(self.settings.engine, weights, voting)
         away = [f"{name} at {reason}" for name, reason in sorted(missing.items())]
+        away += self._describe_silent_peers()
         if self.roster.is_waiting:
             fact = self.roster.describe_wait()
-        elif silence := self.report_signing().silence:
+        elif silence := self.report_signing().silence or self._voting.problem:
             fact = silence
         elif not self.engine.leadership.leader:
             fact = "no leader is known"

@@ -188,6 +188,10 @@ class NodeState(_Message, frozen=True, tag=20):
     double_signers: tuple[str, ...] = ()
     copies: tuple[str, ...] = ()
     """Validators that run twice."""
+    non_voters: tuple[str, ...] = ()
+    """Validators that report that they cannot vote, including this one."""
+    is_behind: bool = False
+    """Whether it stays behind its peers without receiving a block."""
 
 
 Answer = (

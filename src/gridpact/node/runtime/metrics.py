@@ -31,9 +31,10 @@ REQUEST_WAITS_S = 5.0
 ERASURE = "confirm an erasure"
 """Overdue work that is counted separately, because it may wait for a validator that is down."""
 GAUGES = {
-    "has_quorum": "Whether it is connected to enough validators to commit a block.",
+    "has_quorum": "Whether it is connected to enough voting validators to commit a block.",
     "condition": "Is 1 for each current condition that needs a person.",
     "peer_connected": "Whether it has a connection to this peer.",
+    "peer_silent": "Whether this connected peer reports that it cannot vote.",
     "blocks_behind": "Blocks by which the median of its peers is ahead.",
     "clock_offset_seconds": "Its clock minus the median of its peers' clocks.",
     "disk_free_bytes": "Free space on the disk of its ledger.",
@@ -51,7 +52,7 @@ Counts = Mapping[tuple[str, Labels], float]
 Address = tuple[str, int]
 OverdueWork = Callable[[], Sequence[Mapping[str, object]]]
 """Returns the market's overdue work as JSON objects."""
-ERRORS = ("stopped", "no-quorum", "silent", "stalled", "not-ready")
+ERRORS = ("stopped", "no-quorum", "silent", "retired-key", "behind", "stalled", "not-ready")
 """The conditions in which a validator cannot get a transaction committed."""
 
 
@@ -64,6 +65,13 @@ class Condition(NamedTuple):
     remedy: Message
     detail: str = ""
     """Text of an error, which may name files and is therefore only for `doctor`."""
+    validators: tuple[str, ...] = ()
+    """The validators that cannot vote, for the condition `non-voting`."""
+
+    def to_summary(self) -> dict[str, object]:
+        """Return the JSON object without the texts."""
+        names = {"validators": list(self.validators)} if self.validators else {}
+        return {"name": self.name, "level": self.level, **names}
 
     @property
     def level(self) -> Literal["warning", "error"]:
@@ -202,12 +210,7 @@ class Metrics:
             "voters": list(health.voters),
             "overdue": self.overdue(),
             "conditions": [
-                {
-                    "name": item.name,
-                    "level": item.level,
-                    "message": str(item.message),
-                    "remedy": str(item.remedy),
-                }
+                item.to_summary() | {"message": str(item.message), "remedy": str(item.remedy)}
                 for item in conditions
             ],
         }

@@ -3,23 +3,27 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from pathlib import Path
 
 from gridpact.core.errors import InputError
 from gridpact.node.cometbft.process import find_program
 from gridpact.node.cometbft.release import describe_vulnerability
-from gridpact.node.conditions import Monitor
-from gridpact.node.rpc.node_state import request_node_state
+from gridpact.node.runtime.metrics import Condition
 from gridpact.operations.doctor.findings import Finding
 
+_REMEDIED_ELSEWHERE = ("stalled", "non-voting", "double-signing", "no-deputy")
+"""Conditions whose remedies refer to the folders of other validators."""
 
-def check_conditions(folder: Path, reported: Collection[str]) -> Iterator[Finding]:
+
+def check_conditions(
+    folder: Path, conditions: Iterable[Condition], reported: Collection[str]
+) -> Iterator[Finding]:
     """Report a validator's conditions, except those that other checks have reported."""
-    for condition in Monitor(folder).list_conditions(request_node_state(folder)):
+    for condition in conditions:
         if condition.name not in reported:
             remedy = str(condition.remedy)
-            if condition.name not in {"stalled", "double-signing", "no-deputy"}:  # others' folders
+            if condition.name not in _REMEDIED_ELSEWHERE:
                 remedy = remedy.replace("FOLDER", shlex.quote(str(folder)))
             message = str(condition.message)
             yield Finding(condition.name, condition.level, message, condition.detail or remedy)

@@ -9,11 +9,13 @@ from pathlib import Path
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.node.cometbft.config import COMETBFT
+from gridpact.node.conditions import Monitor
 from gridpact.node.duty_key import has_duties
 from gridpact.node.engine.clock import is_stepped
 from gridpact.node.p2p.probe import Probe
 from gridpact.node.replica.folders import LEDGER
 from gridpact.node.replica.settings import NODE
+from gridpact.node.rpc.node_state import request_node_state
 from gridpact.node.rpc.server import door_path, is_listening
 from gridpact.operations.doctor import ports
 from gridpact.operations.doctor.clocks import check_clocks
@@ -67,15 +69,15 @@ def diagnose(folder: Path) -> dict[str, list[Finding]]:
     elif is_validator or (has_duties(folder) and not (ledger and is_stepped(ledger.genesis))):
         remedy = f"Start it with `gridpact node {shlex.quote(str(folder))}`."
         node.append(Finding("process", "warning", "The node is stopped.", remedy))
+    is_readable = ledger is not None and ledger.rules <= RULES_VERSION
+    conditions = Monitor(folder).list_conditions(request_node_state(folder)) if is_readable else []
     if validator is not None and probes is not None:
-        network += ports.check_peers(validator, ledger, probes, is_running=is_running)
+        network += ports.check_peers(validator, ledger, probes, conditions, is_running=is_running)
         if is_running and ledger is not None:
             node += ports.check_height(ledger.height, probes)
     reported = set() if is_running else {"stopped"}
     if any(item.check == "quorum" and item.level == "error" for item in network):
         reported |= {"no-quorum", "not-ready"}
-    is_readable = ledger is not None and ledger.rules <= RULES_VERSION
-    conditions = list(check_conditions(folder, reported)) if is_readable else []
     duties: list[Finding] = []
     if is_readable and has_duties(folder):
         try:
@@ -89,7 +91,7 @@ def diagnose(folder: Path) -> dict[str, list[Finding]]:
         versions += check_cometbft()
     areas = {
         "node": node,
-        "conditions": conditions,
+        "conditions": list(check_conditions(folder, conditions, reported)),
         "duties": duties,
         "clocks": list(check_clocks(ledger, statuses)),
         "ports": network,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import socket
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.ledger.app.genesis_files import genesis_hash
@@ -14,6 +14,7 @@ from gridpact.node.p2p import Member
 from gridpact.node.p2p.identity import client_context
 from gridpact.node.p2p.probe import TIMEOUT_S, Outcome, Probe, probe
 from gridpact.node.p2p.sockets import describe_failure
+from gridpact.node.runtime.metrics import Condition
 from gridpact.operations.doctor.facts import Endpoint, LedgerFacts, ValidatorFacts
 from gridpact.operations.doctor.findings import Finding
 
@@ -101,11 +102,14 @@ def check_peers(
     validator: ValidatorFacts,
     ledger: LedgerFacts | None,
     probes: Mapping[str, Probe],
+    conditions: Iterable[Condition],
     *,
     is_running: bool,
 ) -> Iterator[Finding]:
     """Report each peer, and whether the usable ones form a quorum with this validator."""
-    usable = {validator.own.name}
+    own = validator.own.name
+    is_silent = any(c.name in {"silent", "retired-key"} or own in c.validators for c in conditions)
+    usable = set() if is_silent else {own}
     for peer in validator.peers:
         finding = _rate_peer(validator, peer, probes[peer.name], is_running=is_running)
         if finding.level != "error":
@@ -120,7 +124,7 @@ def check_peers(
         if has_quorum(validator.engine, ledger.weights, usable):
             yield Finding("quorum", "ok", f"{message}, which is a quorum.")
         else:
-            remedy = "Repair the connections above; until then this validator commits nothing."
+            remedy = "Repair the problems above; until then this validator commits nothing."
             yield Finding("quorum", "error", f"{message}, which is not a quorum.", remedy)
 
 
@@ -151,6 +155,9 @@ def _rate_peer(
         message = f"{subject} answers, but cannot connect to this validator at {reason}."
         remedy = "Open this port in the firewall, or give the peer's operator the right address."
         return Finding("inbound", "error", message, remedy)
+    elif result.received and result.received.status.is_silent:
+        problem = "answers, but cannot vote"
+        remedy = "Ask its operator to run `gridpact doctor`, which gives the reason."
     else:
         return Finding("peer", "ok", f"{subject} accepts this validator.")
     return Finding("peer", "error", f"{subject} {problem.format(detail=result.detail)}.", remedy)

@@ -40,11 +40,16 @@ async def roll_back(network: Network, folder: Path) -> None:
     shutil.rmtree(home)
     (folder / "snapshot").rename(home)
     before = show(home / SIGNER).position
-    await network.start(*names)
-    restored = network.running["val-3"]
+    await network.start("val-1", "val-3", "val-4")
+    restored, peer = network.running["val-3"], network.running["val-1"]
     await until(lambda: restored.report_signing().is_rolled_back)
     assert (restored.health().is_well, restored.health().voters) == (False, names)
     assert f"gridpact signer allow {home}" in restored.health().reason
+    await until(lambda: peer.report_state().non_voters == ("val-3",))
+    await until(lambda: not peer.health().has_quorum and not restored.health().has_quorum)
+    assert "val-3 cannot vote" in peer.health().reason
+    assert peer._read_gauges()["peer_silent", (("peer", "val-3"),)]
+    await network.start("val-2")
     await network.decide(network.bench.register("cyd"), at="val-1")
     await network.stop("val-3")
     assert show(home / SIGNER).position == before
@@ -54,6 +59,7 @@ async def roll_back(network: Network, folder: Path) -> None:
     allow(home / SIGNER)
     await network.start("val-3")
     await until(lambda: network.running["val-3"].health().is_well)
+    await until(lambda: not peer.report_state().non_voters)
     await network.stop("val-2")
     await network.decide(network.bench.register("dan"), at="val-3")
     await network.agreed()

@@ -15,6 +15,7 @@ from gridpact.core.model import Role, Verdict
 from gridpact.ledger.anchoring.transactions import chain_key
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.node import SimulatedKeys
+from gridpact.node.conditions import Monitor
 from gridpact.node.replica import retained_blocks
 from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER
 from gridpact.node.signer import show
@@ -42,6 +43,9 @@ def network(tmp_path_factory) -> Consortium:
     async def work() -> None:
         await network.join(*FOUNDERS)
         await network.decide(network.bench.register("ann"), at="f1")
+        await network.stop("f3")
+        shutil.copytree(network.homes["f3"], network.homes["f3"].with_name("old-f3"))
+        await network.start("f3")
         await network.stop("f4")  # from now on every block needs the rotating validator's vote
         for name in ("f1", "f2", "f2", "f3"):
             await rotate(network, name)
@@ -50,6 +54,7 @@ def network(tmp_path_factory) -> Consortium:
         await network.decide(network.bench.register("bob"), at="f4")
         await network.agreed()
         await network.wait_until_idle()
+        assert not any(node.report_state().non_voters for node in network.running.values())
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(retained_blocks, "PART_BLOCKS", 3)
@@ -83,6 +88,22 @@ def test_a_master_chain_accepts_rotated_keys_from_rules_7(network, rules):
     assert rotates_keys(payload.proof)
     verdicts = master.told(master.write("substation", Kind.ANCHOR, body, payload))
     assert (verdicts == [Verdict.ACCEPTED]) == (rules == 7)
+
+
+def test_a_copy_from_before_its_own_rotation_says_that_it_lacks_the_key(network, monkeypatch):
+    home = network.homes["f3"].with_name("old-f3")
+    monkeypatch.setitem(network.homes, "f3", home)
+
+    async def work() -> None:
+        await network.start("f2", "f3", "f4")
+        restored, peer = network.running["f3"], network.running["f4"]
+        await until(lambda: peer.report_state().non_voters == ("f3",))
+        assert "signing key was replaced" in restored.health().reason
+        assert not peer.health().has_quorum
+
+    run(network, work())
+    assert [item.name for item in Monitor(home).list_conditions(None)] == ["retired-key", "stopped"]
+    assert [item.name for item in Monitor(network.homes["f2"]).list_conditions(None)] == ["stopped"]
 
 
 def test_a_statement_cannot_replace_a_key_on_the_ledger(network, tmp_path):

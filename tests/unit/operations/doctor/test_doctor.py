@@ -82,6 +82,18 @@ def test_a_sound_stopped_validator_is_left_unchanged(net):
     assert read_files(net.home) == before
 
 
+def test_a_silent_peer_is_named_and_left_out_of_the_quorum(net):
+    net.listen(B, AlteredStatus(is_silent=True))
+    net.listen(C, AlteredStatus())
+    assert matches(
+        examine(net.home),
+        STOPPED,
+        "error: operator at .* cannot be reached",
+        f"error: {B} at .* cannot vote",
+        "error: 2 of 4 voters",
+    )
+
+
 def test_a_running_validator_keeps_its_connections_and_learns_who_cannot_reach_it(net):
     validator = net.run(ReplicaValidator.start(net.home))
     net.running.append(validator)

@@ -47,8 +47,10 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
     if not folder.has_validators and context.path != DETAILS:
         is_stopped = has_duties(folder.path) and not (peers and peers.is_well)
         return records.render_records(request, is_auditor=is_auditor, is_stopped=is_stopped)
+    conditions = read_conditions(folder.path)
+    non_voters = [name for condition in conditions for name in condition.validators]
     with folder.read_ledger() as view:
-        height, validators = view.store.height(), read_validators(view, peers)
+        height, validators = view.store.height(), read_validators(view, peers, non_voters)
         blocks = list_blocks(view.store, height, LATEST_BLOCKS, zone)
         # Bills are proved under the last block that has transactions.
         latest_filled = summarize_block(view.store, (view.store.last_filled() or (0,))[0], zone)
@@ -57,7 +59,6 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         requests = list_waiting_approvals(view) if is_auditor else []
         joining, erasures = get_seats(view.genesis, view).joining, _list_erasures(view, zone)
     is_replicated = ENGINES[validators.engine].network
-    conditions = read_conditions(folder.path)
     return render(
         request,
         "network/index.html",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
@@ -18,7 +19,7 @@ class ValidatorState(NamedTuple):
 
     name: str
     weight: int
-    state: Literal["online", "offline", "unknown"]
+    state: Literal["online", "silent", "offline", "unknown"]
     is_local: bool
     is_leader: bool
 
@@ -51,18 +52,21 @@ class ValidatorSet:
         return weight * denominator > self.total_weight * numerator
 
 
-def read_validators(view: StoreView, peers: PeerStatus | None) -> ValidatorSet:
+def read_validators(
+    view: StoreView, peers: PeerStatus | None, non_voters: Collection[str] = ()
+) -> ValidatorSet:
     """Combine the ledger's voting weights with a node's connections; None if it is not running."""
     voting = view.get(VOTING, VotingWeights)
     weights = dict(voting.weights) if voting else {}
     weights = weights or {member.party: member.weight for member in view.genesis.validators}
     members = [ValidatorState(name, weights[name], "unknown", False, False) for name in weights]
     if peers is not None:
+        online = {peers.name, *peers.connected}.difference(non_voters)
         members = [
             ValidatorState(
                 name,
                 weight,
-                "online" if name in {peers.name, *peers.connected} else "offline",
+                "online" if name in online else "silent" if name in non_voters else "offline",
                 is_local=name == peers.name,
                 is_leader=name == peers.leader,
             )
