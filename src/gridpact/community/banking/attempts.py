@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Sequence
+    from collections.abc import Callable, Container, Iterable, Sequence
     from datetime import date
 
     from gridpact.community.banking.items import BankRow, Batch, BatchItem, Creditor, Payment
@@ -75,37 +76,50 @@ def _pair(
         since: date,
         batch_id: str | None = None,
         *,
+        has_id: Callable[[BankRow], bool],
         needs_reason: bool = False,
         excluded_ids: Container[str] = (),
     ) -> BankRow | None:
+        fitting = []
         for index, (row, booked_cents) in enumerate(bookings):
-            in_time = row.day >= since or row.batch_id == batch_id  # a bank may book a day early
+            is_own = row.batch_id == batch_id or has_id(row)  # a bank may book early
             is_foreign = row.end_to_end_id in excluded_ids or row.batch_id in excluded_ids
             fits = booked_cents == cents and not is_foreign
-            if fits and in_time and (row.reason or not needs_reason):
-                return bookings.pop(index)[0]
-        return None
+            if fits and (is_own or row.day >= since) and (row.reason or not needs_reason):
+                fitting.append((not is_own, index))
+        return bookings.pop(min(fitting)[1])[0] if fitting else None
+
+    def has_own_id(index: int, row: BankRow, *, is_return: bool) -> bool:
+        """Return whether a row has an item's id, and is too late for an earlier use of that id."""
+        name = sent[index][0].end_to_end_id
+        earlier = (batch.day for item, batch in sent[:index] if item.end_to_end_id == name)
+        is_named = row.end_to_end_id == name != "" and bool(row.reason) == is_return
+        return is_named and all(day < row.day for day in earlier)
 
     # An item that is marked as not executed gets only the rows that its repetition leaves.
     is_marked = [item.reference in batch.unexecuted for item, batch in sent]
     order = sorted(enumerate(sent), key=lambda pair: is_marked[pair[0]])
-    marked_ids = {item.end_to_end_id for index, (item, _) in order if is_marked[index]} - {""}
+    # A seller's payouts share a reference and may have equal amounts, so the ids tell them apart.
+    ids = {item.end_to_end_id for item, _ in sent} - {""}
     batch_ids = {batch.id for _, batch in sent}
     # Executions are paired first, so that a refund is not mistaken for the return of a debit.
     executions = []
     for index, (item, batch) in order:
-        others = (marked_ids | batch_ids) - {item.end_to_end_id, batch.id}
+        others = (ids | batch_ids) - {item.end_to_end_id, batch.id}
         if is_marked[index]:  # Its own row comes before a transfer by the member.
             own = [booking for booking in bookings if _is_execution(booking[0], item, batch)]
             rest = [booking for booking in bookings if not _is_execution(booking[0], item, batch)]
             bookings[:] = own + rest
-        executions.append(take(item.cents, batch.day, batch.id, excluded_ids=others))
-    # A seller's payouts share a reference and may have equal amounts, so the ids tell them apart.
-    attempts, ids = {}, {item.end_to_end_id for item, _ in sent} - {""}
+        has_id = partial(has_own_id, index, is_return=False)
+        executions.append(take(item.cents, batch.day, batch.id, has_id=has_id, excluded_ids=others))
+    attempts = {}
     for (index, (item, batch)), row in zip(order, executions, strict=True):
         # A return can be read before the statement that has its execution.
         since, others = row.day if row else batch.day, ids - {item.end_to_end_id}
-        returned = take(-item.cents, since, needs_reason=row is None, excluded_ids=others)
+        has_id = partial(has_own_id, index, is_return=True)
+        returned = take(
+            -item.cents, since, has_id=has_id, needs_reason=row is None, excluded_ids=others
+        )
         if not is_marked[index] or (row and (returned or _is_execution(row, item, batch))):
             attempts[index] = Attempt(item, batch.day, row is not None, returned, batch.creditor)
     return [attempts[index] for index in sorted(attempts)]

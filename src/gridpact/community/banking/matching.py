@@ -11,7 +11,14 @@ from typing import NamedTuple
 
 from gridpact.community.banking.batch_sums import BatchSums
 from gridpact.community.banking.duplicates import Likeness, find_duplicates
-from gridpact.community.banking.items import BankRow, Batch, OpenItem, Payment, open_items
+from gridpact.community.banking.items import (
+    BankRow,
+    Batch,
+    BatchItem,
+    OpenItem,
+    Payment,
+    open_items,
+)
 from gridpact.community.banking.mentions import Scanner, split_words
 from gridpact.community.invoicing.qr_bill import list_qr_references
 from gridpact.community.invoicing.types import Document
@@ -49,7 +56,7 @@ class Evidence(NamedTuple):
     iban: bool
     amount: bool
     contradicted: bool
-    """Whether the IBAN is another member's, or an outgoing amount is too large for the item."""
+    """Whether the IBAN is another member's, or the amount cannot be that of this payment."""
 
 
 class Similarity(NamedTuple):
@@ -155,8 +162,11 @@ class Matcher:
             self._by_member[item.member.id].append(item.reference)
         self._sent: dict[str, list[int]] = defaultdict(list)
         self._withdrawn_debits: dict[str, list[int]] = defaultdict(list)
+        self._ordered: dict[str, BatchItem] = {}
         for batch in batches:
             for part in batch.items:
+                if part.end_to_end_id and part.reference not in batch.unexecuted:
+                    self._ordered[part.end_to_end_id] = part
                 # A withdrawn debit explains no return until it is booked.
                 is_withdrawn_debit = batch.is_withdrawn and part.cents > 0
                 amounts = self._withdrawn_debits if is_withdrawn_debit else self._sent
@@ -205,6 +215,7 @@ class Matcher:
         owners = {self.items[reference].member.id for reference, _ in payment.parts}
         amount = len(payment.parts) > 1 or self._is_expected(row, *payment.parts[0])
         contradicted = bool(members) and not owners <= members
+        contradicted |= self._misses_its_order(payment)
         if not amount and row.net_cents < 0:
             contradicted |= self._is_unexplained(row, *payment.parts[0])
         elif row.net_cents > 0 and not row.reason:
@@ -319,6 +330,14 @@ class Matcher:
             item.open_cents == row.net_cents,
             len(name & split_words(row.text)) / max(1, len(name)),
         )
+
+    def _misses_its_order(self, payment: Payment) -> bool:
+        """Return whether a row has the id of a pending debit or payout, but would not settle it."""
+        item = self._ordered.get(payment.row.end_to_end_id)
+        if item is None or item.cents * payment.row.net_cents <= 0:
+            return False
+        is_settled = item.cents in self._booked[item.reference]
+        return not is_settled and (item.reference, item.cents) not in payment.parts
 
     def _apply(self, reference: str, cents: int) -> None:
         if reference in self.items:
