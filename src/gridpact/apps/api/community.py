@@ -111,7 +111,9 @@ class Community:
             current = execution.make_plan(action, session, plan.digest if plan else "")
             if strict:
                 execution.require_no_warnings(current, "strict")
+            execution.require_released(action, self.folder, current.findings)
             outcome = execution.apply_plan(action, current, session, request)
+            execution.require_released(action, self.folder, outcome.findings)
         return Receipt(str(outcome.summary), [*current.findings, *outcome.findings], outcome.result)
 
     def list_members(self) -> list[Person]:

@@ -79,6 +79,8 @@ class Action(ABC, Generic[Preview, Result]):
     """The action's name in the history, which stays the same in later releases."""
     finishes_first: ClassVar[bool] = False
     """Whether the plan depends on transactions that an interrupted command may have left."""
+    hands_out_files: ClassVar[bool] = False
+    """Whether it sends files or returns them for sending, which needs the partners' copy."""
     waits_for_copy: ClassVar[bool] = False
     """Whether it ends only once a partner holds a copy of the result, if there are partners."""
     outdated: ClassVar[Message] = Message(

@@ -19,7 +19,7 @@ from gridpact.node import SimulatedKeys
 from gridpact.node.candidacy import ValidatorKeys, join_network
 from gridpact.node.replica import admit, read_peers, read_settings, write_homes, write_settings
 from gridpact.node.replica.folders import GENESIS
-from gridpact.node.replica.known_seats import KNOWN_SEATS
+from gridpact.node.replica.known_seats import KNOWN_SEATS, is_removal_recorded
 from gridpact.node.replica.roster import Roster, to_member
 
 KEYS = ValidatorKeys.generate("coop", "pbft", "127.0.0.1", 7105)
@@ -109,8 +109,10 @@ def test_one_peer_cannot_make_a_validator_among_four_stop(chain):
     chain.admit_coop()
     chain.follow(roster := chain.start(), *VALIDATORS)
     roster.check_dismissals({"val-2", "stranger"})
+    assert not is_removal_recorded(chain.home, chain.bench.genesis, "val-1")
     with pytest.raises(InputError, match="val-1 was removed from the network"):
         roster.check_dismissals({"val-2", "coop"})
+    assert is_removal_recorded(chain.home, chain.bench.genesis, "val-1")
 
 
 def test_the_settings_give_a_seat_another_address(chain):

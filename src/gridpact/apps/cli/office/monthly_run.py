@@ -32,6 +32,7 @@ def run(
     from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
     from gridpact.community.views.money import FOLDER, batches_of
     from gridpact.community.views.monthly_run import read_runs
+    from gridpact.community.views.office_copy import is_copy_required, list_held_back
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)
@@ -62,6 +63,8 @@ def run(
     state, undone = outcome.result
     names = dict.fromkeys(batch.file for batch in batches_of(office) if batch.file not in before)
     files = [folder / FOLDER / name for name in names]
+    held = list_held_back(folder, files) if is_copy_required(folder) else []
+    files = [path for path in files if path not in held]
     typer.echo(f"{counted(len(state.numbers), 'document')} of {period}")
     for path in files:
         typer.echo(f"for the bank: {path}")
@@ -77,5 +80,5 @@ def run(
         findings=runner.encode_findings(),
     )
     failed = {"files_wait", "mail_deferred", "mail_rejected", "mail_unconfirmed"}
-    if any(item.level == "stop" or item.code in failed for item in outcome.findings):
+    if held or any(item.level == "stop" or item.code in failed for item in outcome.findings):
         raise typer.Exit(1)

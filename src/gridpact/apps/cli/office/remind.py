@@ -42,11 +42,10 @@ def remind(
     runner.session.read_mail_password = lambda: password
     office, plan = runner.office, runner.plan(action := Remind(days))
     records, letters, skipped = plan.preview
-    if not dry_run:
-        runner.apply(action, plan)
+    findings = [] if dry_run else runner.apply(action, plan).findings
     if not as_json:
         _print_letters(office, records, letters, dry_run)
-    runner.report(plan.findings)
+    runner.report([*plan.findings, *findings])
     if dry_run and not as_json:
         typer.echo(DRY_RUN)
     mailed, sending = [], SendReminders()

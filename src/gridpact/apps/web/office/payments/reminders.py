@@ -33,6 +33,7 @@ from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.checks import list_gap_payers
 from gridpact.community.views.documents import list_paper_members
 from gridpact.community.views.finances import Finances
+from gridpact.community.views.office_copy import require_copied
 from gridpact.community.views.reminders import (
     DAYS,
     DAYS_MAX,
@@ -110,6 +111,7 @@ def download_letter(request: WebRequest, number: FromPath[int]) -> Response[byte
     finances = get_finances(request)
     for reminder in finances.reminders:
         if reminder.id == number and (path := path_of(finances.office, reminder)).exists():
+            require_copied(finances.office.folder, [path])
             return download(path.read_bytes(), path.name, _PDF)
     raise NotFoundException
 
@@ -121,6 +123,7 @@ def download_unsent(request: WebRequest) -> Response[bytes]:
     paths = [path_of(finances.office, reminder) for reminder in _list_unsent(finances)]
     if not paths or not all(path.exists() for path in paths):
         raise NotFoundException
+    require_copied(finances.office.folder, paths)
     with PdfWriter() as writer:
         for path in paths:
             writer.append(path, import_outline=False)
