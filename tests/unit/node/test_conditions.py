@@ -223,7 +223,7 @@ def test_the_copy_the_deputy_and_approvals(tmp_path, monkeypatch):
     run("approval", "approve", folder, "m1-1", "--key", key_of(folder, 3))
     number = run("proposal", "new", folder, "--deputy", f"validator-2={DEPUTY.public.hex()}")
     approve_by_fellows(folder, number.split()[1])
-    current = CopyStatus("current", True, None, [], None, 0, "", False)
+    current = CopyStatus("current", True, None, [], None, 0, "", False, True)
     monkeypatch.setattr(conditions, "read_copy_status", lambda *_: current)
     assert office.report() == []
 

@@ -201,6 +201,7 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, MailFailure | None]]
     needs_copy: bool = False
     """Whether documents that no partner holds stop the action, because nobody could be asked."""
     name = "send"
+    hands_out_files = True
 
     @property
     def title(self) -> Message:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from secrets import token_hex
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.backups.copier import secure_records
+from gridpact.community.actions.backups.copier import detect_older_records, secure_records
 from gridpact.community.database.requests import (
     Channel,
     LoggedRequest,
@@ -18,15 +18,22 @@ from gridpact.community.database.requests import (
     select_requests,
 )
 from gridpact.community.findings import Level, build_stop, list_findings, list_stops
-from gridpact.community.views.office_copy import require_current_office
+from gridpact.community.office import command_line
+from gridpact.community.views.office_copy import (
+    UNCONFIRMED,
+    is_copy_required,
+    require_current_office,
+)
 from gridpact.core.codec import sha256
 from gridpact.core.errors import GridpactError, InputError, Problem, StoreError
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
     from pathlib import Path
 
     from gridpact.community.actions.types import Action, Outcome, Plan, Preview, Result, Session
+    from gridpact.community.findings import Finding
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +98,8 @@ def make_plan(action: Action[Preview, Result], session: Session, seen: str = "")
     Raises:
         InputError: the action is not possible, or its plan differs from the confirmed one.
     """
+    detect_older_records(session.office.folder)
+    require_current_office(session.office.folder)
     if action.finishes_first and session.office.has_pending:
         session.office.finish(session.key)
     plan = action.plan(session.office, session.today)
@@ -111,6 +120,20 @@ def require_no_warnings(plan: Plan[Preview], where: str) -> None:
         raise build_stop("strict", [Problem(where, text)])
 
 
+def require_released(
+    action: Action[Preview, Result], folder: Path, findings: Iterable[Finding]
+) -> None:
+    """Raise InputError if a caller that cannot ask a person would hand out held-back files."""
+    held = [finding for finding in findings if finding.code == UNCONFIRMED]
+    if held and action.hands_out_files and is_copy_required(folder):
+        text = Message(
+            "The files stay in the folder until a partner confirms them, or a person runs "
+            "`{command}`.",
+            command=command_line("copy", folder, "--release"),
+        )
+        raise build_stop(UNCONFIRMED, [Problem("", held[0].message), Problem("", text)])
+
+
 def apply_plan(
     action: Action[Preview, Result], plan: Plan[Preview], session: Session, request: Request
 ) -> Outcome[Result]:
@@ -118,6 +141,7 @@ def apply_plan(
     folder = session.office.folder
     if plan.needs_key:
         _ = session.key  # A wrong passphrase must not leave a row in the log.
+    detect_older_records(folder)
     require_current_office(folder)
     # The row is written first, so that no change is ever made without it.
     number = insert_request(

@@ -254,6 +254,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
     """Write the SEPA files with the direct debits and payouts for the open amounts."""
 
     name = "bank-files"
+    hands_out_files = True
     waits_for_copy = True
     title = Message("Create SEPA files")
     outdated = OUTDATED

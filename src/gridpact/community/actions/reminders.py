@@ -25,6 +25,7 @@ from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.records import Records, read_records
 from gridpact.community.views.checks import check_statements, list_gap_payers
+from gridpact.community.views.office_copy import REMINDERS, is_copy_required, require_copied
 from gridpact.community.views.reminders import DAYS, DAYS_MAX, Reason, plan_reminders
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -68,6 +69,8 @@ class Remind(Action[Reminders, list[Reminder]]):
     selected: Collection[str] | None = None
     """The `identify_reminder` of each letter. By default, those who may have paid get none."""
     name = "remind"
+    hands_out_files = True
+    waits_for_copy = True
     title = Message("Writing reminders")
     outdated = OUTDATED
 
@@ -147,6 +150,8 @@ class SendReminders(DirectAction[list[tuple[Reminder, MailFailure | None]]]):
     ) -> Outcome[list[tuple[Reminder, MailFailure | None]]]:
         """Send the letters."""
         office, password = session.office, session.read_mail_password()
+        if is_copy_required(office.folder):
+            require_copied(office.folder, office.folder.glob(REMINDERS))
         records, results = read_records(office), []
         for result in send_reminders(office, records, password, session.today, self.ids):
             results.append(result)

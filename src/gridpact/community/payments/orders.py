@@ -31,6 +31,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.mandates import reuses_reference
 from gridpact.community.payments.balances import (
     account_items,
+    entries_of,
     payable_items,
     read_owners,
     read_set_offs,
@@ -122,6 +123,8 @@ def _make_orders(
     with read_database(office.folder) as db:
         versions, withdrawn = select_mandate_versions(db), count_withdrawn_items(db)
         debited = select_debited_mandates(db)
+    rows = (entry.row for entry in entries_of(office).values())
+    seen = {(row.end_to_end_id, row.net_cents) for row in rows}
     sent = Counter(i.reference for batch in batches if not batch.is_withdrawn for i in batch.items)
     by_member: Attempts = defaultdict(list)
     first_use: dict[str, tuple[str, str]] = {}
@@ -179,7 +182,9 @@ def _make_orders(
             ]
         # Only a deliberate repetition is counted, so only that gets a new id.
         number = sent[item.reference] + withdrawn[item.reference] + 1
-        end_to_end_id = make_end_to_end_id(item.reference, f"-R{number}" if number > 1 else "")
+        # The member's own transfer may have had the bare reference as its id.
+        is_taken = number > 1 or (make_end_to_end_id(item.reference), item.open_cents) in seen
+        end_to_end_id = make_end_to_end_id(item.reference, f"-R{number}" if is_taken else "")
         order = Order(
             item=item,
             history=history,

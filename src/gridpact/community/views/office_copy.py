@@ -19,6 +19,7 @@ from gridpact.node.office_copy.store import FOLDER, HEAD, CopyStore
 from gridpact.operations.view import read_ledger
 
 UNCONFIRMED = "copy_unconfirmed"
+REMINDERS = "reminders/[!.]*.pdf"
 RELEASED = "released.json"
 """File of the store with the files that a person has let go without a copy."""
 RETIRED = "retired-records-"
@@ -49,8 +50,9 @@ def list_unerased_folders(office: Office) -> list[Path]:
 
 
 def list_outgoing(folder: Path) -> list[Path]:
-    """Return all invoices and SEPA files."""
-    return [*folder.glob(f"{DOCUMENTS}/[!.]*/[!.]*.pdf"), *folder.glob(f"{PAYMENTS}/[!.]*.xml")]
+    """Return all invoices, reminders and SEPA files."""
+    patterns = f"{DOCUMENTS}/[!.]*/[!.]*.pdf", REMINDERS, f"{PAYMENTS}/[!.]*.xml"
+    return [path for pattern in patterns for path in folder.glob(pattern)]
 
 
 def identify_file(folder: Path, path: Path) -> str:
@@ -83,16 +85,21 @@ def check_copied(folder: Path, paths: Iterable[Path] | None = None) -> list[Find
     if not (count := len(list_held_back(folder, paths))):
         return []
     text = Message(
-        "No partner has confirmed a copy of {count} invoice or SEPA file yet. It would be lost "
-        "with this computer, so hold it back. {remedy}",
-        "No partner has confirmed a copy of {count} invoices or SEPA files yet. They would be lost "
-        "with this computer, so hold them back. {remedy}",
+        "No partner has confirmed a copy of {count} invoice, reminder or SEPA file yet. It would "
+        "be lost with this computer, so hold it back. {remedy}",
+        "No partner has confirmed a copy of {count} invoices, reminders or SEPA files yet. They "
+        "would be lost with this computer, so hold them back. {remedy}",
         count=count,
         remedy=Message(
             "`{command}` shows the reason.", command=command_line("copy", folder)
         ).in_browser(Message("The office sees the reason under Settings, Backups.")),
     )
     return [Finding(UNCONFIRMED, Level.CONFIRM, text)]
+
+
+def is_copy_required(folder: Path) -> bool:
+    """Return whether held-back files also stop a script, as they do from rules 7 on."""
+    return (status := read_status(folder)) is not None and status.is_required
 
 
 def require_copied(folder: Path, paths: Iterable[Path]) -> None:
@@ -103,9 +110,9 @@ def require_copied(folder: Path, paths: Iterable[Path]) -> None:
 
 
 def require_current_office(folder: Path) -> None:
-    """Raise InputError if the office has moved on to another folder."""
-    if (status := read_status(folder)) is not None and status.state == "replaced":
-        raise build_stop("office_replaced", [Problem("", describe_state(folder, status))])
+    """Raise InputError if the office has moved to another folder, or has lost its validator."""
+    if (status := read_status(folder)) is not None and status.is_retired:
+        raise build_stop(f"office_{status.state}", [Problem("", describe_state(folder, status))])
 
 
 def require_latest_records(folder: Path) -> None:
@@ -120,6 +127,14 @@ def describe_state(folder: Path, status: CopyStatus) -> Message:
         return Message(
             "The ledger has another key for the office, so this folder changes and sends nothing "
             "any more. If the office was handed over, delete the old records here."
+        )
+    if status.state == "removed" and not status.is_office:
+        return Message("This folder's validator was removed from the network.")
+    if status.state == "removed":
+        return Message(
+            "This folder's validator was removed from the network, so the folder changes and sends "
+            "nothing any more. Ask the partners whether the office was handed over. If it was not, "
+            "replace the validator with `gridpact community candidate --replace`."
         )
     if status.state == "diverged":
         return Message(
@@ -157,10 +172,12 @@ def describe_copy(folder: Path) -> list[str]:
     if (status := read_status(folder)) is None:
         return []
     lines = [f"{'' if status.state == 'current' else '! '}{describe_state(folder, status)}"]
+    if status.state == "removed":  # All else that the folder knows is outdated.
+        return lines
     if status.head is not None:
         lines.append(f"Copy {status.head.head.serial} is from {format_time(status.head.head)}.")
     lines.append(f"{'' if status.is_open_to_deputy else '! '}{describe_deputy(status)}")
-    if status.is_office and status.state != "replaced":
+    if status.is_office and not status.is_retired:
         lines += [f"! held back: {path}" for path in list_held_back(folder)[:10]]
     return lines
 

@@ -6,6 +6,8 @@ import time
 from pathlib import Path
 from typing import Literal, NamedTuple
 
+import msgspec
+
 from gridpact.core.model import Party
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.governance.policy import get_deputy
@@ -15,6 +17,7 @@ from gridpact.ledger.rules.seats import SEPARATION_SINCE, get_seats
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.node.office_copy.heads import OFFICE, Position, SignedHead
 from gridpact.node.office_copy.store import CopyStore
+from gridpact.node.replica.known_seats import is_removal_recorded
 from gridpact.node.replica.settings import NODE
 from gridpact.node.signer.keyfile import public_key
 
@@ -22,7 +25,7 @@ OFFICE_KEY, REVISION = "office-key.json", "office.revision"
 STALE_AFTER_S = 600
 """Time for which a copy may be behind, as during a long import, before it counts as stale."""
 
-State = Literal["current", "behind", "missing", "diverged", "replaced"]
+State = Literal["current", "behind", "missing", "diverged", "replaced", "removed"]
 
 
 class CopyStatus(NamedTuple):
@@ -32,7 +35,8 @@ class CopyStatus(NamedTuple):
     """In the office's folder, `behind` and `missing` refer to the partners' copies.
 
     Only that folder can be `diverged`, if the partners hold records that it has not made, or
-    `replaced`, if the ledger has another key for the office.
+    `replaced`, if the ledger has another key for the office. Any folder is `removed` once it
+    knows that its validator has lost its seat.
     """
     is_office: bool
     """Whether the folder has an office's key."""
@@ -47,6 +51,13 @@ class CopyStatus(NamedTuple):
     deputy: str
     """The deputy that the ledger names, or an empty text."""
     is_open_to_deputy: bool
+    is_required: bool
+    """Whether the rules let no file leave without a partner's confirmation or a person's."""
+
+    @property
+    def is_retired(self) -> bool:
+        """Whether the office may continue elsewhere, so that this folder must do nothing."""
+        return self.state in {"replaced", "removed"}
 
     def has_confirmed(self, serial: int) -> bool:
         """Return whether another validator holds the copy with this number, or a later one."""
@@ -72,13 +83,16 @@ def read_copy_status(home: Path, genesis: Genesis, state: StateReader) -> CopySt
     Under rules 6 that is so until a second validator runs software that exchanges copies.
     """
     office = state.get(party_key(OFFICE), Party)
-    if office is None or not keeps_copies(home, genesis, state):
+    if office is None:
+        return None
+    is_removed = _is_removed(home, genesis, state)
+    if not (is_removed or keeps_copies(home, genesis, state)):
         return None
     store = CopyStore(home, genesis_hash(genesis))
     signed, peers, raised = store.read_head(), store.read_peers(), state.get(RULES, RulesInForce)
     rules = genesis.app_version if raised is None else raised.version
     is_office = (home / OFFICE_KEY).is_file()
-    if rules < SEPARATION_SINCE and not (peers.held or (peers.linked and is_office)):
+    if rules < SEPARATION_SINCE and not (is_removed or peers.held or (peers.linked and is_office)):
         return None
     active = get_seats(genesis, state).list_active()
     held = {
@@ -92,6 +106,8 @@ def read_copy_status(home: Path, genesis: Genesis, state: StateReader) -> CopySt
     condition: State = "current"
     if is_office and public_key(home / OFFICE_KEY) != office.public_key:
         condition, since_s = "replaced", 0
+    elif is_removed:
+        condition, since_s = "removed", 0
     elif signed is None:
         condition = "missing"
     elif is_office and (sealing is None or signed.position not in sealing.heads):
@@ -113,7 +129,21 @@ def read_copy_status(home: Path, genesis: Genesis, state: StateReader) -> CopySt
         since_s,
         "" if deputy is None else deputy.name,
         deputy is not None and deputy.public_key in readers,
+        rules >= SEPARATION_SINCE,
     )
+
+
+class _Named(msgspec.Struct):
+    name: str
+
+
+def _is_removed(home: Path, genesis: Genesis, state: StateReader) -> bool:
+    try:
+        name = msgspec.json.decode((home / NODE).read_bytes(), type=_Named).name
+    except (FileNotFoundError, msgspec.MsgspecError):  # The node reports damaged settings.
+        return False
+    is_former = any(seat.name == name for seat in get_seats(genesis, state).former)
+    return is_former or is_removal_recorded(home, genesis, name)
 
 
 def read_revision(home: Path) -> str:

@@ -16,6 +16,8 @@ from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.genesis import Genesis, Seat
 
 KNOWN_SEATS = "seats.json"
+REMOVED = "removed.txt"
+"""File with the name of the folder's validator, once its peers have reported its removal."""
 
 
 class KnownSeats(msgspec.Struct, frozen=True):
@@ -46,6 +48,21 @@ def read_known_seats(folder: Path, genesis: Genesis) -> KnownSeats | None:
     if known.chain != genesis_hash(genesis).hex():
         raise InputError([Problem(str(path), f"belongs to another network; {remedy}")])
     return known
+
+
+def record_removal(home: Path, genesis: Genesis, name: str) -> None:
+    """Remember a validator's removal, of which its own ledger may never learn."""
+    write_atomically(home / REMOVED, _format_removal(genesis, name))
+
+
+def is_removal_recorded(home: Path, genesis: Genesis, name: str) -> bool:
+    """Return whether `record_removal` was called for this validator, and not for a predecessor."""
+    path = home / REMOVED
+    return path.is_file() and path.read_bytes() == _format_removal(genesis, name)
+
+
+def _format_removal(genesis: Genesis, name: str) -> bytes:
+    return f"{name} was removed from the chain {genesis_hash(genesis).hex()}\n".encode()
 
 
 def write_known_seats(home: Path, known: KnownSeats) -> None:

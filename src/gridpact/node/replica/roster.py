@@ -9,6 +9,7 @@ from __future__ import annotations
 import ssl
 from collections import ChainMap
 from collections.abc import Callable, Collection
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,7 +17,7 @@ import msgspec
 
 from gridpact.consensus.engines import protocol_of
 from gridpact.consensus.state_machine import Finality
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.log import get_logger
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.genesis_files import genesis_hash
@@ -29,7 +30,12 @@ from gridpact.node.replica.accepted_keys import (
     find_current_key,
     read_rotations,
 )
-from gridpact.node.replica.known_seats import KnownSeats, read_known_seats, write_known_seats
+from gridpact.node.replica.known_seats import (
+    KnownSeats,
+    read_known_seats,
+    record_removal,
+    write_known_seats,
+)
 from gridpact.node.replica.settings import ReplicaMember, ReplicaSettings, split_address
 
 _log = get_logger(__name__)
@@ -148,6 +154,8 @@ class Roster:
         A removal on its own ledger does not stop it, because peers may still need that block.
         """
         if len(set(peers) & set(self.others)) > len(self.others) // 3:
+            with suppress(StoreError):  # The validator must stop even if its disk is full.
+                record_removal(self._home, self._genesis, self._settings.name)
             text = (
                 f"the validator {self._settings.name} was removed from the network and cannot run "
                 "again; to return, apply under a new name with `gridpact community candidate`"

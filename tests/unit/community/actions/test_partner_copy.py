@@ -20,6 +20,7 @@ from tests.support.trading_community import admit, day, run
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, ended, press
 
+from gridpact.apps.api.community import Community
 from gridpact.apps.cli.office import office_copy as commands
 from gridpact.community.actions.backups import takeover
 from gridpact.community.actions.backups.copier import update_copy
@@ -29,6 +30,7 @@ from gridpact.community.actions.monthly_run.approval import ApproveRun, Continue
 from gridpact.community.actions.node_key import NodeKey
 from gridpact.community.actions.office_key import recovered, replace_key
 from gridpact.community.actions.payments import CreateBankFiles
+from gridpact.community.actions.reminders import SendReminders
 from gridpact.community.agents import may_sign_for, open_author
 from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.membership.directory import read_people
@@ -41,6 +43,7 @@ from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import SlotOrders
 from gridpact.ledger.rules.keys import position_key
 from gridpact.node.office_copy.status import STALE_AFTER_S
+from gridpact.node.replica.known_seats import record_removal
 from gridpact.node.signer.keyfile import unlock, unlock_with
 
 pytestmark = pytest.mark.usefixtures("quick_keys")
@@ -295,7 +298,7 @@ def test_nothing_leaves_without_a_copy_unless_a_person_releases_it(partners):
     assert "held back" in run("community", "status", office)
     with serve_mail() as server:
         configure(Office.open(office), server='"127.0.0.1"', port=server.server_address[1])
-        assert call("community", "send", office, PERIOD, "--strict").code == 2
+        assert call("community", "send", office, PERIOD).code == 2
         (office / "payments").mkdir()
         (office / "payments/debits.xml").write_text("<debits/>")
         downloads = ["/documents/2026-0001.pdf", "/office/payments/files/debits.xml"]
@@ -316,6 +319,50 @@ def test_nothing_leaves_without_a_copy_unless_a_person_releases_it(partners):
     update_copy(office, unlock(office / KEY))
     partners.exchange()
     assert (list_held_back(office), read_status(partners.third).state) == ([], "current")
+
+
+def test_a_script_gets_no_sepa_file_and_sends_no_reminder_without_a_copy(partners, monkeypatch):
+    office = partners.office
+    run("community", "close", office, PERIOD)
+    go_offline(partners)
+    monkeypatch.setattr(Office, "is_rehearsal", False)
+    done = call("community", "pay", office)
+    assert (done.code, ".xml" in done.out) == (2, False)
+    assert {path.suffix for path in list_held_back(office)} == {".xml"}
+    (office / "reminders").mkdir()
+    (office / "reminders/1.pdf").touch()
+    for action in (CreateBankFiles(), SendReminders()):
+        with pytest.raises(InputError) as error:
+            Community(office).apply(action)
+        assert error.value.problems[0].code == "copy_unconfirmed"
+    assert call("community", "remind", office).code == 2
+    run("community", "copy", office, "--release")
+    run("community", "pay", office)
+
+
+def test_a_removed_office_does_nothing_until_its_validator_is_replaced(partners):
+    office = partners.office
+    run("community", "close", office, PERIOD)
+    record_removal(office, Office.open(office).genesis, "operator")
+    assert json.loads(run("community", "copy", office, "--json"))["state"] == "removed"
+    assert "was removed" in run("community", "status", office)
+    for command, *options in (["pay"], ["send", PERIOD], ["copy", "--release"]):
+        assert "was removed" in call("community", command, office, *options).err
+    assert not list(office.glob("payments/*.xml"))
+    options = "--name", "second", "--host", "127.0.0.1", "-o", office.parent / "second.candidate"
+    run("community", "candidate", office, "--replace", *options)
+    assert read_status(office).state == "current"
+
+
+def test_further_work_does_not_hide_an_older_database(partners):
+    office, key = partners.office, unlock(partners.office / KEY)
+    older = {name: (office / name).read_bytes() for name in (DATABASE, REVISION)}
+    run("community", "row", "add", office, "Ben Kern", "Wallbox", "--amount", 30)
+    update_copy(office, key)
+    for name, content in older.items():
+        (office / name).write_bytes(content)
+    run("community", "row", "add", office, "Ben Kern", "Cable", "--amount", 3)
+    assert (update_copy(office, key), read_status(office).state) == (False, "diverged")
 
 
 def test_the_monthly_run_sends_once_a_partner_is_back(partners):

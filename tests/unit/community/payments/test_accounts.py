@@ -96,7 +96,7 @@ def plan(office, member, today):
 def pay(office, member, cents, day="2026-07-10"):
     """Book a transfer that names the member's first invoice."""
     document = list_documents(office, member)[0]
-    book_entries(office, day, [(cents, document.reference, document.member.iban)])
+    book_entries(office, day, [(cents, f"For {document.reference}", document.member.iban)])
 
 
 def take_back_june(office):

@@ -77,7 +77,7 @@ def test_a_withdrawn_file_is_written_again_with_new_ids_and_what_is_open(june):
     lost = first.paths["collection"]
     lost.unlink()
     _, reference, account = first.entries()[0]
-    book_entries(june, "2026-07-04", [(36, reference, account)])
+    book_entries(june, "2026-07-04", [(36, f"Part of {reference}", account)])
     assert not Run(june, 7, 5).written
     command = ["community", "pay", str(june.folder), "--not-at-bank", str(lost)]
     output = CliRunner().invoke(app, command).output

@@ -70,6 +70,30 @@ def test_the_debit_is_repeated_as_a_first_one_and_holds_no_payout(june):
     assert (list_debts(office), count_unexecuted(office).total()) == ([], 2)
 
 
+def test_entries_with_their_own_ids_settle_debits_and_payouts_before_the_due_date(june):
+    run = Run(june, 7, 3)
+    ada, ben = run.entries()
+    book_entries(june, "2026-07-02", [ada, ben, *run.entries("payout")])
+    assert not any(due.sent for due in dues(june))
+    book_entries(june, "2026-07-06", [ben], "AM04")
+    assert list_debts(june) == [(BEN, 96, False)]
+    assert Run(june, 7, 24).entries() == [(96, f"{ben[1]}-R2", BEN_IBAN)]
+
+
+def test_an_entry_with_the_id_of_a_debit_but_another_amount_waits(june):
+    _, (cents, name, account) = Run(june, 7, 3).entries()
+    with pytest.raises(AssertionError, match="unmatched"):
+        book_entries(june, DUE, [(cents - 10, name, account)])
+    assert list_debts(june)[1] == (BEN, 96, True)
+
+
+def test_an_earlier_transfer_with_the_reference_as_its_id_settles_no_debit(june):
+    reference = next(due.item.reference for due in dues(june) if BEN in due.item.documents)
+    book_entries(june, "2026-07-02", [(48, reference, BEN_IBAN)])
+    assert Run(june, 7, 3).entries()[1] == (48, f"{reference}-R1", BEN_IBAN)
+    assert list_debts(june)[1] == (BEN, 48, True)
+
+
 def test_an_amendment_is_repeated(june, monkeypatch):
     monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     book_entries(june, DUE, Run(june, 7, 3).entries())

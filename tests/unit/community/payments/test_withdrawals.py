@@ -99,7 +99,8 @@ def test_a_replacement_stays_right_if_the_whole_withdrawn_amount_was_transferred
     replace_documents(june, "2026-0001", "2026-0002", "2026-0003")  # by 2026-0007 to 2026-0009
     pay(june, ADA, 66)
     pay(june, BEN, 95)
-    book_entries(june, "2026-07-10", run.entries("payout"))  # before the file's day, so by hand
+    by_hand = [(cents, f"For {name}", account) for cents, name, account in run.entries("payout")]
+    book_entries(june, "2026-07-10", by_hand)  # before the file's day, and without its id
     assert take_back(june, COLLECTION)[1] == [("2026-0009", "2026-06")]
     assert take_back(june, PAYOUT)[1] == []
 

@@ -89,8 +89,10 @@ class Runner:
         from gridpact.community.actions import execution
 
         self.check_strict(plan)
-        # A script cannot answer, so it only gets the warnings.
+        # A script cannot answer, so it only gets the warnings, unless files are held back.
         can_ask = sys.stdin.isatty() and sys.stderr.isatty() and not self._quiet
+        if not can_ask:
+            execution.require_released(action, self.office.folder, plan.findings)
         must_ask = any(finding.level == "confirm" for finding in plan.findings)
         if can_ask and must_ask and not typer.confirm("Continue despite the warnings?", err=True):
             raise InputError([Problem(self._name, "cancelled; nothing was written")])
@@ -101,6 +103,7 @@ class Runner:
             outcome = execution.apply_plan(action, plan, self.session, request)
         if can_ask or self._strict:
             return self._hold_back(outcome)
+        execution.require_released(action, self.office.folder, outcome.findings)
         return outcome
 
     def _hold_back(self, outcome: Outcome[Result]) -> Outcome[Result]:

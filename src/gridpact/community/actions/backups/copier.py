@@ -34,7 +34,7 @@ from gridpact.ledger.governance.policy import get_deputy
 from gridpact.node.office_copy.encryption import CopyWriter, Reference, seal_box
 from gridpact.node.office_copy.heads import ANCESTORS_MAX, Head, SignedHead, encode_for_signing
 from gridpact.node.office_copy.status import keeps_copies, read_copy_status, read_revision
-from gridpact.node.office_copy.store import SEALED, CopyStore, Sealing
+from gridpact.node.office_copy.store import FOLDER, SEALED, CopyStore, Sealing
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import SigningKey
@@ -126,6 +126,14 @@ def _update(folder: Path, store: CopyStore, key: SigningKey, *, is_decided: bool
     return True
 
 
+def detect_older_records(folder: Path) -> None:
+    """Mark an older database as diverged, before further work takes it past the copy's revision."""
+    if (folder / FOLDER / SEALED).exists():
+        store = open_store(folder)
+        if (sealing := store.read_sealing()) is not None and _has_lost_changes(folder, sealing):
+            store.drop_sealing()
+
+
 def _has_lost_changes(folder: Path, sealing: Sealing) -> bool:
     """Return whether the database is missing, or is older than the one in the last copy."""
     try:
@@ -202,7 +210,7 @@ def secure_records(folder: Path, key: SigningKey | None) -> list[Finding]:
         return []
     store, deadline = open_store(folder), time.monotonic() + CONFIRMATION_S
     serial, errors = 0, list[str]()
-    while (status := read_status(folder)) and status.state not in {"diverged", "replaced"}:
+    while (status := read_status(folder)) and status.state != "diverged" and not status.is_retired:
         if key is not None and not serial:
             try:
                 if update_copy(folder, key) and (signed := store.read_head()):

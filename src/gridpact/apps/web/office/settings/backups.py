@@ -225,7 +225,7 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
     with suppress(OSError):
         is_same_disk = target is not None and target.stat().st_dev == folder.stat().st_dev
     copy = office_copy.read_status(folder)
-    held_back = office_copy.list_held_back(folder) if copy and copy.state != "replaced" else []
+    held_back = office_copy.list_held_back(folder) if copy and not copy.is_retired else []
     return render_tab(
         request,
         "backups",
