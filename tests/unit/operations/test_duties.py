@@ -51,7 +51,8 @@ def folder(template, tmp_path):
 
 def report(folder, member, point, number, taken_wh, *, version=1, provisional=()):
     """Put a day of a consumption point on the ledger, as an import does."""
-    points = [MarkedPoint(point.lower(), taken_wh, [], [], [], [], [], list(provisional))]
+    point = Office.open(folder).pseudonyms.hide(point.lower())
+    points = [MarkedPoint(point, taken_wh, [], [], [], [], [], list(provisional))]
     body = ReportDay(MARKET, member, day(number).isoformat(), version)
     office = Author(OFFICE, unlock_with(folder / KEY).sign)
     written = Written(office, Kind.MARKED_DAY_ENERGY, body, MarkedEnergy(version, points))
