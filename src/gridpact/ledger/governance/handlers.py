@@ -97,7 +97,8 @@ def propose(call: Call, body: Propose, _: None) -> Verdict:
 def propose_policy(call: Call, body: ProposePolicy, _: None) -> Verdict:
     """Open a proposal on the office's policy, which is voted on and enacted like any other.
 
-    Rejections: as `propose`, with those of `find_policy_obstacle`.
+    Rejections: NOT_A_VALIDATOR, PROPOSAL_WRONG, TOO_MANY_PROPOSALS, and those of
+    `find_policy_obstacle`.
     """
     request = Propose(NO_CHANGES, body.effective_s, body.expires_s, body.reason)
     if (verdict := _check_request(call, request)) != Verdict.ACCEPTED:
