@@ -316,8 +316,8 @@ def values_of(info: inspect.Type) -> st.SearchStrategy:
             candidates = st.text(LETTERS, min_size=low or 0, max_size=40)
             texts = candidates.map(lambda text: text if fits(text) else "a")
             return texts if fits("a") else st.from_regex(pattern)
-        case inspect.StrType():
-            return st.text(max_size=40)
+        case inspect.StrType(max_length=high):
+            return st.text(max_size=min(40, high or 40))
         case inspect.BytesType(min_length=low, max_length=high):
             return st.binary(min_size=low or 0, max_size=40 if high is None else high)
         case inspect.EnumType(cls=cls):

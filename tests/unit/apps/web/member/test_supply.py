@@ -243,7 +243,7 @@ def test_a_wrong_offer_changes_nothing(served, change, error):
 
 
 def test_a_locked_server_says_so_and_signs_nothing(served, monkeypatch):
-    monkeypatch.setattr(served.app.state.site.folder.community.jobs, "_key", None)
+    monkeypatch.setattr(served.app.state.site.folder.community.jobs._key, "_key", None)
     before = get_contracts(served)
     assert "has to unlock the server" in read(served, CYD, "/me/contracts/m1.3")
     assert "has to unlock the server" in read(served, CYD, "/me/contracts/m1.3/accept", ACCEPT, 422)
