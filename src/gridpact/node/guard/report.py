@@ -14,7 +14,7 @@ from gridpact.node.signer.recovery import read_rollback
 
 @dataclass(frozen=True, slots=True)
 class SigningReport:
-    """What a validator knows about its own and the others' signatures."""
+    """A validator's silence, and the double signing and second copies that it has seen."""
 
     silence: str = ""
     """Why this validator does not vote, with the remedy; empty if it may."""

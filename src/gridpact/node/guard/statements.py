@@ -24,7 +24,7 @@ class Statement(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class Mark(NamedTuple):
-    """What a statement binds its signer to."""
+    """The commitment that a statement makes for its signer."""
 
     lane: int
     """Statements of one lane supersede each other, so only the latest of each is stored."""

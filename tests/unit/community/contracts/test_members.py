@@ -28,12 +28,14 @@ from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.views.energy.retained_sales import read_retained_sales
+from gridpact.community.views.energy.retained_sales import read_retained_sales, retain_sales
 from gridpact.community.views.member_export import export_member
 from gridpact.community.views.member_table import tabulate_members, write_csv
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Translator
 from gridpact.node.signer.keyfile import unlock
+from gridpact.node.storage.store import delete_cache
+from gridpact.operations.view import read_ledger
 
 
 def add_column(table, header, **cells):
@@ -112,6 +114,12 @@ def test_after_an_erasure_the_audit_passes_and_the_invoice_verifies(
     before = read_history(folder, person(office, other).id)
     assert before[0].bought_wh + before[0].sold_wh == 16_000
     assert before[0].saved_nano
+
+    # Until validators have erased the buyer, its lines are both retained and on the ledger.
+    with read_ledger(folder / LEDGER) as view:
+        retain_sales(folder, view, person(office, erased))
+    delete_cache(folder / LEDGER)
+    assert read_history(folder, person(office, other).id) == before
 
     assert forget(office, erased, key).documents == [invoice]
     assert read_history(folder, person(office, other).id) == before

@@ -1,4 +1,4 @@
-"""What one party to a contract still needs for its energy pages after the other is erased.
+"""Records that keep a member's energy pages whole after its contract partner is erased.
 
 The ledger records a sale only on the buyer's bill, and the buyer's saving depends on the seller's
 VAT status. The invoices, which are retained anyway, state both.
@@ -42,7 +42,7 @@ def read_retained_sales(folder: Path) -> list[RetainedSales]:
 
 
 def retain_sales(folder: Path, view: StoreView, person: Person) -> None:
-    """Store what the other parties need, before a member is erased; this is safe to repeat."""
+    """Store a member's purchases and VAT status before it is erased; this is safe to repeat."""
     records = {record.seller: record for record in read_retained_sales(folder)}
     bills = {key: parse_bill_key(key) for key in view.keys("bill/")}
     purchases: dict[str, list[BillLine]] = {}
