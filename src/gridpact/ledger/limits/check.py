@@ -25,13 +25,13 @@ from gridpact.ledger.limits.explanation import (
     Explanation,
     FeeRoom,
     add_room,
-    add_vat,
     begin_history,
     drop_old_rows,
     explain_documents,
     explain_transfer,
     is_same_day,
 )
+from gridpact.ledger.limits.tally import add_vat
 from gridpact.ledger.limits.types import (
     OPENING_BALANCE,
     PERIOD_S,

@@ -11,8 +11,16 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from gridpact.core.model import Bill
-from gridpact.core.units import NANO_PER_CENT, SECONDS_PER_DAY, floor_divide
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.types import Issued
+from gridpact.ledger.limits.tally import (
+    ROUNDING_NANO,
+    add_to_tally,
+    add_vat,
+    begin_tally,
+    list_sums,
+    split_sums,
+)
 from gridpact.ledger.limits.types import BookingHistory, Item
 
 ITEM_S = 400 * SECONDS_PER_DAY
@@ -22,9 +30,6 @@ MANUAL_S = 100 * SECONDS_PER_DAY
 """Time for which manual bookings stay listed."""
 FEES_S = 330 * SECONDS_PER_DAY
 """Time for which charged fees count. It is under a year, because some communities bill yearly."""
-VAT_MAX_PERCENT = 27
-"""The highest standard rate in Europe."""
-ROUNDING_NANO = 5 * NANO_PER_CENT
 
 
 class FeeRoom(NamedTuple):
@@ -47,11 +52,6 @@ class Explanation(NamedTuple):
     """The items that documents have added to the history."""
 
 
-def add_vat(amount_nano: int) -> int:
-    """Return an amount with the highest plausible VAT."""
-    return floor_divide(amount_nano * (100 + VAT_MAX_PERCENT), 100)
-
-
 def begin_history(earlier: Iterable[tuple[str, Issued]], time_s: int) -> BookingHistory:
     """Return the history of a member whose documents, given with their sellers, precede the limit.
 
@@ -62,7 +62,7 @@ def begin_history(earlier: Iterable[tuple[str, Issued]], time_s: int) -> Booking
         for seller, issued in earlier
         for total in (document.total_nano for document in issued.documents)
     ]
-    return BookingHistory(items, [], [], 0)
+    return BookingHistory(items, [], [], 0, begin_tally(item.total_nano for item in items))
 
 
 def drop_old_rows(history: BookingHistory, time_s: int) -> BookingHistory:
@@ -73,11 +73,11 @@ def drop_old_rows(history: BookingHistory, time_s: int) -> BookingHistory:
         if time_s < item.time_s + ITEM_S
         and (item.total_nano or item.cancelled_nano or item.deposit_nano or item.payout_nano)
     ]
-    return BookingHistory(
-        items[-ITEMS_MAX:],
-        [row for row in history.manual if time_s < row.time_s + MANUAL_S],
-        [row for row in history.fees if time_s < row[0] + FEES_S],
-        history.one_off_nano,
+    return replace(
+        history,
+        items=items[-ITEMS_MAX:],
+        manual=[row for row in history.manual if time_s < row.time_s + MANUAL_S],
+        fees=[row for row in history.fees if time_s < row[0] + FEES_S],
     )
 
 
@@ -121,14 +121,28 @@ def explain_documents(
     fees: FeeRoom,
     time_s: int,
 ) -> Explanation:
-    """Compare the totals of documents with the bill that they close.
+    """Compare the totals of documents with the bill that they close, and with all earlier ones.
 
-    VAT and rounding on the bill, documents that were cancelled, and agreed fees explain a
+    VAT and rounding on the bills, documents that were cancelled, and agreed fees explain a
     difference, in this order.
     """
+    history, credit_nano, debit_nano, items = _compare(history, bill, totals, seller, time_s)
+    tally, over_nano, under_nano = add_to_tally(
+        history.tally, bill, sum(totals), credit_nano, debit_nano
+    )
+    # A fee that passed as VAT shows again once the energy is refunded, so fees explain both parts.
+    debit_nano += under_nano
+    history, fees_nano = _charge_fees(replace(history, tally=tally), debit_nano, fees, time_s)
+    return Explanation(history, credit_nano + over_nano, debit_nano - fees_nano, items)
+
+
+def _compare(
+    history: BookingHistory, bill: Bill | None, totals: Sequence[int], seller: str, time_s: int
+) -> Explanation:
+    """Return the part of documents that neither their own bill nor cancellations explain."""
     if bill is None and len(totals) == 1 and (after := _cancel(history, -totals[0], seller)):
         return Explanation(after)
-    debits_nano, credits_nano = _split_bill(bill)
+    debits_nano, credits_nano = split_sums(list_sums(bill))
     if not totals:  # Its lines go to another period's documents, like those of a cancelled one.
         debit_nano, credit_nano = add_vat(debits_nano), add_vat(credits_nano)
         moved = [
@@ -146,7 +160,6 @@ def explain_documents(
         extra_nano = max(0, extra_nano - (add_vat(billed_nano) - billed_nano) - rounding_nano)
         history, rebilled[sign] = _bill_again(history, sign, extra_nano, seller)
         unexplained[sign] = extra_nano - rebilled[sign]
-    history, fees_nano = _charge_fees(history, unexplained[-1], fees, time_s)
     items = []
     for total in totals:
         sign = 1 if total > 0 else -1
@@ -157,19 +170,7 @@ def explain_documents(
         rooms = (0, new_nano) if sign > 0 else (new_nano, 0)
         items.append(Item(time_s, seller, total, 0, *rooms))
     history = replace(history, items=[*history.items, *items])
-    return Explanation(history, unexplained[1], unexplained[-1] - fees_nano, items)
-
-
-def _split_bill(bill: Bill | None) -> tuple[int, int]:
-    """Return the sums of a bill's debits and of its credits, both without a sign."""
-    if bill is None:
-        return 0, 0
-    sums = (
-        *(bill.purchases_nano, bill.sales_nano, bill.fees_nano),
-        *(bill.grid_import_nano, bill.grid_export_nano, bill.lost_deposits_nano),
-    )
-    credits_nano = sum(amount for amount in sums if amount > 0)
-    return credits_nano - bill.total_nano, credits_nano
+    return Explanation(history, unexplained[1], unexplained[-1], items)
 
 
 def _cancel(history: BookingHistory, total_nano: int, seller: str) -> BookingHistory | None:

@@ -100,6 +100,17 @@ class ManualBooking(Wire, frozen=True):
     """Validators that approved it; empty if it counts against the limit instead."""
 
 
+class Tally(Wire, frozen=True):
+    """The sums of all of a member's closed bills and documents, positive in its favour."""
+
+    bills_nano: Annotated[list[Int64], Meta(min_length=6, max_length=6)]
+    """One sum for each kind of amount on a bill, so that a correction takes back its own kind."""
+    documents_nano: Int64
+    other_debits_nano: Natural
+    """Agreed fees, rounding, and the debits that counted against the limit or were approved."""
+    other_credits_nano: Natural
+
+
 class BookingHistory(Wire, frozen=True):
     """A member's recent bookings, each list oldest first. Old rows leave at the next booking."""
 
@@ -109,6 +120,7 @@ class BookingHistory(Wire, frozen=True):
     """Time and amount of the recurring fees that were charged, with VAT."""
     one_off_nano: Natural
     """Sum of all one-off fees that were ever charged, with VAT."""
+    tally: Tally
 
 
 def history_key(member: str) -> str:

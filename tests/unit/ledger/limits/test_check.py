@@ -226,6 +226,39 @@ def test_charges_that_the_bill_does_not_explain_count(ledger, totals, bill):
     assert issue(ledger.check_limit(), *totals, bill=bill)
 
 
+@pytest.mark.parametrize(
+    "steps",
+    [
+        [([-12700], make_bill(10000)), ([10000], make_bill(-10000))],
+        [([12700], make_bill(sales=10000)), ([-10000], make_bill(sales=-10000))],
+        [([-10000], make_bill(10000)), ([10000], None), ([10000], make_bill(-10000))],
+        [([-10000], make_bill(10000)), ([10000], make_bill(-10000)), ([-10000], None)],
+        [([-10000], make_bill(10000)), ([], make_bill(-10000))],
+    ],
+    ids=["VAT kept", "VAT given", "refunded twice", "refund cancelled", "refund without document"],
+)
+def test_false_readings_that_are_corrected_leave_no_gain(ledger, steps):
+    check = ledger.check_limit()
+    needed = [bool(issue(check, *totals, bill=bill)) for totals, bill in steps]
+    assert needed == [False] * (len(steps) - 1) + [True]
+
+
+def test_a_large_mistake_is_refunded_with_its_vat_and_fee_without_approval(ledger):
+    monthly = MemberFee("", "", FeeBasis.WHOLE_MONTH, [FeeRate("", 10 * 10**6)])
+    adopt_policy(ledger, SLOT, fees=FeeTable([monthly]), limit_nano=0)
+    check = ledger.check_limit()
+    assert issue(check, -12000 - 12, bill=make_bill(10000)) == []
+    assert issue(check, 11988, bill=make_bill(-9990)) == []
+    assert issue(check, -12 - 12, bill=make_bill(10)) == []
+
+
+def test_an_approved_difference_counts_only_once(ledger):
+    check = ledger.check_limit()
+    issue(check, -12700, bill=make_bill(10000))
+    assert issue(check, 10000, bill=make_bill(-10000))
+    assert issue(check, -120, bill=make_bill(100)) == []
+
+
 def test_invented_periods_multiply_neither_fees_nor_the_limit(ledger):
     monthly = MemberFee("", "", FeeBasis.WHOLE_MONTH, [FeeRate("", 10 * 10**6)])
     joining = MemberFee("join", "Joining", FeeBasis.JOINING, [FeeRate("2020-01-01", 500 * 10**6)])
@@ -273,6 +306,24 @@ def test_no_sequence_takes_more_than_one_real_invoice_and_the_limit(steps):
             balance += sum(amounts)
         # At most the invoice is both paid and cancelled, or a manual row is charged and paid out.
         assert -1000 - 2 * LIMIT <= balance <= 1000 + 2 * LIMIT
+
+
+BILLS = st.tuples(st.sampled_from([0, 2000, -2000]), st.sampled_from([0, 2000, -2000]))
+DOCUMENTS = st.lists(st.sampled_from([2000, 2540, -2000, -2540]), max_size=2)
+
+
+@settings(max_examples=150, deadline=None)
+@given(st.lists(st.tuples(BILLS, DOCUMENTS), max_size=40))
+def test_documents_never_stray_from_the_corrected_bills_by_more_than_vat_and_the_limit(steps):
+    draft, purchases, sales, documents = SHARED.read(), 0, 0, 0
+    for amounts, totals in steps:
+        check = LimitCheck(SHARED.genesis, draft, SLOT, lambda _: ())
+        if not issue(check, *totals, bill=make_bill(*amounts) if any(amounts) else None):
+            check.store(draft)
+            purchases, sales = purchases + amounts[0], sales + amounts[1]
+            documents += sum(totals)
+        bought, sold = max(0, purchases) + max(0, -sales), max(0, sales) + max(0, -purchases)
+        assert -1.27 * bought - LIMIT - 2 <= documents <= 1.27 * sold + LIMIT + 2
 
 
 def test_fees_are_explained_for_each_metering_point_of_a_member_with_one_meter(ledger):

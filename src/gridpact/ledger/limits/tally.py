@@ -1,0 +1,74 @@
+"""The comparison of all of a member's documents with all of its bills, after their corrections.
+
+Each document can look right by itself while a series does not. An office could invoice false
+readings with VAT and refund them without it, or cancel their invoice and refund them as well.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from msgspec.structs import replace
+
+from gridpact.core.model import Bill
+from gridpact.core.units import NANO_PER_CENT, floor_divide
+from gridpact.ledger.limits.types import Tally
+
+VAT_MAX_PERCENT = 27
+"""The highest standard rate in Europe."""
+ROUNDING_NANO = 5 * NANO_PER_CENT
+
+
+def add_vat(amount_nano: int) -> int:
+    """Return an amount with the highest plausible VAT."""
+    return floor_divide(amount_nano * (100 + VAT_MAX_PERCENT), 100)
+
+
+def list_sums(bill: Bill | None) -> list[int]:
+    """Return a bill's sums by kind, positive in the member's favour."""
+    if bill is None:
+        return [0] * 6
+    return [
+        *(bill.purchases_nano, bill.sales_nano, bill.fees_nano),
+        *(bill.grid_import_nano, bill.grid_export_nano, bill.lost_deposits_nano),
+    ]
+
+
+def split_sums(sums: Sequence[int]) -> tuple[int, int]:
+    """Return the total of the debits and that of the credits, both without a sign."""
+    credits_nano = sum(amount for amount in sums if amount > 0)
+    return credits_nano - sum(sums), credits_nano
+
+
+def begin_tally(earlier_totals: Iterable[int]) -> Tally:
+    """Return a tally that takes the documents from before the limit as correct."""
+    totals = list(earlier_totals)
+    return Tally(list_sums(None), sum(totals), *split_sums(totals))
+
+
+def add_to_tally(
+    tally: Tally, bill: Bill | None, total_nano: int, credit_nano: int, debit_nano: int
+) -> tuple[Tally, int, int]:
+    """Add a bill, the total of its documents, and their charges that are accounted for elsewhere.
+
+    Returns:
+        The new tally, and the credit and the debit by which the documents now exceed all bills
+        with VAT. The new tally accepts these amounts, so that they count only once.
+    """
+    sums = [old + new for old, new in zip(tally.bills_nano, list_sums(bill), strict=True)]
+    rounding_nano = ROUNDING_NANO if bill is not None and bill.lines else 0
+    tally = Tally(
+        sums,
+        tally.documents_nano + total_nano,
+        tally.other_debits_nano + debit_nano + rounding_nano,
+        tally.other_credits_nano + credit_nano + rounding_nano,
+    )
+    debits_nano, credits_nano = map(add_vat, split_sums(sums))
+    over_nano = max(0, tally.documents_nano - credits_nano - tally.other_credits_nano)
+    under_nano = max(0, -tally.documents_nano - debits_nano - tally.other_debits_nano)
+    tally = replace(
+        tally,
+        other_debits_nano=tally.other_debits_nano + under_nano,
+        other_credits_nano=tally.other_credits_nano + over_nano,
+    )
+    return tally, over_nano, under_nano
