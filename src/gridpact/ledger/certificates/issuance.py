@@ -107,7 +107,7 @@ def apply_issue_certificates(
     takers = None
     if zone.scheme.with_trades:
         market = certified_market(claimed.rules, draft) or ""
-        takers = Takers.of(draft, market, body.day)
+        takers = Takers.of(claimed.rules, draft, market, body.day)
     for output in due:
         _issue(draft, body, zone, output, takers)
     if takers is not None:

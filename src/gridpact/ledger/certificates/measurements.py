@@ -71,7 +71,7 @@ def _keep_day(
     draft.put(final_slots_key(day), FinalSlots(slots))
     opened = openings(draft, market.market, slots)
     by_owner = _collect_readings(draft, market.market, starts)
-    premiums = premiums_on(draft, day)
+    premiums = premiums_on(rules, draft, market.market, day)
     certified_wh = (
         _certified_wh(draft, rules, devices, by_owner, opened[before:])
         if premiums

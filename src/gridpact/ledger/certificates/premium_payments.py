@@ -12,6 +12,7 @@ from gridpact.core.units import ceil_divide, fits_int64, money_nano
 from gridpact.ledger.certificates.keys import final_slots_key
 from gridpact.ledger.certificates.premiums import premiums_on
 from gridpact.ledger.kernel import Account, Draft, account_key
+from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.settlement import trade_id
@@ -33,10 +34,10 @@ class PremiumPostings:
     received_nano: Counter[str] = field(default_factory=Counter)
 
     @classmethod
-    def of(cls, draft: Draft, market: str, day: str) -> PremiumPostings:
+    def of(cls, rules: Rules, draft: Draft, market: str, day: str) -> PremiumPostings:
         """Create the postings for a day with final slots."""
         starts_s = draft.require(final_slots_key(day), FinalSlots).starts_s
-        return cls(draft, market, day, starts_s, premiums_on(draft, day))
+        return cls(draft, market, day, starts_s, premiums_on(rules, draft, market, day))
 
     def pay(
         self, slot_index: int, trade: int, energy_wh: int, *, payer: str, giver: str, seller: str

@@ -18,8 +18,10 @@ from gridpact.ledger.certificates.keys import PREMIUM, premium_key
 from gridpact.ledger.certificates.transactions import PremiumPayload, StatePremium
 from gridpact.ledger.certificates.zones import certified_market
 from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
-from gridpact.ledger.rules.interfaces import Call, Sale
+from gridpact.ledger.rules.interfaces import Call, Rules, Sale
 from gridpact.ledger.rules.keys import CLOCK, slot_key
+from gridpact.ledger.rules.seats import separates_duties
+from gridpact.ledger.rules.terms import get_terms_on
 
 
 def state_premium(call: Call, body: StatePremium, payload: PremiumPayload) -> Verdict:
@@ -53,14 +55,19 @@ def state_premium(call: Call, body: StatePremium, payload: PremiumPayload) -> Ve
     return Verdict.ACCEPTED
 
 
-def premiums_on(draft: Draft, day: str) -> dict[str, int]:
+def premiums_on(rules: Rules, draft: Draft, market: str, day: str) -> dict[str, int]:
     """Return the premium of each member that pays one on a day, in micro-currency per kWh."""
     by_member = {}
     for key in sorted(draft.group(PREMIUM)):
         stated = [premium for premium in draft.require(key, Premiums).dated if premium.day <= day]
         if stated and stated[-1].premium_micro_per_kwh:
             by_member[owner_of(key)] = stated[-1].premium_micro_per_kwh
-    return by_member
+    terms = get_terms_on(draft, market, day)
+    if terms is None or not separates_duties(rules, draft):
+        return by_member
+    # The office holds some members' keys and can state any premium for them. The cap applies here,
+    # so that it also covers premiums that were stated under earlier rules or terms.
+    return {name: min(premium, terms.retail_micro_per_kwh) for name, premium in by_member.items()}
 
 
 class Share(NamedTuple):

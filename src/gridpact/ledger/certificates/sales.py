@@ -102,14 +102,14 @@ class Takers:
     postings: PremiumPostings
 
     @classmethod
-    def of(cls, draft: Draft, market: str, day: str) -> Takers:
+    def of(cls, rules: Rules, draft: Draft, market: str, day: str) -> Takers:
         """Load the day's buyers and recipients from the state."""
         takers, buyers = MembersByPart(), MembersByPart()
         for key in draft.group(f"measured/{day}"):
             measured, owner = draft.require(key, MeasuredDay), owner_of(key)
             takers |= {(part.place, part.part): owner for part in measured.bought}
             buyers |= {(part.place, part.part): owner for part in measured.given_up}
-        return cls(takers, buyers, PremiumPostings.of(draft, market, day))
+        return cls(takers, buyers, PremiumPostings.of(rules, draft, market, day))
 
     def take(
         self, owner: str, sold: Iterable[SoldPart], before: Sequence[int], counts: Sequence[int]

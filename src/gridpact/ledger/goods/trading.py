@@ -6,6 +6,7 @@ orders on only one side of a good, which prevents it from setting the price by w
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -25,6 +26,7 @@ from gridpact.ledger.goods.types import (
     PlaceGoodsOrder,
 )
 from gridpact.ledger.kernel import Account, Draft, Leg, Privacy, account_key, owner_of
+from gridpact.ledger.limits.check import begin_check
 from gridpact.ledger.rules.interfaces import Call, Claimed, KindRule, Rules
 from gridpact.ledger.rules.keys import Leaf, of_slot
 from gridpact.ledger.rules.transactions import Kind
@@ -107,14 +109,15 @@ def book_kinds(registers: Mapping[str, Register]) -> dict[int, KindRule]:
     def match(claimed: Claimed, body: MatchGoods, _: None) -> Verdict:
         """Match the book, or empty it if the good is no longer tradable.
 
-        Rejections: OVERFLOW of an account or of one side's total quantity.
+        Rejections: OVERFLOW of an account or of one side's total quantity; APPROVAL_MISSING if a
+        member's purchases or sales exceed its limit on bookings.
         """
         rules, draft, register = claimed.rules, claimed.draft, registers[body.register]
         unit_nano = register.unit_nano(rules, draft, body.good)
         if isinstance(unit_nano, Verdict):
             empty_book(rules, draft, register, body.good)
             return Verdict.ACCEPTED
-        return _match(rules, draft, register, body.good, unit_nano)
+        return _match(claimed, register, body.good, unit_nano)
 
     return {
         Kind.GOODS_ORDER: KindRule(Role.MEMBER, place, since=5),
@@ -202,12 +205,13 @@ def _release(rules: Rules, draft: Draft, register: Register, key: str, orders: G
         draft.post(Leg(account_key(owner), orders.held_nano, -orders.held_nano))
 
 
-def _match(rules: Rules, draft: Draft, register: Register, good: str, unit_nano: int) -> Verdict:
+def _match(claimed: Claimed, register: Register, good: str, unit_nano: int) -> Verdict:
     """Clear the book at the uniform price; unmatched quantities remain in the book."""
     # The order book needs numpy, which `verify` must not load.
     from gridpact.ledger.orderbook.orders import ENERGY_TOTAL_MAX
     from gridpact.ledger.orderbook.uniform_price import match
 
+    rules, draft = claimed.rules, claimed.draft
     book: dict[Side, list[_RestingOrder]] = {Side.BID: [], Side.OFFER: []}
     for key in sorted(draft.group(f"goods-orders/{register.name}/{good}"), key=owner_of):
         stored = draft.require(key, GoodsOrders)
@@ -230,12 +234,23 @@ def _match(rules: Rules, draft: Draft, register: Register, good: str, unit_nano:
         )
     ]
     legs = []
+    proceeds_nano: Counter[str] = Counter()
     for bid, offer, quantity in fills:
         held_nano = bid.order.price_micro * quantity * unit_nano
         paid_nano = price_micro * quantity * unit_nano
         legs.append(Leg(account_key(bid.owner), held_nano - paid_nano, -held_nano))
         legs.append(Leg(account_key(offer.owner), paid_nano, 0))
+        proceeds_nano[bid.owner] -= paid_nano
+        proceeds_nano[offer.owner] += paid_nano
+    # The office holds some members' keys, and could move any amount by trading in their names. A
+    # maximum price would not stop it, because the same units can be sold back and forth.
+    if check := begin_check(claimed):
+        if any(check.book_trade(*proceeds) for proceeds in sorted(proceeds_nano.items())):
+            return Verdict.APPROVAL_MISSING
+        check.require_range()
     draft.post(*legs)
+    if check:
+        check.store(draft)
     # All money was posted as one set before any other write: it may overflow, and a barrier does
     # not roll back a failed effect.
     for bid, offer, quantity in fills:
