@@ -1,9 +1,9 @@
 """Trace format for the deterministic replay of a replica.
 
-A trace holds a magic string, an `Origin`, one `Step` per event, and an `End` if the host shut down
-cleanly. Each is framed with its length and checksums, so a crash can damage only the last frame. A
-step records the results of the signer and the verifier, so replay needs no keys. This module only
-encodes and decodes; the caller owns the file and the clock.
+A trace holds a magic string, the version of gridpact, an `Origin`, one `Step` per event, and an
+`End` if the host shut down cleanly. Each is framed with its length and checksums, so a crash can
+damage only the last frame. A step records the results of the signer and the verifier, so replay
+needs no keys. This module only encodes and decodes; the caller owns the file and the clock.
 
 Validators also create their replicas with `replica_of`, so a replay runs the same code.
 """
@@ -14,6 +14,7 @@ import hashlib
 import struct
 import zlib
 from collections.abc import Iterator
+from typing import Annotated
 
 import msgspec
 
@@ -30,12 +31,16 @@ from gridpact.consensus.state_machine import (
     Verifier,
 )
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.version import __version__
 
 TRACE = "trace"
 """File name of a validator's first trace. Later starts write `trace-1`, `trace-2` and so on."""
 DIGEST_BYTES = 8
 """Length of an effect digest. It only detects divergence and need not resist collisions."""
-_MAGIC = b"gridpact trace 1\n"
+UNNAMED_RELEASE = "0.2.0 or earlier"
+"""Stands for the version in a trace of format 1, which does not record it."""
+_MAGIC, _MAGIC_1 = b"gridpact trace 2\n", b"gridpact trace 1\n"
+_Version = Annotated[str, msgspec.Meta(pattern=r"^[0-9][0-9A-Za-z.+!_-]{0,39}\Z")]
 _SIZES = struct.Struct("<II")
 """Length and checksum of a frame's body."""
 _CHECK = struct.Struct("<I")
@@ -64,6 +69,7 @@ class End(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=Tr
 
 
 _encode = msgspec.msgpack.Encoder().encode
+_version = msgspec.msgpack.Decoder(_Version).decode
 _origin = msgspec.msgpack.Decoder(Origin).decode
 _frame = msgspec.msgpack.Decoder(Step | End).decode
 
@@ -106,10 +112,10 @@ def digest(effect: Effect) -> bytes:
 
 def begin_bytes(origin: Origin) -> bytes:
     """Return the encoded header of a trace."""
-    return _MAGIC + frame_bytes(origin)
+    return _MAGIC + frame_bytes(__version__) + frame_bytes(origin)
 
 
-def frame_bytes(frame: Origin | Step | End) -> bytes:
+def frame_bytes(frame: str | Origin | Step | End) -> bytes:
     """Encode one frame with its length and checksums."""
     body = _encode(frame)
     sizes = _SIZES.pack(len(body), zlib.crc32(body))
@@ -126,14 +132,7 @@ def read_trace(data: bytes | memoryview, where: str) -> tuple[Origin, Iterator[S
         InputError: The data is not a trace or is corrupt. The iterator also raises it on
             corruption.
     """
-    view = memoryview(data)
-    if view[: len(_MAGIC)] != _MAGIC:
-        text = (
-            "is not a trace that this release can read; pass a validator's `trace` file, "
-            "or delete the file if it is empty"
-        )
-        raise InputError([Problem(where, text)])
-    bodies = _split_frames(view, where)
+    _, bodies = _read_header(memoryview(data), where)
     offset, body = next(bodies, (len(_MAGIC), memoryview(b"")))
     try:
         origin = _origin(body)
@@ -144,6 +143,29 @@ def read_trace(data: bytes | memoryview, where: str) -> tuple[Origin, Iterator[S
     except msgspec.MsgspecError as error:
         raise _corruption_error(where, offset, str(error)) from error
     return msgspec.structs.replace(origin, stored=stored), _decode_frames(bodies, where)
+
+
+def read_release(data: bytes | memoryview, where: str) -> str:
+    """Return the version of gridpact that recorded a trace; raise like `read_trace`."""
+    return _read_header(memoryview(data), where)[0]
+
+
+def _read_header(view: memoryview, where: str) -> tuple[str, Iterator[tuple[int, memoryview]]]:
+    """Return the recording release, and the frames from the `Origin` on."""
+    bodies = _split_frames(view, where)
+    if view[: len(_MAGIC_1)] == _MAGIC_1:
+        return UNNAMED_RELEASE, bodies
+    if view[: len(_MAGIC)] != _MAGIC:
+        text = (
+            "is not a trace that this release can read; pass a validator's `trace` file, "
+            "or delete the file if it is empty"
+        )
+        raise InputError([Problem(where, text)])
+    offset, body = next(bodies, (len(_MAGIC), memoryview(b"")))
+    try:
+        return _version(body), bodies
+    except (msgspec.MsgspecError, UnicodeDecodeError) as error:
+        raise _corruption_error(where, offset, str(error)) from error
 
 
 def _decode_frames(bodies: Iterator[tuple[int, memoryview]], where: str) -> Iterator[Step | End]:

@@ -35,13 +35,16 @@ from gridpact.consensus.state_machine import (
 )
 from gridpact.consensus.trace import (
     TRACE,
+    UNNAMED_RELEASE,
     End,
     Step,
     digest,
+    read_release,
     read_trace,
     replica_of,
 )
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.version import __version__
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.raft_invariants import RaftWatch
 
@@ -66,6 +69,13 @@ class TraceResult:
     """`closed`, `not closed`, or the exception that the last step raised."""
     difference: str = ""
     """First divergence from the recording and its location; empty if there is none."""
+    release: str = __version__
+    """Version of gridpact that recorded the trace."""
+
+    @property
+    def is_faulty(self) -> bool:
+        """Whether it differs although this release recorded it. Others may have behaved so."""
+        return bool(self.difference) and self.release == __version__
 
 
 @dataclass(slots=True)
@@ -82,8 +92,8 @@ class Replay:
 
     @property
     def is_good(self) -> bool:
-        """Whether every trace matched its recording and no property was violated."""
-        return not self.violation and not any(played.difference for played in self.traces)
+        """Whether every trace of this release matched, and no property was violated."""
+        return not self.violation and not any(played.is_faulty for played in self.traces)
 
 
 def trace_files(path: Path) -> list[Path]:
@@ -122,12 +132,15 @@ class _Trace:
     """A trace and the replica that replays it; also acts as that replica's signer and verifier."""
 
     def __init__(self, file: Path, make: Make) -> None:
-        self.played = TraceResult(str(file))
-        self.origin, self._frames = read_trace(_bytes_of(file), str(file))
+        data = _bytes_of(file)
+        self.played = TraceResult(str(file), release=read_release(data, str(file)))
+        self.origin, self._frames = read_trace(data, str(file))
         self.replica = make(self.origin, self, self)
         self.played.name = self.origin.name
         self._signatures: Iterator[bytes] = iter(())
         self._verdicts: Iterator[bool] = iter(())
+        self._unrecorded_verdict = False
+        """Result of a verification for which the step has no recorded one left."""
         self.head = self._next()
         """The next step."""
         self._first_ms = self.head.now_ms if self.head else 0
@@ -138,17 +151,20 @@ class _Trace:
 
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
         """Return the next recorded verification result."""
-        return next(self._verdicts, False)
+        return next(self._verdicts, self._unrecorded_verdict)
 
     def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
         """Return the next recorded verification result."""
-        return next(self._verdicts, False)
+        return next(self._verdicts, self._unrecorded_verdict)
 
     def play(self, step: Step) -> list[Effect] | None:
         """Replay a step and return its effects, or None if it was unfinished or diverged."""
         played, replica = self.played, self.replica
         played.events += 1
         self._signatures, self._verdicts = iter(step.signatures), iter(step.verdicts)
+        # Since keys can rotate, a replica verifies buffered frames and newcomers' checkpoints a
+        # second time. Earlier releases recorded only the first result, which was positive.
+        self._unrecorded_verdict = played.release == UNNAMED_RELEASE and all(step.verdicts)
         effects: list[Effect] = []
         raised = ""
         try:

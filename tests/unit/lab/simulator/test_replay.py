@@ -126,6 +126,13 @@ def test_a_trace_that_was_cut_is_played_as_far_as_it_goes(company: Path, tmp_pat
     assert result.traces[0].events == len(read_frames(file)[1]) - 1
 
 
+@pytest.mark.parametrize("name", ["buffered-frames", "newcomer-checkpoint"])
+def test_a_trace_from_before_key_rotation_replays_to_its_end(name: str) -> None:
+    """Release 0.2.0 recorded these in a simulated PBFT network that admits a fifth validator."""
+    (played,) = replay([Path(__file__).with_name("old_traces") / name]).traces
+    assert (played.difference, played.ending, played.decisions) == ("", "closed", 3)
+
+
 # Divergence
 
 

@@ -55,6 +55,7 @@ def _encode_replay(result: Replay) -> dict[str, object]:
                 "ending": trace.ending,
                 "same": not trace.difference,
                 "difference": trace.difference,
+                "release": trace.release,
             }
             for trace in result.traces
         ],
@@ -81,5 +82,10 @@ def _print_replay(result: Replay) -> None:
 
 
 def _describe_outcome(trace: TraceResult) -> str:
+    if trace.difference and not trace.is_faulty:
+        return (
+            f"recorded by gridpact {trace.release}, and the same until this release behaves "
+            f"differently: {trace.difference}. Use that release to replay the rest"
+        )
     verdict = f"differs: {trace.difference}" if trace.difference else "same as recorded"
     return verdict if trace.ending == "closed" else f"{verdict} ({trace.ending})"

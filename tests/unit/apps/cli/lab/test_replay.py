@@ -66,6 +66,21 @@ def test_a_difference_is_a_failed_check(home: Path) -> None:
     assert not json.loads(said)["traces"][0]["same"]
 
 
+def test_a_difference_from_another_release_is_named_but_no_failure(
+    home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    path = home / "trace"
+    origin, frames = read_trace(path.read_bytes(), str(path))
+    monkeypatch.setattr("gridpact.consensus.trace.__version__", "0.2.9")
+    path.write_bytes(begin_bytes(origin) + b"".join(map(frame_bytes, list(frames)[1:])))
+    code, said = call(home)
+    assert code == 0
+    assert "0.2.9" in said
+    assert "event 1, the timer election" in said
+    (trace,) = json.loads(call(home, "--json")[1])["traces"]
+    assert (trace["same"], trace["release"]) == (False, "0.2.9")
+
+
 def test_two_who_disagree_are_a_failed_check(home: Path) -> None:
     other = Alone(home.parent / "validator-2", "b")
     other.decide(b"another")
