@@ -23,6 +23,9 @@ STATUS_CHANNEL = 255
 INTERVAL_S = 60.0
 JUMP_S = 1.0
 """A change of the wall clock against the monotonic clock that is reported at once."""
+DRIFT_RATE, DRIFT_MAX_S = 0.1, 5.0
+"""How far a peer's clock can fall back between two reports without being set: a share of the time
+between them, and at most these seconds. NTP daemons slew a clock by up to a twelfth."""
 
 _Count = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
 
@@ -41,6 +44,8 @@ class Status(msgspec.Struct, frozen=True):
     """Why it cannot connect to the recipient; empty if it can."""
     is_silent: bool = False
     """Whether it cannot vote. Only monitoring may use this, because it is an unverified claim."""
+    origin_ms: Annotated[int, msgspec.Meta(ge=-(2**62), le=2**62)] | None = None
+    """Its wall clock minus its monotonic clock, which changes when the clock is set."""
 
 
 class ReceivedStatus(NamedTuple):
@@ -48,10 +53,12 @@ class ReceivedStatus(NamedTuple):
 
     status: Status
     monotonic_s: float
+    delay_s: float = 0.0
+    """Time for which the status is known to have been held up on its way."""
 
     def read_clock_s(self) -> float:
         """Return the peer's present clock, which no correction of the local clock affects."""
-        return self.status.wall_ms / 1000 + time.monotonic() - self.monotonic_s
+        return self.status.wall_ms / 1000 + time.monotonic() - self.monotonic_s + self.delay_s
 
 
 def decode_status(data: bytes) -> ReceivedStatus:
@@ -60,6 +67,19 @@ def decode_status(data: bytes) -> ReceivedStatus:
         return ReceivedStatus(msgspec.json.decode(data, type=Status), time.monotonic())
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
         raise LinkError(Reason.MALFORMED, "an unreadable status") from error
+
+
+def _estimate_delay_s(received: ReceivedStatus, previous: ReceivedStatus) -> float:
+    """Return by how much a status is late, judging by the peer's previous one.
+
+    TCP delivers a status that was sent during a partition when the partition ends. The peer's clock
+    then seems to have gone back, although the peer reports that nobody has set it.
+    """
+    origin_ms, previous_ms = received.status.origin_ms, previous.status.origin_ms
+    if origin_ms is None or previous_ms is None or abs(origin_ms - previous_ms) > 1000 * JUMP_S:
+        return 0.0
+    drift_s = min(DRIFT_MAX_S, DRIFT_RATE * (received.monotonic_s - previous.monotonic_s))
+    return max(0.0, previous.read_clock_s() - drift_s - received.read_clock_s())
 
 
 class StatusExchange:
@@ -100,8 +120,10 @@ class StatusExchange:
     def encode(self, dial_error: str = "") -> bytes:
         """Return this validator's present status."""
         wall_ms = int(clock.read_wall_s() * 1000)
-        height = self._read_height()
-        status = Status(wall_ms, height, __version__, RULES_VERSION, dial_error, self.is_silent)
+        height, origin_ms = self._read_height(), int(_read_origin_s() * 1000)
+        status = Status(
+            wall_ms, height, __version__, RULES_VERSION, dial_error, self.is_silent, origin_ms
+        )
         return msgspec.json.encode(status)
 
     def on_connected(self, peer: str) -> None:
@@ -119,6 +141,8 @@ class StatusExchange:
     def receive(self, peer: str, data: bytes) -> None:
         """Store a peer's status; raise LinkError if it is malformed."""
         received = decode_status(data)
+        if (previous := self.peers.get(peer)) is not None:
+            received = received._replace(delay_s=_estimate_delay_s(received, previous))
         self.peers = self.peers | {peer: received}
         # All clocks jump together when the host of several virtual machines resumes.
         self.report_clock_jump()

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import time
+from types import SimpleNamespace
 
 import pytest
 from tests.support.waiting import run_on_idle_clock
 from tests.unit.node.replica.engine_rig import turn
 
 from gridpact.node.engine import clock
-from gridpact.node.p2p import LinkError
+from gridpact.node.p2p import LinkError, status
 from gridpact.node.p2p.status import INTERVAL_S, StatusExchange, decode_status
+from gridpact.node.replica.peer_clocks import PeerClocks
 
 
 def test_a_status_is_sent_on_connecting_once_a_minute_and_after_a_clock_jump(monkeypatch):
@@ -33,6 +35,30 @@ def test_a_status_is_sent_on_connecting_once_a_minute_and_after_a_clock_jump(mon
         exchange.stop()
 
     run_on_idle_clock(test())
+
+
+def test_a_status_that_a_partition_held_up_is_not_mistaken_for_a_wrong_clock(monkeypatch):
+    now = SimpleNamespace(s=0.0)
+    monkeypatch.setattr(status, "time", SimpleNamespace(monotonic=lambda: now.s))
+    clocks, voters = PeerClocks("a", StatusExchange(lambda: 7)), (("a", 1), ("b", 1))
+
+    def deliver(sent_s, arrival_s, *, set_by_s=0, slewed_s=0):
+        now.s = sent_s + slewed_s
+        monkeypatch.setattr(clock, "read_wall_s", lambda: 10**9 + now.s + set_by_s)
+        data = StatusExchange(lambda: 7).encode()
+        now.s = arrival_s
+        monkeypatch.setattr(clock, "read_wall_s", lambda: 10**9 + now.s)
+        clocks.statuses.receive("b", data)
+        return bool(clocks.describe_problem(voters))
+
+    assert not deliver(0, 0)
+    assert not any(deliver(sent_s, 590) for sent_s in range(60, 600, 60))
+    assert not deliver(600, 600)
+    # A clock that is really behind is still noticed, whether it was set or runs slow.
+    assert deliver(660, 660, set_by_s=-40)
+    assert not deliver(720, 720)
+    slow = [deliver(720 + 60 * n, 720 + 60 * n, slewed_s=-4 * n) for n in range(1, 5)]
+    assert slow == [False, False, False, True]
 
 
 def test_only_connection_changes_and_a_greater_height_are_news():
