@@ -33,7 +33,7 @@ class Answer(_Message, frozen=True, tag=2):
     """The latest statements of the recipient that the sender holds."""
 
     instance: Instance
-    """From the request, so that an answer to an earlier process does not count."""
+    """The request's instance, so that an answer to an earlier process does not count."""
     statements: Statements
     sees_copy: bool
     """Whether two processes currently connect to the sender under the recipient's name."""

@@ -148,7 +148,7 @@ class GuardService:
         self.flush()
 
     def flush(self) -> None:
-        """Store and log what the guard has found, and send its messages."""
+        """Store and log the guard's findings, and send its messages."""
         guard = self.guard
         if guard.shown is not None and guard.shown != self._rollback.shown:
             position = self._reader.describe(guard.shown.point)

@@ -1,4 +1,4 @@
-"""The guard of one validator: it asks the peers what it has signed, and answers their requests.
+"""A validator's guard, which asks the peers for its own last signatures and answers for theirs.
 
 This is a pure state machine. Its host supplies messages and the time, sends `take_messages`, and
 stores `shown` and the witness's memory.
@@ -108,7 +108,7 @@ class Guard:
 
     @property
     def is_indispensable(self) -> bool:
-        """Whether every quorum needs every voter, so that the others guard what this one forgot.
+        """Whether every quorum needs every voter, so the others enforce this one's forgotten votes.
 
         They must all confirm it, because a restored log may predate the admission of more voters.
         """
@@ -135,7 +135,7 @@ class Guard:
     # Events
 
     def on_connected(self, peer: str, now_ms: int) -> None:
-        """Ask on a new outbound connection, and repeat what the peer may have missed."""
+        """Ask on a new outbound connection, and resend the answer and any evidence."""
         self._send(peer, Ask(self._instance))
         self._answer(peer, now_ms)
         for evidence in self.witness.evidence:

@@ -1,4 +1,4 @@
-"""A validator's memory of what the others have signed, and the evidence that follows from it."""
+"""A validator's record of its peers' signed statements, and the evidence of double signing."""
 
 from __future__ import annotations
 
@@ -104,16 +104,16 @@ class Witness:
 
     def accuse(self, first: Statement, second: Statement) -> Evidence | None:
         """Verify two untrusted statements as evidence; keep and return it if it is new."""
-        one, other = (self._reader.read(s.signer, s.data) for s in (first, second))
-        if one is None or other is None or first.signer != second.signer:
+        mark, other = (self._reader.read(s.signer, s.data) for s in (first, second))
+        if mark is None or other is None or first.signer != second.signer:
             return None
-        if not one.slot or one.slot != other.slot or one.choice == other.choice:
+        if not mark.slot or mark.slot != other.slot or mark.choice == other.choice:
             return None
         key = self._find_key(first)
         if key is None or key != self._find_key(second):
             return None
         return self.add(
-            Evidence(first.signer, key, self._reader.describe(one.slot), (first, second))
+            Evidence(first.signer, key, self._reader.describe(mark.slot), (first, second))
         )
 
     def add(self, evidence: Evidence) -> Evidence | None:

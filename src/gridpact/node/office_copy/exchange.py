@@ -289,7 +289,7 @@ class CopyExchange:
             self._store.write_part(part)
 
     def _drop_abandoned(self, root: bytes) -> None:
-        """Delete what earlier attempts have fetched, unless the present one needs it."""
+        """Delete the parts from earlier attempts, unless the present attempt needs them."""
         with self._store.lock():
             own = self._store.read_head()
             self._store.sweep([root] if own is None else [root, own.head.root])

@@ -32,7 +32,7 @@ class CopyStatus(NamedTuple):
     """The state of the office's copy, as one folder sees it."""
 
     state: State
-    """In the office's folder, `behind` and `missing` refer to the partners' copies.
+    """The copy's state. In the office's folder, `behind` and `missing` mean the partners' copies.
 
     Only that folder can be `diverged`, if the partners hold records that it has not made, or
     `replaced`, if the ledger has another key for the office. Any folder is `removed` once it
@@ -133,13 +133,13 @@ def read_copy_status(home: Path, genesis: Genesis, state: StateReader) -> CopySt
     )
 
 
-class _Named(msgspec.Struct):
+class _NodeName(msgspec.Struct):
     name: str
 
 
 def _is_removed(home: Path, genesis: Genesis, state: StateReader) -> bool:
     try:
-        name = msgspec.json.decode((home / NODE).read_bytes(), type=_Named).name
+        name = msgspec.json.decode((home / NODE).read_bytes(), type=_NodeName).name
     except (FileNotFoundError, msgspec.MsgspecError):  # The node reports damaged settings.
         return False
     is_former = any(seat.name == name for seat in get_seats(genesis, state).former)

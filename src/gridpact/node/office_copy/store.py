@@ -1,4 +1,4 @@
-"""A validator's store for the copy: its head, its encrypted parts, and what the peers hold.
+"""A validator's store for the copy: its head, its encrypted parts, and the peers' versions.
 
 The head is replaced only when all its parts are durable, and superseded parts are deleted after
 that, so a crash leaves either the old copy or the new one.
@@ -91,7 +91,7 @@ class CopyStore:
         return signed if signed.is_valid(self.chain) else None
 
     def read_peers(self) -> PeerCopies:
-        """Return what the peers hold."""
+        """Return the stored record of the peers' copies."""
         return self.read_state(PEERS, PeerCopies) or PeerCopies()
 
     def read_sealing(self) -> Sealing | None:

@@ -63,11 +63,11 @@ class SigningWatch:
             self._received[peer] = max(self._received[peer], vote[0])
 
     def on_write(self, peer: str) -> None:
-        """Note that a peer has persisted a record, which may depend on what it has received."""
+        """Note that a peer has persisted a record, which may depend on the votes it received."""
         self._stored[peer] = self._received[peer]
 
     def on_peer_start(self, peer: str) -> None:
-        """Note that a peer has lost what it had not stored."""
+        """Note that a peer has restarted, and lost the votes that it had not stored."""
         self._received[peer] = self._stored[peer]
 
     def on_rollback(self, known: Vote) -> None:
@@ -86,9 +86,10 @@ class SigningWatch:
 
     def on_sent(self, frame: bytes, height: int) -> None:
         """Check a frame that the validator sends, given the height of its log."""
-        if (found := self.read_vote(frame)) is None:
+        if (signed := self.read_vote(frame)) is None:
             return
-        vote, name = found[0], type(found[1]).__name__
+        vote, message = signed
+        name = type(message).__name__
         self._is_signing = True
         if not self._is_quorum(self._answered):
             raise Violation(
@@ -96,7 +97,7 @@ class SigningWatch:
             )
         if self._bound[0] >= 0 and not self.is_allowed:
             raise Violation(STAYS_SILENT, f"{name} at {vote} after a forgotten vote, {self._bound}")
-        may_repeat = isinstance(found[1], ViewChange) and vote[0] == self._bound[0]
+        may_repeat = isinstance(message, ViewChange) and vote[0] == self._bound[0]
         if vote <= self._bound and not may_repeat:
             raise Violation(NEVER_AGAIN, f"{name} at {vote} after a vote at {self._bound}")
         if height < self._bound[1]:

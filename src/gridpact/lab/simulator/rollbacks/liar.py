@@ -17,7 +17,7 @@ _FAR = 10**6
 
 
 class LyingGuard(Guard):
-    """Hides what a peer has signed, shows it forgeries instead, and accuses it falsely."""
+    """A Byzantine guard that answers a peer with forged statements, and accuses it falsely."""
 
     def _answer(self, peer: str, now_ms: int) -> None:
         instance = self._copies.get_instance(peer)

@@ -107,7 +107,7 @@ def _make_subject(
 
 
 class RollbackTrial(Trial):
-    """Restores one validator's disk from a snapshot, with an operator who then allows it.
+    """Restores one validator's disk from a snapshot; its operator then allows it to sign again.
 
     Args:
         parts: the classes of the honest validators' guards.
@@ -226,7 +226,7 @@ class RollbackTrial(Trial):
     # Checks
 
     def _observe(self, host: Host, event: Event) -> None:
-        """Deliver an event, and check what the guard has concluded."""
+        """Deliver an event, and check the guard's resulting state."""
         victim, is_guard_message = self._victim, False
         if isinstance(event, Received):
             is_guard_message = event.data.startswith(GUARD_PREFIX)

@@ -32,7 +32,7 @@ TICK = "guard"
 
 @dataclass(frozen=True, slots=True)
 class GuardFiles:
-    """What a guard stores."""
+    """The state that a guard keeps on disk."""
 
     statements: tuple[Statement, ...] = ()
     shown: Floor | None = None
@@ -64,7 +64,7 @@ class FixedValidators:
 
 
 class GuardedReplica:
-    """Does for a simulated replica what `Host` and `GuardService` do in a node.
+    """A simulated replica with a guard, connected as by `Host` and `GuardService` in a node.
 
     Args:
         save: stores the guard's files.
