@@ -83,15 +83,16 @@ class Run:
         return list(zip(amounts, ids, accounts, strict=True))
 
 
-def book_entries(office, day, entries, reason="", today=date(2026, 12, 1)):
+def book_entries(office, day, entries, reason="", today=date(2026, 12, 1), family=""):
     """Book a CAMT.053 with these transactions or, given a reason, with their returns."""
     xml = ""
+    code = family and f"<BkTxCd><Domn><Cd>PMNT</Cd><Fmly><Cd>{family}</Cd></Fmly></Domn></BkTxCd>"
     for cents, end_to_end_id, account in entries:
         direction = "CRDT" if (cents > 0) != bool(reason) else "DBIT"
         role = "Dbtr" if cents > 0 else "Cdtr"
         xml += (
             f'<Ntry><Amt Ccy="EUR">{abs(cents) / 100:.2f}</Amt><CdtDbtInd>{direction}</CdtDbtInd>'
-            f"<Sts><Cd>BOOK</Cd></Sts><BookgDt><Dt>{day}</Dt></BookgDt><NtryDtls><TxDtls>"
+            f"<Sts><Cd>BOOK</Cd></Sts><BookgDt><Dt>{day}</Dt></BookgDt>{code}<NtryDtls><TxDtls>"
             f"<Refs><EndToEndId>{end_to_end_id}</EndToEndId></Refs><RltdPties><{role}Acct><Id>"
             f"<IBAN>{account}</IBAN></Id></{role}Acct></RltdPties>"
             + (f"<RtrInf><Rsn><Cd>{reason}</Cd></Rsn></RtrInf>" if reason else "")

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable, Sequence
+    from collections.abc import Container, Iterable, Sequence
     from datetime import date
 
     from gridpact.community.banking.items import BankRow, Batch, BatchItem, Creditor, Payment
@@ -30,21 +29,15 @@ class Attempt:
 
 def drop_withdrawn(batches: Sequence[Batch], payments: Iterable[Payment]) -> list[Batch]:
     """Leave out the withdrawn batches, unless a booking shows that the bank executed them."""
-    booked = {
-        (name, *part)
-        for payment in payments
-        for name in (payment.batch or payment.row.batch_id, payment.row.end_to_end_id)
-        if name
-        for part in payment.parts
-    }
+    bookings = _index_bookings(payments)
     return [
         batch
         for batch in batches
         if not batch.is_withdrawn
         or any(
-            (name, item.reference, item.cents) in booked
+            cents == item.cents and (row.batch_id == batch.id or _has_own_id(row, item, batch))
             for item in batch.items
-            for name in (batch.id, item.end_to_end_id)
+            for row, cents in bookings[item.reference]
         )
     ]
 
@@ -60,41 +53,44 @@ def trace_attempts(
     for batch in batches:
         for item in batch.items:
             sent[item.reference].append((item, batch))
+    bookings = _index_bookings(payments)
+    return {reference: _pair(items, bookings[reference]) for reference, items in sent.items()}
+
+
+def _index_bookings(payments: Iterable[Payment]) -> defaultdict[str, list[tuple[BankRow, int]]]:
     bookings = defaultdict(list)
     for payment in payments:
         row = replace(payment.row, batch_id=payment.batch) if payment.batch else payment.row
         for reference, cents in payment.parts:
             bookings[reference].append((row, cents))
-    return {reference: _pair(items, bookings[reference]) for reference, items in sent.items()}
+    return bookings
 
 
 def _pair(
     sent: list[tuple[BatchItem, Batch]], bookings: list[tuple[BankRow, int]]
 ) -> list[Attempt]:
     def take(
-        cents: int,
+        item: BatchItem,
+        batch: Batch,
         since: date,
-        batch_id: str | None = None,
+        excluded_ids: Container[str],
         *,
-        has_id: Callable[[BankRow], bool],
+        is_return: bool = False,
         needs_reason: bool = False,
-        excluded_ids: Container[str] = (),
     ) -> BankRow | None:
         fitting = []
-        for index, (row, booked_cents) in enumerate(bookings):
-            is_own = row.batch_id == batch_id or has_id(row)  # a bank may book early
+        for index, (row, cents) in enumerate(bookings):
+            if cents != (-item.cents if is_return else item.cents):
+                continue
             is_foreign = row.end_to_end_id in excluded_ids or row.batch_id in excluded_ids
-            fits = booked_cents == cents and not is_foreign
-            if fits and (is_own or row.day >= since) and (row.reason or not needs_reason):
+            if is_foreign or _is_own_transfer(row, item, batch):
+                continue
+            # A bank may book early, so a row with the payment's ids need not wait for `since`.
+            is_own = bool(row.reason) == is_return and _has_own_id(row, item, batch)
+            is_own |= not is_return and row.batch_id == batch.id
+            if (is_own or row.day >= since) and (row.reason or not needs_reason):
                 fitting.append((not is_own, index))
         return bookings.pop(min(fitting)[1])[0] if fitting else None
-
-    def has_own_id(index: int, row: BankRow, *, is_return: bool) -> bool:
-        """Return whether a row has an item's id, and is too late for an earlier use of that id."""
-        name = sent[index][0].end_to_end_id
-        earlier = (batch.day for item, batch in sent[:index] if item.end_to_end_id == name)
-        is_named = row.end_to_end_id == name != "" and bool(row.reason) == is_return
-        return is_named and all(day < row.day for day in earlier)
 
     # An item that is marked as not executed gets only the rows that its repetition leaves.
     is_marked = [item.reference in batch.unexecuted for item, batch in sent]
@@ -110,26 +106,45 @@ def _pair(
             own = [booking for booking in bookings if _is_execution(booking[0], item, batch)]
             rest = [booking for booking in bookings if not _is_execution(booking[0], item, batch)]
             bookings[:] = own + rest
-        has_id = partial(has_own_id, index, is_return=False)
-        executions.append(take(item.cents, batch.day, batch.id, has_id=has_id, excluded_ids=others))
+        executions.append(take(item, batch, batch.day, others))
     attempts = {}
     for (index, (item, batch)), row in zip(order, executions, strict=True):
         # A return can be read before the statement that has its execution.
         since, others = row.day if row else batch.day, ids - {item.end_to_end_id}
-        has_id = partial(has_own_id, index, is_return=True)
-        returned = take(
-            -item.cents, since, has_id=has_id, needs_reason=row is None, excluded_ids=others
-        )
+        returned = take(item, batch, since, others, is_return=True, needs_reason=row is None)
         if not is_marked[index] or (row and (returned or _is_execution(row, item, batch))):
             attempts[index] = Attempt(item, batch.day, row is not None, returned, batch.creditor)
     return [attempts[index] for index in sorted(attempts)]
+
+
+def _is_own_transfer(row: BankRow, item: BatchItem, batch: Batch) -> bool:
+    """Return whether the bank says that a row is the member's transfer, and not a direct debit."""
+    is_ordered = row.batch_id == batch.id or bool(row.mandate_id)
+    return row.is_transfer and item.cents > 0 and row.cents > 0 and not is_ordered
+
+
+def _has_own_id(row: BankRow, item: BatchItem, batch: Batch) -> bool:
+    """Return whether a row has an item's end-to-end id, and can have got it from the item's file.
+
+    The id is usually the payment reference, which members also put on their own transfers.
+    """
+    if not row.end_to_end_id or row.end_to_end_id != item.end_to_end_id:
+        return False
+    if _is_own_transfer(row, item, batch):
+        return False
+    if batch.created is None:
+        return row.day >= batch.day
+    if row.day == batch.created and item.cents > 0:
+        # A transfer of that day may have been deducted from the debit already.
+        return row.mandate_id == item.route
+    return row.day >= batch.created
 
 
 def _is_execution(row: BankRow, item: BatchItem, batch: Batch) -> bool:
     """Return whether a row is certainly the item's, and not the member's own transfer."""
     if row.batch_id == batch.id or (row.mandate_id and row.mandate_id == item.route):
         return True
-    return bool(row.end_to_end_id) and row.end_to_end_id == item.end_to_end_id
+    return _has_own_id(row, item, batch)
 
 
 def sum_underway(attempts: Iterable[Attempt]) -> int:

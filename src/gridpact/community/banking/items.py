@@ -49,6 +49,8 @@ class BankRow:
     """
     charge_cents: int = field(default=0, compare=False)
     """The part of `cents` that is the bank's charge; never positive."""
+    is_transfer: bool = field(default=False, compare=False)
+    """Whether the bank's transaction code says that the row is a received credit transfer."""
 
     @property
     def net_cents(self) -> int:
@@ -162,6 +164,8 @@ class Batch:
     """The references of the items that a person has marked as not executed by the bank."""
     is_withdrawn: bool = field(default=False, compare=False, repr=False)
     """Whether a person has withdrawn its file. All its items are then in `unexecuted`."""
+    created: date | None = field(default=None, compare=False, repr=False)
+    """The day on which its file was written; None if that is not known."""
 
     @property
     def cents(self) -> int:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import hashlib
 import math
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, datetime
 
@@ -79,7 +79,9 @@ def sepa_files(
     """
     items = open_items(documents, payments)
     attempts = trace_attempts(complete_creditors(batches, documents), payments)
-    orders = _make_orders(items, attempts)
+    # Dates cannot tell these rows from an early booking of the new files, so the ids have to.
+    rows = (payment.row for payment in payments if payment.row.day >= created.date())
+    orders = _make_orders(items, attempts, {(row.end_to_end_id, row.net_cents) for row in rows})
     transactions, left_out = schedule(community, orders, created.date(), _RETRIES)
     check_community(community, transactions)
     groups: dict[tuple[date, str], list[Transaction]] = defaultdict(list)
@@ -96,7 +98,8 @@ def write_files(
     community: Party, blocks: Sequence[PaymentBlock], created: datetime, left_out: Iterable[Problem]
 ) -> SepaFiles:
     """Write the direct debits and the transfers among `blocks` as one message each."""
-    creditor, batches = describe_creditor(community), (block.batch for block in blocks)
+    creditor = describe_creditor(community)
+    batches = (replace(block.batch, created=created.date()) for block in blocks)
     return SepaFiles(
         write_message(community, [block for block in blocks if block.batch.cents > 0], created),
         write_message(community, [block for block in blocks if block.batch.cents < 0], created),
@@ -133,7 +136,9 @@ def batch_of(created: date, day: date, items: Iterable[BatchItem]) -> Batch:
 
 
 def _make_orders(
-    items: Mapping[str, OpenItem], attempts: Mapping[str, Sequence[Attempt]]
+    items: Mapping[str, OpenItem],
+    attempts: Mapping[str, Sequence[Attempt]],
+    seen: Container[tuple[str, int]],
 ) -> Iterable[Order]:
     by_mandate: dict[str, list[Attempt]] = defaultdict(list)
     by_account: dict[str, list[Attempt]] = defaultdict(list)
@@ -154,9 +159,10 @@ def _make_orders(
                 if attempt.item.signed in {None, mandate.signed}
             ]
             is_reused = bool(by_mandate[mandate.reference]) and not history
+        is_taken = (make_end_to_end_id(reference), item.open_cents) in seen
         yield Order(
             item=item,
             history=history,
-            end_to_end_id=make_end_to_end_id(reference),
+            end_to_end_id=make_end_to_end_id(reference, "-R1" if is_taken else ""),
             reuses_reference=is_reused,
         )

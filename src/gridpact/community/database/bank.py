@@ -12,6 +12,7 @@ from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.database.invoices import select_valid_document
 from gridpact.community.database.journal import REVERSAL, Account, post
 from gridpact.community.database.sales import credit_sellers, select_seller
+from gridpact.community.database.versions import has_table
 from gridpact.community.invoicing.write_offs import split_write_off
 
 if TYPE_CHECKING:
@@ -46,7 +47,7 @@ PENDING = frozenset({State.UNMATCHED, State.UNDONE, State.POSSIBLE_DUPLICATE})
 """States that wait for a person's decision."""
 SETTLED = frozenset({State.BOOKED, State.IGNORED, State.WRITE_OFF})
 _STATES = ", ".join(f"'{state}'" for state in State)
-_ROW_COLUMNS = [field.name for field in fields(BankRow)]
+_ROW_COLUMNS = [field.name for field in fields(BankRow) if field.name != "is_transfer"]
 SCHEMA = f"""
 CREATE TABLE bank_entries (
     id INTEGER PRIMARY KEY,
@@ -81,6 +82,12 @@ CREATE TABLE refunds (              -- overpayments that a person has released f
     cents INTEGER NOT NULL CHECK (cents > 0)
 ) STRICT;
 """
+_TRANSFERS = """
+CREATE TABLE IF NOT EXISTS bank_transfers (
+    entry_id INTEGER PRIMARY KEY REFERENCES bank_entries
+) STRICT
+"""
+"""Schema of the entries that the bank has marked as credit transfers; created on first use."""
 _COLUMNS = ["id", "state", "settled_batch", "similar_id", *_ROW_COLUMNS]
 _NAMES, _MARKS = ", ".join(_COLUMNS), ", ".join("?" * len(_COLUMNS))
 _UPDATES = ", ".join(f"{name} = excluded.{name}" for name in _COLUMNS[1:])
@@ -123,9 +130,11 @@ def select_entries(db: Connection) -> dict[int, Entry]:
     parts = defaultdict(list)
     for entry_id, reference, cents in db.execute("SELECT * FROM bookings ORDER BY rowid"):
         parts[entry_id].append((reference, cents))
-    entries = {}
+    marks = db.execute("SELECT * FROM bank_transfers") if has_table(db, "bank_transfers") else ()
+    entries, transfers = {}, {mark[0] for mark in marks}
     for record in db.execute("SELECT * FROM bank_entries ORDER BY id"):
-        row = BankRow(date.fromisoformat(record["day"]), *(record[n] for n in _ROW_COLUMNS[1:]))
+        values = (*(record[name] for name in _ROW_COLUMNS[1:]), record["id"] in transfers)
+        row = BankRow(date.fromisoformat(record["day"]), *values)
         payment = Payment(row, tuple(parts[record["id"]]), record["settled_batch"] or "")
         entry = Entry(record["id"], State(record["state"]), payment, record["similar_id"])
         entries[entry.id] = entry
@@ -151,9 +160,12 @@ def save_entry(
         with_vat: whether a write-off takes back the VAT that it contains.
         today: the day on which a write-off is reversed, if that is later than its own.
     """
-    day, *values = astuple(new.row)
+    day, *values, is_transfer = astuple(new.row)
     header = new.id, new.state, new.payment.batch or None, new.similar_id
     db.execute(_UPSERT, (*header, str(day), *values))
+    if is_transfer:
+        db.execute(_TRANSFERS)
+        db.execute("INSERT OR IGNORE INTO bank_transfers VALUES (?)", (new.id,))
     postings = _list_postings(new)
     if old and _list_postings(old) == postings:
         return

@@ -81,9 +81,17 @@ def select_all_batches(db: Connection) -> list[Batch]:
     for key, day, file, state in db.execute("SELECT * FROM sepa_batches ORDER BY rowid"):
         own, is_withdrawn = tuple(items[key]), state == "withdrawn"
         unexecuted = tuple(item.reference for item in own) if is_withdrawn else marks[key]
-        facts = file, creditors.get(key), unexecuted, is_withdrawn
+        facts = file, creditors.get(key), unexecuted, is_withdrawn, _parse_creation_day(file)
         batches.append(Batch(key, date.fromisoformat(day), own, *facts))
     return batches
+
+
+def _parse_creation_day(file: str) -> date | None:
+    """Return the date with which a file's name begins. Early versions stored no name."""
+    try:
+        return date.fromisoformat(file[:10])
+    except ValueError:
+        return None
 
 
 def select_batch_ids(db: Connection, state: BatchState) -> set[str]:

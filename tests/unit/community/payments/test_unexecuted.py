@@ -73,7 +73,7 @@ def test_the_debit_is_repeated_as_a_first_one_and_holds_no_payout(june):
 def test_entries_with_their_own_ids_settle_debits_and_payouts_before_the_due_date(june):
     run = Run(june, 7, 3)
     ada, ben = run.entries()
-    book_entries(june, "2026-07-02", [ada, ben, *run.entries("payout")])
+    book_entries(june, "2026-07-04", [ada, ben, *run.entries("payout")])
     assert not any(due.sent for due in dues(june))
     book_entries(june, "2026-07-06", [ben], "AM04")
     assert list_debts(june) == [(BEN, 96, False)]

@@ -221,8 +221,10 @@ def _add_details(row: BankRow, part: Element, owner: set[str], options: ReadOpti
     paths = ("RmtInf/Ustrd", "RmtInf/Strd/CdtrRefInf/Ref", "RmtInf/Strd/AddtlRmtInf")
     texts = [element.text or "" for path in paths for element in _all(part, path)]
     entry_id = _text(entry, "AcctSvcrRef") if options.currency == "CHF" else ""
+    family = _text(part, "BkTxCd/Domn/Fmly/Cd") or _text(entry, "BkTxCd/Domn/Fmly/Cd")
     return replace(
         row,
+        is_transfer=family in {"RCDT", "RRCT"},  # received credit transfers, also instant ones
         iban=iban,
         name=name,
         remittance=" ".join(" ".join(texts).split()),
