@@ -1,5 +1,6 @@
 """No entry on the ledger and no old backup locks the office, and its money stays right."""
 
+import json
 import shutil
 import sqlite3
 from contextlib import closing
@@ -168,6 +169,9 @@ def test_a_restored_office_bills_like_one_that_lost_nothing(folder):
     kinds = ["document"] * 3 + ["cancellation", "document", "booking"]
     assert [entry.kind for entry in entries] == kinds
     assert (entries[0].numbers, entries[-1].owed_nano) == (("0001",), -paid_nano)
+    printed = json.loads(run("community", "unrecorded", restored, "--json"))
+    assert printed["currency"] == "EUR"
+    assert printed["entries"][-1]["owed_cents"] * 10**7 == -paid_nano
     assert compute_result(read_records(Office.open(restored)), 2026).unrecorded_entries == 6
     with pytest.raises(InputError) as error:
         do(restored, ClosePeriod("2026-06"))

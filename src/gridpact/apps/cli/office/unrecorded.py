@@ -13,6 +13,7 @@ from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import file_bytes
+from gridpact.core.units import NANO_PER_CENT
 
 PDF_BYTES_MAX = 50 * 2**20
 
@@ -26,7 +27,7 @@ def unrecorded(command: typer.Context, folder: Folder, as_json: Json = False) ->
     """
     from gridpact.community.office import command_line
     from gridpact.community.views import unrecorded as view
-    from gridpact.core.text.amounts import money_with_code
+    from gridpact.core.text.amounts import money_with_code, round_money
 
     output = JsonOutput(command, as_json)
     office = open_office(folder, may_lack_members=True)
@@ -46,7 +47,10 @@ def unrecorded(command: typer.Context, folder: Folder, as_json: Json = False) ->
         typer.echo("The office's records have everything that is on the ledger.")
     if incomplete:
         typer.echo(f"! {view.describe_unknown_rows(incomplete)}")
-    output.print(entries=[entry._asdict() for entry in entries], unknown_rows=incomplete)
+    rows = [entry._asdict() for entry in entries]
+    for row in rows:
+        row["owed_cents"] = round_money(row.pop("owed_nano"), 2) // NANO_PER_CENT
+    output.print(currency=office.settings.currency, entries=rows, unknown_rows=incomplete)
 
 
 def recover(
