@@ -8,7 +8,11 @@ from dataclasses import dataclass, field, replace
 from secrets import token_hex
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.backups.copier import detect_older_records, secure_records
+from gridpact.community.actions.backups.copier import (
+    detect_older_records,
+    rename_free_files,
+    secure_records,
+)
 from gridpact.community.database.requests import (
     Channel,
     LoggedRequest,
@@ -177,7 +181,8 @@ def apply_plan(
         finish_request(folder, number, outcome.summary, [*plan.findings, *kept])
     if action.waits_for_copy:
         findings = secure_records(folder, session.key if plan.needs_key else None)
-        return replace(outcome, findings=[*outcome.findings, *findings])
+        outcome = replace(outcome, findings=[*outcome.findings, *findings])
+    rename_free_files(folder)
     return outcome
 
 

@@ -37,7 +37,7 @@ from gridpact.community.payments.ledger_balances import check_balances, plan_man
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.restore import require_confirmed_restore, require_matched_entries
 from gridpact.community.views.checks import check_batches, check_statements
-from gridpact.community.views.office_copy import require_latest_records
+from gridpact.community.views.office_copy import is_copy_required, require_latest_records
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -274,7 +274,8 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
 
     def apply(self, session: Session, preview: SepaFiles) -> Outcome[BankFiles]:
         """Write the files."""
-        written, left_out = prepare(session.office, session.now)
+        is_held = is_copy_required(session.office.folder)
+        written, left_out = prepare(session.office, session.now, is_held=is_held)
         summary = Message(
             "{count} SEPA file was created. Download and upload it in your online banking.",
             "{count} SEPA files were created. Download and upload them in your online banking.",

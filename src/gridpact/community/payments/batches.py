@@ -20,6 +20,7 @@ from gridpact.community.findings import build_stop
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import command_line
 from gridpact.community.payments.balances import FOLDER, batches_of, payments_of
+from gridpact.community.payments.held_files import HELD, locate_file
 from gridpact.community.payments.orders import plan_files
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.restore import (
@@ -58,13 +59,17 @@ def files_for_bank(office: Office, now: datetime) -> SepaFiles:
     return plan_files(office, _list_batches(office, without=unwritten), now)
 
 
-def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Problem]]:
+def prepare(
+    office: Office, now: datetime, *, is_held: bool = False
+) -> tuple[dict[Path, str], list[Problem]]:
     """Write the files with direct debits and payouts for the open amounts.
 
     Batches are committed before their file appears, so no file is ever unknown to the office. If a
     crash came in between, they are planned again: with the same ids, but with today's dates and
     open amounts.
 
+    Args:
+        is_held: whether the files get the suffix `HELD` on disk.
     Returns:
         A summary of each file to send, and the reasons for all that was left out.
     Raises:
@@ -82,7 +87,9 @@ def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Proble
         )
     folder = office.folder / FOLDER
     make_folder(folder)
-    taken = {batch.file for batch in known} | {path.name for path in folder.iterdir()}
+    taken = {batch.file for batch in known} | {
+        path.name.removesuffix(HELD) for path in folder.iterdir()
+    }
     contents, new_batches = {}, []
     for kind, xml in (("collection", files.collection), ("payout", files.payout)):
         if xml:
@@ -101,7 +108,7 @@ def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Proble
             for batch in new_batches:
                 insert_batch(db, batch, "pending")
     for name, xml in contents.items():
-        write_atomically(folder / name, xml, OWNER_ONLY)
+        write_atomically(folder / (name + HELD if is_held else name), xml, OWNER_ONLY)
     if finished := finished + new_batches:
         with write_database(office.folder) as db:
             set_batch_state(db, finished, "written")
@@ -199,7 +206,7 @@ def _find_interrupted(office: Office) -> tuple[list[Batch], list[Batch]]:
         pending -= {payment.batch for payment in payments_of(office)}
         for batch in batches_of(office):
             if batch.id in pending:
-                exists = (office.folder / FOLDER / batch.file).exists()
+                exists = locate_file(office.folder / FOLDER / batch.file).exists()
                 (written if exists else unwritten).append(batch)
     return written, unwritten
 

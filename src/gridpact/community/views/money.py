@@ -20,6 +20,7 @@ from gridpact.community.payments.balances import (
 from gridpact.community.payments.batches import find_batches
 from gridpact.community.payments.debit_history import UNKNOWN_REASON
 from gridpact.community.payments.direct import DirectItem, read_direct_items
+from gridpact.community.payments.held_files import list_bank_files, locate_file
 
 __all__ = [
     "CHOICES",
@@ -38,6 +39,8 @@ __all__ = [
     "dues",
     "entries_of",
     "find_batches",
+    "list_bank_files",
+    "locate_file",
     "open_lines",
     "read_direct_items",
     "read_supplier_prices",

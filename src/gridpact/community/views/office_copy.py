@@ -8,6 +8,7 @@ from pathlib import Path
 from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.office import LEDGER, Office, command_line
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
+from gridpact.community.payments.held_files import list_bank_files, locate_file
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
@@ -51,13 +52,17 @@ def list_unerased_folders(office: Office) -> list[Path]:
 
 def list_outgoing(folder: Path) -> list[Path]:
     """Return all invoices, reminders and SEPA files."""
-    patterns = f"{DOCUMENTS}/[!.]*/[!.]*.pdf", REMINDERS, f"{PAYMENTS}/[!.]*.xml"
-    return [path for pattern in patterns for path in folder.glob(pattern)]
+    patterns = f"{DOCUMENTS}/[!.]*/[!.]*.pdf", REMINDERS
+    letters = [path for pattern in patterns for path in folder.glob(pattern)]
+    return letters + list_bank_files(folder / PAYMENTS)
 
 
 def identify_file(folder: Path, path: Path) -> str:
     """Return a text that differs for a later file of the same name."""
-    status = path.stat()
+    try:
+        status = locate_file(path).stat()
+    except FileNotFoundError:  # An action has just given the file its final name.
+        status = path.stat()
     return f"{path.relative_to(folder).as_posix()} {status.st_size} {status.st_mtime_ns}"
 
 

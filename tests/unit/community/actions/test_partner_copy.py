@@ -328,7 +328,8 @@ def test_a_script_gets_no_sepa_file_and_sends_no_reminder_without_a_copy(partner
     monkeypatch.setattr(Office, "is_rehearsal", False)
     done = call("community", "pay", office)
     assert (done.code, ".xml" in done.out) == (2, False)
-    assert {path.suffix for path in list_held_back(office)} == {".xml"}
+    assert {path.suffix for path in office.glob("payments/*")} == {".held"}
+    files = list_held_back(office)
     (office / "reminders").mkdir()
     (office / "reminders/1.pdf").touch()
     for action in (CreateBankFiles(), SendReminders()):
@@ -337,7 +338,36 @@ def test_a_script_gets_no_sepa_file_and_sends_no_reminder_without_a_copy(partner
         assert error.value.problems[0].code == "copy_unconfirmed"
     assert call("community", "remind", office).code == 2
     run("community", "copy", office, "--release")
+    assert sorted(office.glob("payments/*")) == files
     run("community", "pay", office)
+
+
+@pytest.mark.parametrize("is_office_lost", [False, True])
+def test_a_held_sepa_file_gets_its_name_once_a_partner_has_it(
+    partners, monkeypatch, is_office_lost
+):
+    office = partners.office
+    partners.name_deputy(partners.deputy)
+    run("community", "close", office, PERIOD)
+    go_offline(partners)
+    monkeypatch.setattr(Office, "is_rehearsal", False)
+    assert [call("community", "pay", office).code for _ in range(2)] == [2, 2]
+    held = {path.stem: path.read_bytes() for path in office.glob("payments/*")}
+    name = min(held)
+    with clicking(office) as client:
+        assert client.get(f"/office/payments/files/{name}").is_error
+        partners.offline = set()
+        update_copy(office, unlock(office / KEY))
+        partners.exchange()
+        assert client.get(f"/office/payments/files/{name}").content == held[name]
+    if is_office_lost:
+        partners.offline = {"operator"}
+        partners.adopt("--hand-over")
+        run("community", "takeover", office := partners.deputy)
+        partners.exchange()
+    run("community", "pay", office)
+    assert {path.name: path.read_bytes() for path in office.glob("payments/*")} == held
+    assert list_held_back(office) == []
 
 
 def test_a_removed_office_does_nothing_until_its_validator_is_replaced(partners):

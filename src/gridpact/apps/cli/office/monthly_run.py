@@ -32,7 +32,6 @@ def run(
     from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
     from gridpact.community.views.money import FOLDER, batches_of
     from gridpact.community.views.monthly_run import read_runs
-    from gridpact.community.views.office_copy import is_copy_required, list_held_back
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)
@@ -62,9 +61,9 @@ def run(
     outcome = runner.run(ContinueRun(period)) if pending else runner.run(ApproveRun(period))
     state, undone = outcome.result
     names = dict.fromkeys(batch.file for batch in batches_of(office) if batch.file not in before)
-    files = [folder / FOLDER / name for name in names]
-    held = list_held_back(folder, files) if is_copy_required(folder) else []
-    files = [path for path in files if path not in held]
+    # A file that is held back does not have its final name yet.
+    files = [path for name in names if (path := folder / FOLDER / name).exists()]
+    held = len(names) - len(files)
     typer.echo(f"{counted(len(state.numbers), 'document')} of {period}")
     for path in files:
         typer.echo(f"for the bank: {path}")

@@ -19,11 +19,14 @@ from gridpact.community.database.connection import read_database
 from gridpact.community.database.versions import DATABASE
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import LEDGER, OFFICE, SETTINGS
+from gridpact.community.payments.balances import FOLDER as PAYMENTS
+from gridpact.community.payments.held_files import HELD, locate_file
 from gridpact.community.restore import MARK
 from gridpact.community.views.office_copy import (
     check_copied,
     describe_state,
     identify_file,
+    list_held_back,
     list_outgoing,
     open_store,
     read_status,
@@ -162,7 +165,7 @@ def _write_records(folder: Path, store: CopyStore, writer: CopyWriter) -> _Snaps
             outgoing = [
                 identify_file(folder, path)
                 for path in list_outgoing(folder)
-                if path.relative_to(folder).as_posix() in stamps
+                if locate_file(path).relative_to(folder).as_posix() in stamps
             ]
             revision = read_revision(folder)
             for name, stamp in stamps.items():
@@ -229,6 +232,18 @@ def secure_records(folder: Path, key: SigningKey | None) -> list[Finding]:
         status = status._replace(state="behind")
     texts = [*errors, status and describe_state(folder, status)]
     return [*list_findings("copy_behind", Level.WARNING, texts), *check_copied(folder)]
+
+
+def rename_free_files(folder: Path) -> None:
+    """Give their final names to the SEPA files that a partner holds or a person has released.
+
+    The caller holds the office's lock, so that no backup misses a file. A rename that a crash
+    loses is repeated after the next action.
+    """
+    paths = [path.with_suffix("") for path in (folder / PAYMENTS).glob(f"[!.]*.xml{HELD}")]
+    if paths and not ((status := read_status(folder)) and status.is_retired):
+        for path in set(paths).difference(list_held_back(folder, paths)):
+            locate_file(path).replace(path)
 
 
 @contextmanager

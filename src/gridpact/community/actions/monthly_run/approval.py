@@ -24,6 +24,7 @@ from gridpact.community.demo_guard import is_demo
 from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.payments.balances import FOLDER, batches_of
 from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.held_files import locate_file
 from gridpact.community.periods.issue_log import plans
 from gridpact.community.periods.run_log import Run, read_runs, save_run
 from gridpact.community.restore import is_restored, require_confirmed_restore
@@ -177,7 +178,7 @@ def hash_file_findings(findings: Iterable[Finding]) -> str:
 def find_bank_file(office: Office, batch: str) -> Path | None:
     """Return the file that has a batch. A batch has its id before it is written, and keeps it."""
     paths = (office.folder / FOLDER / item.file for item in batches_of(office) if item.id == batch)
-    return next(filter(Path.is_file, paths), None)
+    return next((path for path in paths if locate_file(path).is_file()), None)
 
 
 def may_close_automatically(

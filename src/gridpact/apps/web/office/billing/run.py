@@ -32,6 +32,7 @@ from gridpact.community.actions.monthly_run.steps import Report, read_step_findi
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.findings import Level
 from gridpact.community.views.bank_files import list_missed_payments
+from gridpact.community.views.money import locate_file
 from gridpact.community.views.monthly_run import (
     BANK_CODES,
     find_current_period,
@@ -89,7 +90,7 @@ def fetch_file(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
         # A file that is created now is current. Any other needs the warnings that were shown.
         shown = "" if is_new else values.get("findings") or hash_file_findings([])
         path = perform(FetchBankFile(name, batch), session, Request("web", author), shown).result
-        return download(path.read_bytes(), path.name, "application/xml")
+        return download(locate_file(path).read_bytes(), path.name, "application/xml")
 
 
 @post("/closing/{name:str}/run/statement", request_max_body_size=REQUEST_BYTES_MAX)

@@ -27,7 +27,14 @@ from gridpact.community.actions.types import compute_digest
 from gridpact.community.views.bank_files import FILE_RESTORED, check_files, count_unexecuted
 from gridpact.community.views.checks import check_batches
 from gridpact.community.views.finances import Finances
-from gridpact.community.views.money import FOLDER, UNKNOWN_REASON, batches_of, find_batches
+from gridpact.community.views.money import (
+    FOLDER,
+    UNKNOWN_REASON,
+    batches_of,
+    find_batches,
+    list_bank_files,
+    locate_file,
+)
 from gridpact.community.views.monthly_run import is_backup, read_runs, require_confirmed_restore
 from gridpact.community.views.office_copy import require_copied
 from gridpact.core.text.translation import Message
@@ -138,10 +145,10 @@ def download_file(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
     """Send a file for the bank."""
     office = get_context(request).community.read().office
     require_confirmed_restore(office)
-    for path in (office.folder / FOLDER).glob("*.xml"):
+    for path in list_bank_files(office.folder / FOLDER):
         if path.name == name:
             require_copied(office.folder, [path])
-            return download(path.read_bytes(), name, "application/xml")
+            return download(locate_file(path).read_bytes(), name, "application/xml")
     raise NotFoundException
 
 
@@ -177,7 +184,7 @@ def withdraw_file(request: WebRequest, name: FromPath[str]) -> Response[Any]:
 def list_files(finances: Finances) -> list[BankFile]:
     """Return the files, the latest first."""
     batches = batches_of(finances.office)
-    stored = {path.name for path in (finances.office.folder / FOLDER).glob("*.xml")}
+    stored = {path.name for path in list_bank_files(finances.office.folder / FOLDER)}
     unbooked = {(a.due.item.reference, a.due.sent, a.due.file) for a in finances.open_amounts}
     findings, unexecuted = check_files(finances.office), count_unexecuted(finances.office)
     available = () if is_backup(finances.office.folder) else stored
