@@ -47,7 +47,7 @@ def test_camt_transaction_with_all_details(cents, role, own, name_path):
     remittance = "June rate NOTPROVIDED RF18 thanks"
     assert astuple(row) == (
         *(DAY, cents, text, "T1", "", "s.xml:1"),
-        *(ADA, "Ada M", remittance, "E1", "M1", "P1", 0),
+        *(ADA, "Ada M", remittance, "E1", "M1", "P1", 0, False),
     )
 
 
@@ -155,7 +155,7 @@ def test_mt940_entry_with_all_details(details, text):
     assert (statement.name, statement.balance_checked) == ("s.sta", True)
     assert astuple(*statement.rows) == (
         *(DAY, -1300, f"{text or details} | {reference} | extra", "", "AC04", "s.sta:5"),
-        *(ADA, "Ada M", "June", "E1", "M1", "B1", 0),
+        *(ADA, "Ada M", "June", "E1", "M1", "B1", 0, False),
     )
 
 
