@@ -73,14 +73,14 @@ timeout_commit = "{commit_ms}ms"
 create_empty_blocks = false
 # Two routines per peer poll at this interval, which is most of the work of an idle CometBFT.
 # A longer one delays each step of a block.
-peer_gossip_sleep_duration = "20ms"
+peer_gossip_sleep_duration = "30ms"
 
 [tx_index]
 indexer = "null"
 """
 _FORMER_PAUSES = ('peer_gossip_sleep_duration = "10ms"', 'flush_throttle_timeout = "10ms"')
 _UPGRADES = {
-    _FORMER_PAUSES[0]: 'peer_gossip_sleep_duration = "20ms"',
+    _FORMER_PAUSES[0]: 'peer_gossip_sleep_duration = "30ms"',
     _FORMER_PAUSES[1]: 'flush_throttle_timeout = "1ms"',
     'timeout_commit = "150ms"': 'timeout_commit = "100ms"',
 }

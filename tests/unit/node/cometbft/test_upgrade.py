@@ -55,7 +55,7 @@ def test_former_settings_are_upgraded_once_and_edits_are_kept(tmp_path):
     upgraded = tomllib.loads(path.read_text())
     assert upgraded["consensus"].pop("timeout_propose") == "9s"
     assert all(upgraded[table].items() <= current[table].items() for table in upgraded)
-    for edited in (path.read_text().replace("20ms", "10ms"), FORMER_CONFIG.replace("10ms", "5ms")):
+    for edited in (path.read_text().replace("30ms", "10ms"), FORMER_CONFIG.replace("10ms", "5ms")):
         path.write_text(edited)
         config.upgrade_config(tmp_path)
         assert path.read_text() == edited
