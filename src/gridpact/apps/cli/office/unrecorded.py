@@ -28,7 +28,7 @@ def unrecorded(command: typer.Context, folder: Folder, as_json: Json = False) ->
     from gridpact.community.office import command_line
     from gridpact.community.views import unrecorded as view
     from gridpact.core.text.amounts import money_with_code
-from gridpact.core.text.formatting import round_money
+    from gridpact.core.text.formatting import round_money
 
     output = JsonOutput(command, as_json)
     office = open_office(folder, may_lack_members=True)
