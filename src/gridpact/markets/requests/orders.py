@@ -14,6 +14,7 @@ from gridpact.ledger.rules.admission import admit, is_metered, is_phase_due
 from gridpact.ledger.rules.device_limits import can_do
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import position_key, slot_key
+from gridpact.ledger.rules.order_limits import check_total
 from gridpact.ledger.rules.transactions import CancelOrder
 from gridpact.markets.requests.rules import RequestRules
 from gridpact.markets.requests.suggested_price import band_of
@@ -103,7 +104,9 @@ def _validate(
     asked_wh = payload.energy_wh + (0 if stored is None else stored.agreed_wh)
     if not can_do(call.draft, market, call.sender, body.slot_start_s, side, asked_wh):
         return Verdict.BEYOND_DEVICES
-    return Verdict.ACCEPTED if payload.energy_wh else Verdict.ENERGY_MISSING
+    if not payload.energy_wh:
+        return Verdict.ENERGY_MISSING
+    return check_total(call, market, call.sender, body.slot_start_s, side, asked_wh)
 
 
 def _key(call: Call, prefix: str, body: RequestBody) -> str:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from gridpact.core.model import Order, Side, SlotOrders, SlotTariff, Verdict
+from gridpact.core.model import Order, Side, SlotContracts, SlotOrders, SlotTariff, Verdict
 from gridpact.core.units import money_nano
 from gridpact.ledger.kernel import Leg, account_key
 from gridpact.ledger.orderbook.rules import NO_BOOK, book_rules
 from gridpact.ledger.rules.admission import admit, is_metered
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.rules.order_limits import read_enforced_limit
+from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.transactions import CancelOrder, OrderPayload, PlaceOrder
 from gridpact.markets.order_book.ledger.seal_deposits import cancel_seal, seals_of
 from gridpact.markets.order_book.ledger.terms import Terms, terms_of
@@ -55,7 +57,7 @@ def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
 
     Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
     LIMIT_WRONG, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS, METER_MISSING, SEALING_WRONG,
-    MECHANISM_WRONG.
+    MECHANISM_WRONG, BEYOND_DEVICES.
     """
     admitted = admit(call, body.market, body.slot_start_s)
     if isinstance(admitted, Verdict):
@@ -80,10 +82,22 @@ def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
         return Verdict.SEALING_WRONG
     if rules is NO_BOOK:
         return Verdict.MECHANISM_WRONG
+    side, start_s = payload.side, body.slot_start_s
+    if limit := read_enforced_limit(call, market, call.sender, start_s, side):
+        total_wh = sum_contracts_wh(call.draft, call.sender, body.market, start_s, side)
+        total_wh += sum(order.energy_wh for order in (*orders, payload) if order.side == side)
+        if total_wh > limit.energy_wh:
+            return limit.verdict
     call.draft.post(Leg(account_key(call.sender), -escrow, escrow))
     order = open_order(call.envelope.nonce, payload, escrow)
     call.draft.put(key, SlotOrders([*orders, order]))
     return _ACCEPTED
+
+
+def sum_contracts_wh(state: StateReader, member: str, market: str, start_s: int, side: Side) -> int:
+    """Return the energy that a member has sold or bought at the earlier gates of a slot."""
+    stored = state.get(position_key("contracts", member, market, start_s), SlotContracts)
+    return sum(c.energy_wh for c in stored.contracts if c.side == side) if stored else 0
 
 
 def list_order_nonces(call: Call, market: str, start_s: int) -> list[int]:
