@@ -46,7 +46,7 @@ from gridpact.markets.sharing.rules import (
     has_supply_contracts,
     sharing_rules,
 )
-from gridpact.node.client.submission import send
+from gridpact.node.client.submission import NONCE_RACES, pace_attempts, send
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.duty_key import has_duties
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
@@ -68,7 +68,6 @@ MOVE_MARKS = ("retired", "committed")
 INTERVAL_S = 900
 AT_ONCE = 5_000
 """Maximum number of transactions per write, so that they and their barrier fit in one block."""
-_SEND_ATTEMPTS = 3
 _read_closed_periods = cache_query(select_closed_periods)
 
 
@@ -106,15 +105,17 @@ def send_with_shared_keys(folder: Path, written: Sequence[Written]) -> None:
         InputError: the ledger rejected one of them.
     """
     problems = []
-    for attempts_left in reversed(range(_SEND_ATTEMPTS)):
+    for _ in pace_attempts():
         results, written = zip(written, send(folder / LEDGER, written), strict=True), []
         for transaction, verdict in results:
-            if verdict == Verdict.NONCE_USED and attempts_left:  # the node used this nonce first
+            if verdict in NONCE_RACES:
                 written = [*written, transaction]
             elif verdict != Verdict.ACCEPTED:
                 problems.append(_describe_rejection(transaction.author.party, verdict))
         if not written:
             break
+    busy = Message("the node kept using the same key; repeat the command")
+    problems += (Problem(transaction.author.party, busy, "key_busy") for transaction in written)
     if problems:
         raise InputError(problems)
 

@@ -11,7 +11,13 @@ from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Party, Role, Verdict
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Barrier, Kind, RotateKey
-from gridpact.node.client.submission import runs_by_itself, send, wait_until_current
+from gridpact.node.client.submission import (
+    NONCE_RACES,
+    pace_attempts,
+    runs_by_itself,
+    send,
+    wait_until_current,
+)
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.duty_key import DUTY_KEY, create_next_key, install_key, open_duty_author
 from gridpact.node.replica.folders import LEDGER, SIGNER
@@ -24,8 +30,7 @@ from gridpact.operations.view import LedgerView, read_ledger
 COMMIT_S = 60
 """Seconds to wait for the transaction, and again for the barrier that applies it."""
 POLL_S = 0.1
-ATTEMPTS = 8
-_RACES = (Verdict.NONCE_USED, Verdict.NONCE_AHEAD, Verdict.BAD_SIGNATURE)
+_RACES = (*NONCE_RACES, Verdict.BAD_SIGNATURE)
 
 
 class DutyRoster:
@@ -63,7 +68,7 @@ def rotate_duty_key(folder: Path) -> bytes:
     author, party = _open_author(folder)
     public_key = create_next_key(folder, author.party)
     verdict = Verdict.NONCE_USED
-    for _ in range(ATTEMPTS):  # The node uses the same nonces, or an earlier run changes the key.
+    for _ in pace_attempts():  # The node uses the same nonces, or an earlier run changes the key.
         written = [Written(author, Kind.ROTATE_KEY, RotateKey(public_key, 0), None)]
         if party.roles & Role.OPERATOR:  # Otherwise the node that runs the market sends it.
             written.append(Written(author, Kind.BARRIER, Barrier(0), None))

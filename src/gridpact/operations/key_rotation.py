@@ -21,7 +21,7 @@ from gridpact.ledger.rules.seat_keys import (
 )
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.candidacy import CANDIDATE, require_started
-from gridpact.node.client.submission import send, wait_until_current
+from gridpact.node.client.submission import NONCE_RACES, pace_attempts, send, wait_until_current
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER, read_genesis
@@ -34,9 +34,7 @@ from gridpact.operations.view import read_ledger
 COMMIT_S = 60
 """Seconds to wait for the transaction, and again for the validator to change its key."""
 POLL_S = 0.1
-ATTEMPTS = 8
 REPLACE = "replace the validator by proposal; see `gridpact manual validators`"
-_RACES = (Verdict.NONCE_USED, Verdict.NONCE_AHEAD)
 _EXPLANATIONS = {
     Verdict.TOO_MANY_ROTATIONS: f"a seat's key changes at most {ROTATIONS_MAX} times; {REPLACE}",
     Verdict.KEY_NOT_ENDORSED: "its key has just changed; repeat the command for another rotation",
@@ -107,9 +105,9 @@ def submit_rotation(home: Path, author: Author, body: RotateSeatKey) -> None:
         StoreError: the network committed nothing in time.
     """
     written, verdict = [Written(author, Kind.ROTATE_SEAT_KEY, body, None)], Verdict.NONCE_USED
-    for _ in range(ATTEMPTS):  # the node's duties use the same nonces
+    for _ in pace_attempts():  # the node's duties use the same nonces
         [verdict] = send(home / LEDGER, written, COMMIT_S)
-        if verdict not in _RACES:
+        if verdict not in NONCE_RACES:
             break
     if verdict != Verdict.ACCEPTED:
         text = _EXPLANATIONS.get(verdict, f"the ledger rejected it with {verdict.name}; try again")

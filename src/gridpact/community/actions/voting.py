@@ -18,7 +18,7 @@ from gridpact.ledger.governance.types import ChangeProposal, Propose, Vote, list
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node.client.submission import send, wait_until_current
+from gridpact.node.client.submission import NONCE_RACES, pace_attempts, send, wait_until_current
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.duty_key import has_duties, open_duty_author
 from gridpact.node.replica.folders import LEDGER
@@ -34,8 +34,6 @@ if TYPE_CHECKING:
 
 COMMIT_S = 60
 """Seconds that a command waits for its transaction to be committed."""
-_ATTEMPTS = 8
-_RACES = (Verdict.NONCE_USED, Verdict.NONCE_AHEAD)
 _EXPLANATIONS = {
     Verdict.TOO_MANY_PROPOSALS: f"this validator has {OPEN_MAX} open proposals; reject one first",
     Verdict.PROPOSAL_CLOSED: "voting on it has just ended; see `gridpact proposal list`",
@@ -124,9 +122,9 @@ def _open_author(folder: Path, view: StoreView, key: SigningKey) -> Author:
 def _submit(folder: Path, author: Author, kind: Kind, body: Wire) -> Verdict:
     """Send a transaction, and retry if the node's duties, which share the key, used its nonce."""
     verdict = Verdict.NONCE_USED
-    for _ in range(_ATTEMPTS):
+    for _ in pace_attempts():
         [verdict] = send(folder / LEDGER, [Written(author, kind, body, None)], COMMIT_S)
-        if verdict not in _RACES:
+        if verdict not in NONCE_RACES:
             break
     return verdict
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Mapping, Sequence
-from contextlib import nullcontext, suppress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import nullcontext
 from math import inf
 from pathlib import Path
+from random import SystemRandom
 from threading import Lock
 
 from nacl.bindings import crypto_sign
@@ -40,8 +41,17 @@ STATUS_S = 5.0
 ERASURE_S = 900
 """Timeout for an erasure, which rewrites the whole ledger."""
 
+NONCE_RACES = (Verdict.NONCE_USED, Verdict.NONCE_AHEAD)
+"""Rejections after which nothing was executed, because another program signs with the same key."""
+ATTEMPTS = 40
+PAUSE_STEP_S = 0.025
+
 _writing_idle_ledger = Lock()
 """A ledger without a node has one writer at a time, so the threads of a server take turns."""
+
+
+class NodeDownError(InputError):
+    """A validator does not answer, so nothing was submitted."""
 
 
 def author_of(entries: Mapping[str, Entry], party: str, key: SigningKey) -> Author:
@@ -129,6 +139,18 @@ def send(
         return asyncio.run(deliver())
 
 
+def pace_attempts() -> Iterator[int]:
+    """Yield the numbers of a command's attempts to get a nonce of a key that its node uses too.
+
+    A busy node signs its next duty as soon as a block is committed, and so beats a command that
+    retries at the same moment. Random pauses of about ten seconds in all break that rhythm.
+    """
+    for attempt in range(ATTEMPTS):
+        if attempt > 1:
+            time.sleep(SystemRandom().uniform(0, attempt * PAUSE_STEP_S))
+        yield attempt
+
+
 @starts_a_loop
 def erase_closed(ledger: Path, participant: str) -> Forgotten:
     """Erase a closed account's data from an embedded ledger, through its node if that runs."""
@@ -168,10 +190,11 @@ def read_peer_status(home: Path) -> PeerStatus | None:
 
 
 @starts_a_loop
-def wait_until_current(ledger: Path) -> None:
+def wait_until_current(ledger: Path) -> bool:
     """Wait until a running validator has stored every block that its network has committed.
 
-    Without a node or a quorum, this returns after a few seconds at most.
+    Returns:
+        False if the validator runs, but has not caught up or found a quorum within a few seconds.
     """
 
     async def read() -> None:
@@ -182,8 +205,11 @@ def wait_until_current(ledger: Path) -> None:
             await engine.close()
 
     if runs_by_itself(ledger) and is_listening(door_path(ledger.parent)):
-        with suppress(TimeoutError):
+        try:
             asyncio.run(asyncio.wait_for(read(), STATUS_S))
+        except TimeoutError:
+            return False
+    return True
 
 
 def has_node(ledger: Path) -> bool:
@@ -199,7 +225,7 @@ async def _connect(home: Path) -> RemoteEngine:
         return await asyncio.wait_for(RemoteEngine.connect([door_path(home)]), ANSWER_S)
     except TimeoutError as error:
         text = f"its validator does not answer; start it: gridpact node {home}"
-        raise InputError([Problem(str(home), text)]) from error
+        raise NodeDownError([Problem(str(home), text)]) from error
 
 
 async def open_embedded(ledger: Path, resident: ResidentState | None = None) -> EmbeddedEngine:
