@@ -223,7 +223,7 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, MailFailure | None]]
             ]
         unconfirmed = (
             Message(
-                "{number} to {name}: the mail server did not confirm it; ask the member, and if it "
+                "{number} to {name}: its delivery is not confirmed; ask the member, and if it "
                 "is missing add --again {number}",
                 number=number,
                 name=letter.name,

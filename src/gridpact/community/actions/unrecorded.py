@@ -20,6 +20,7 @@ from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.unrecorded import (
     REMEDIES,
     UnrecordedEntry,
+    check_caught_up,
     check_records,
     list_unrecorded,
 )
@@ -53,6 +54,10 @@ _BILLS = ("document", "cancellation")
 
 
 def _select(office: Office, ids: Sequence[str], kinds: Collection[str]) -> list[UnrecordedEntry]:
+    # A later block may cancel an entry, and `all` must not mean a part of them.
+    if behind := check_caught_up(office.folder):
+        raise build_stop(behind[0].code, [Problem("", behind[0].message)])
+    office.read(may_lack_members=True)
     entries = list_unrecorded(office)
     if ALL in ids:
         return [entry for entry in entries if entry.kind in kinds]
@@ -113,9 +118,9 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
         findings = [*self._explain_rest(office, pdfs, keys), *check_records(office)]
         if count:
             text = Message(
-                "The recovered documents count as not sent. Their corrections and manual rows are "
-                "billed, so do not enter them again. Book the bank's statements before you write "
-                "SEPA files."
+                "Members may have the recovered documents already, so they are sent only on "
+                "request. Their corrections and manual rows are billed, so do not enter them "
+                "again. Book the bank's statements before you write SEPA files."
             )
             findings.append(Finding("documents_recovered", Level.NOTE, text))
         return Outcome(recovery.numbers, summary, findings)
@@ -132,7 +137,15 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
                     file=pdf.file,
                 )
                 yield Finding("pdf_unused", Level.WARNING, text)
-        for key in LedgerBills(office.folder, office.entries).unrecorded:
+        lost = LedgerBills(office.folder, office.entries).unrecorded
+        if any(key not in accepted for key in lost):
+            text = Message(
+                "Some entries were not recovered, because no draft has their hash: an address, a "
+                "reading, a manual row or the date has changed. Attach the PDFs that were sent, "
+                "state the documents' date, or accept the entries that you have issued."
+            )
+            yield Finding("entries_unmatched", Level.WARNING, text)
+        for key in lost:
             if key in accepted:
                 text = Message(
                     "{id} was not accepted, because the records give no such documents, or their "

@@ -27,6 +27,7 @@ from gridpact.community.periods.design import read_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills, require_issued
 from gridpact.community.periods.pdf_files import repair_bics
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import make_folder
 from gridpact.core.text.translation import Message, Translator
 
 if TYPE_CHECKING:
@@ -44,6 +45,7 @@ class Sent(msgspec.Struct, frozen=True):
 
     number: str
     time: str
+    """Empty for a recovered document."""
     accepted: bool
     """True if the mail server accepted it or it was handed over on paper; False if unconfirmed."""
 
@@ -56,7 +58,7 @@ class Letter(NamedTuple):
     """E-mail address; empty if the member has no valid one, or has chosen paper."""
     documents: list[Document]
     unanswered: list[str]
-    """Numbers of documents that were sent, but whose acceptance the mail server never confirmed."""
+    """Numbers of documents that the mail server never confirmed, or that were recovered."""
     wants_paper: bool = False
 
     @property
@@ -139,6 +141,15 @@ def hand_over(office: Office, period: str, letters: Sequence[Letter], now: datet
     numbers = [document.number for letter in letters for document in letter.documents]
     records = [Sent(number, f"{now:%Y-%m-%d %H:%M}", accepted=True) for number in numbers]
     write_list(path, [*read_list(path, Sent), *records])
+
+
+def mark_unconfirmed(office: Office, period: str, numbers: Collection[str]) -> None:
+    """Record that documents may have been sent, unless their delivery is known."""
+    folder = office.folder / DOCUMENTS / period
+    records = read_list(folder / SENT, Sent)
+    if unknown := sorted(set(numbers) - {record.number for record in records}):
+        make_folder(folder)
+        write_list(folder / SENT, [*records, *(Sent(item, "", accepted=False) for item in unknown)])
 
 
 def send_letters(

@@ -11,15 +11,17 @@ from gridpact.community.database.invoices import select_skipped_serials
 from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.findings import Finding, Level, list_stops
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import command_line
+from gridpact.community.office import LEDGER, command_line
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.restore import list_erased_members
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.ledger.supply.bills import parse_seller
+from gridpact.node.client.submission import wait_until_current
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
     from gridpact.community.office import Office
 
@@ -63,6 +65,17 @@ class UnrecordedEntry(NamedTuple):
     def label(self) -> Message:
         """The name of the entry's kind."""
         return LABELS[self.kind]
+
+
+def check_caught_up(folder: Path) -> list[Finding]:
+    """Wait briefly for the folder's node, and warn if its ledger may still lack entries."""
+    if wait_until_current(folder / LEDGER):
+        return []
+    text = Message(
+        "The node is still catching up, or reaches too few validators, so the ledger may have "
+        "more entries. Try again shortly."
+    )
+    return [Finding("node_behind", Level.WARNING, text)]
 
 
 def list_unrecorded(office: Office) -> list[UnrecordedEntry]:

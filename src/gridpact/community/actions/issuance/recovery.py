@@ -33,6 +33,7 @@ from gridpact.community.json_lists import read_list
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import list_write_off_labels
 from gridpact.community.periods.issue_log import DOCUMENTS, PLAN, plans
+from gridpact.community.periods.mail import mark_unconfirmed
 from gridpact.core.errors import InputError
 from gridpact.core.units import money_nano
 
@@ -160,6 +161,9 @@ class Recovery:
         for document in (document for bill in bills for document in bill.documents):
             if document.cancels and (labels := list_write_off_labels(office, document.reference)):
                 undo(office, labels, key, self._today)  # as the cancellation did
+        numbers = [document.number for bill in bills for document in bill.documents]
+        # This comes first, so that no crash leaves a recovered document due for sending.
+        mark_unconfirmed(office, step.period, numbers)
         with write_database(office.folder) as db:
             for bill in bills:
                 insert_bill(db, step.period, bill)
@@ -167,7 +171,7 @@ class Recovery:
                 save_unproved(db, document.number, unexplained_cents)
                 reserve_row_id(db, _find_last_row_id(document))
             save_period_facts(db, facts)
-        self.numbers += (document.number for bill in bills for document in bill.documents)
+        self.numbers += numbers
 
     def _complete_unproved(self) -> set[str]:
         """Give accepted documents the rows of PDFs that have turned up; return their periods."""
