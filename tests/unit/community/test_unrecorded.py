@@ -28,22 +28,24 @@ from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.members import EraseMember
+from gridpact.community.actions.payments import BookPayments
 from gridpact.community.actions.unrecorded import RecoverDocuments, ReverseEntries
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.invoicing import pdf
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import KEY, MARKET, Office
+from gridpact.community.office import KEY, MARKET, Office, send_with_shared_keys
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.periods.issue_log import issued_documents, read_bills
+from gridpact.community.periods.mail import letters_of
 from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
 from gridpact.community.views.unrecorded import list_unrecorded
 from gridpact.community.views.verification import verify_document
-from gridpact.core.errors import InputError
-from gridpact.core.model import AccountMode
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import AccountMode, Verdict
 from gridpact.ledger.archive.types import ArchivePeriod
 from gridpact.ledger.days.types import (
     DayEnergy,
@@ -63,6 +65,8 @@ from gridpact.ledger.rules.transactions import (
     ParticipantPayload,
     RegisterParticipant,
 )
+from gridpact.node.client.submission import NONCE_RACES, NodeDownError
+from gridpact.node.client.submitter import Author, Written
 from gridpact.node.signer.keyfile import unlock
 
 MILLION = 10**15
@@ -154,6 +158,67 @@ def verify_all(folder, *periods):
 
 def read_pdfs(folder, *numbers):
     return {n: next(folder.glob(f"documents/*/2026-{n}.pdf")).read_bytes() for n in numbers}
+
+
+def test_nothing_is_decided_while_the_node_catches_up(folder, monkeypatch):
+    backup = back_up(folder)
+    do(folder, ClosePeriod("2026-06"))
+    restored = restore(backup, folder)
+    before = list_ids(restored)
+    monkeypatch.setattr("gridpact.community.views.unrecorded.wait_until_current", lambda _: False)
+    printed = json.loads(run("community", "unrecorded", restored, "--json"))
+    assert [finding["code"] for finding in printed["findings"]] == ["node_behind"]
+    for action in (RecoverDocuments(), ReverseEntries(["all"])):
+        with pytest.raises(InputError) as error:
+            do(restored, action)
+        assert list_codes(error) == {"node_behind"}
+    assert list_ids(restored) == before != []
+
+
+def test_recovered_documents_are_sent_only_on_request_and_the_rest_is_explained(folder):
+    backup = back_up(folder)
+    do(folder, AddManualRow("m1", 350, "Reminder"))
+    do(folder, ClosePeriod("2026-06"))
+    restored = restore(backup, folder)
+    outcome = do(restored, RecoverDocuments())
+    assert "entries_unmatched" in {finding.code for finding in outcome.findings}
+    outcome = do(restored, RecoverDocuments(accepted=["all"]))
+    assert "entries_unmatched" not in {finding.code for finding in outcome.findings}
+    office = Office.open(restored)
+    letters = letters_of(office, "2026-06")
+    assert [(letter.numbers, bool(letter.unanswered)) for letter in letters] == [("", True)] * 3
+    assert letters_of(office, "2026-06", ["2026-0001"])[0].numbers == "2026-0001"
+
+
+def test_a_statement_is_booked_with_a_warning_while_the_node_is_down(folder, monkeypatch):
+    def fail(*_, **__):
+        raise NodeDownError([Problem("", "down")])
+
+    do(folder, ClosePeriod("2026-06"))
+    invoice, before = issued_documents(Office.open(folder))[0].document, read_balances(folder)
+    amount = f"{invoice.total_cents / 100:.2f}".replace(".", ",")
+    monkeypatch.setattr("gridpact.community.clock.today", lambda _: date(2026, 12, 11))
+    with monkeypatch.context() as patch:
+        patch.setattr("gridpact.community.ledger_cache.send", fail)
+        outcome = do(folder, BookPayments([statement(folder.parent, (invoice.reference, amount))]))
+        assert "ledger_behind" in {finding.code for finding in outcome.findings}
+        assert len(outcome.result.changes) == 1
+        with pytest.raises(NodeDownError):
+            do(folder, BookPayments())
+    assert (read_balances(folder), list_ids(folder)) == (before, [])
+    do(folder, BookPayments())
+    assert read_balances(folder)[0] == before[0] + invoice.total_cents * 10**7
+
+
+def test_a_command_outlasts_a_node_that_keeps_taking_its_nonce(folder, monkeypatch):
+    verdicts = iter([*NONCE_RACES * 10, Verdict.ACCEPTED, *NONCE_RACES * 20])
+    monkeypatch.setattr("gridpact.community.office.send", lambda *_: [next(verdicts)])
+    monkeypatch.setattr("gridpact.node.client.submission.time.sleep", lambda _: None)
+    written = [Written(Author("v1", bytes), Kind.DEPOSIT, Deposit("m1", 0), None)]
+    send_with_shared_keys(folder, written)
+    with pytest.raises(InputError) as error:
+        send_with_shared_keys(folder, written)
+    assert list_codes(error) == {"key_busy"}
 
 
 def test_a_restored_office_bills_like_one_that_lost_nothing(folder):

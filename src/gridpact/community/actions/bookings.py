@@ -14,11 +14,12 @@ from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.banking.statements import read_statements
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, State, save_refund
 from gridpact.community.database.connection import write_database
+from gridpact.community.findings import Finding, Level, list_stops
 from gridpact.community.payments import reassignment
 from gridpact.community.payments.balances import REMAINDER_MAX_CENTS, dues
 from gridpact.community.payments.cash import require_at_rest
 from gridpact.community.payments.lost_batches import find_lost_batches
-from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.reconciliation import LedgerBehindError, Reconciliation
 from gridpact.community.payments.statement_balances import (
     StatementRecords,
     plan_records,
@@ -77,6 +78,8 @@ class Report:
     """References that the user named but that were skipped, because an entry already pays them."""
     added: range
     """The ids of the entries that the statements add."""
+    findings: Sequence[Finding] = ()
+    """A warning if the entries are in the books, but the ledger could not be reached."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,19 +109,28 @@ class Draft:
 
     def commit(self, key: SigningKey) -> Report:
         """Write the bookings."""
-        books = self.books
-        books.commit(key)
+        books, findings = self.books, list[Finding]()
+
+        def commit_books(reconciliation: Reconciliation) -> None:
+            try:
+                reconciliation.commit(key)
+            except LedgerBehindError as error:  # The rest of the import needs no node.
+                findings[:] = [
+                    Finding(item.code, Level.WARNING, item.message) for item in list_stops(error)
+                ]
+
+        commit_books(books)
         store_records(books.office, self.records)
         rows = [row for statement in self.statements for row in statement.rows]
         # A lost batch may have been planned after payments that were booked only now.
         while lost := find_lost_batches(books.office, rows, self.today):
             books = Reconciliation(books.office, lost)
             books.match_waiting()
-            books.commit(key)
+            commit_books(books)
         record_imported(books.office.folder, self.digests)
-        return self._report(books)
+        return self._report(books, findings)
 
-    def _report(self, books: Reconciliation) -> Report:
+    def _report(self, books: Reconciliation, findings: Sequence[Finding] = ()) -> Report:
         stored = self.books.stored
         changes = tuple(
             (old, new)
@@ -133,7 +145,7 @@ class Draft:
         questioned = (entry.id for entry in books.entries.values() if entry != stored.get(entry.id))
         questions = list_questions(books, sorted({*self.scope, *questioned}))
         added = range(len(stored) + 1, len(self.books.entries) + 1)
-        return Report(self.statements, counts, changes, questions, self.kept, added)
+        return Report(self.statements, counts, changes, questions, self.kept, added, findings)
 
 
 def book(

@@ -96,7 +96,9 @@ class BookPayments(Action[Draft, Report]):
         if not self.files:
             labels = ", ".join(entry.label for _, entry in report.changes)
             summary = Message("Decided: {entries}.", entries=labels)
-            return Outcome(report, summary if labels else Message("Nothing was changed."))
+            return Outcome(
+                report, summary if labels else Message("Nothing was changed."), report.findings
+            )
         summary = Message(
             "Bank statement imported. {count} payment needs matching.",
             "Bank statement imported. {count} payments need matching.",
@@ -104,7 +106,7 @@ class BookPayments(Action[Draft, Report]):
         )
         summary = summary if report.unmatched else Message("Bank statement imported.")
         # No finding of the plan, so that `--strict` accepts statements in any order.
-        return Outcome(report, summary, check_statements(session.office))
+        return Outcome(report, summary, [*report.findings, *check_statements(session.office)])
 
 
 @dataclass(frozen=True)

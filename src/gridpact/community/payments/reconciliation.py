@@ -36,6 +36,7 @@ from gridpact.community.payments.ledger_balances import (
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.node.client.submission import NodeDownError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -51,6 +52,10 @@ _SUPPLEMENTS = "bank_id", "reason", "iban", "batch_id"
 
 def _list_names(document: Document) -> tuple[str, ...]:
     return document.number, document.reference, *list_qr_references([document]).values()
+
+
+class LedgerBehindError(InputError):
+    """Bank entries are in the books, but the ledger could not be reached afterwards."""
 
 
 class Reconciliation:
@@ -255,7 +260,16 @@ class Reconciliation:
                     insert_batch(db, batch)
                 for old, new in changes:
                     save_entry(db, old, new, today=today)
-        update_ledger_balances(self.office, key)
+        try:
+            update_ledger_balances(self.office, key)
+        except NodeDownError as error:
+            if not (changes or self._adopted):
+                raise
+            text = Message(
+                "The entries are booked, but the node does not answer, so the balances on the "
+                "ledger follow with the next booking. Start the node."
+            )
+            raise LedgerBehindError([Problem("", text, "ledger_behind")]) from error
 
     def sum_by_member(self, parts: Iterable[tuple[str, int]]) -> dict[str, int]:
         """Add up cents that are given by payment reference for each member's id."""
