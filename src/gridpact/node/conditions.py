@@ -16,7 +16,7 @@ from gridpact.core.codec import WireType, decode
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.files import write_atomically
 from gridpact.core.text.translation import Message
-from gridpact.ledger.governance.policy import get_deputy, list_office_validators
+from gridpact.ledger.governance.policy import get_deputy, has_deputy_taken_over
 from gridpact.ledger.limits.approvals import count_missing_approvals
 from gridpact.ledger.limits.types import get_requests, requests_key
 from gridpact.ledger.rules.genesis import Genesis
@@ -236,9 +236,7 @@ def _check_office(home: Path, state: _StoredState) -> Iterator[Condition]:
         remedy = Message("`gridpact community copy FOLDER` shows the reason and the remedy.")
         yield Condition("stale-copy", message, remedy)
     deputy = get_deputy(state.genesis, state)
-    # A deputy that has taken over stays named, but cannot stand in for itself.
-    office = list_office_validators(state.genesis, state)[-1]
-    if has_bookings and (deputy is None or deputy.name == office):
+    if has_bookings and (deputy is None or has_deputy_taken_over(state.genesis, state)):
         message = Message("No deputy could take over if the office were lost.")
         remedy = Message(
             "A partner runs `gridpact community deputy FOLDER`, and proposes the key that it "
@@ -264,5 +262,7 @@ def _check_approvals(state: _StoredState) -> Iterator[Condition]:
             "{count} bookings wait for a partner's approval.",
             count=count,
         )
-        remedy = Message("A partner approves or rejects; see `gridpact approval list FOLDER`.")
+        remedy = Message(
+            "A partner approves or rejects; see `gridpact approval list FOLDER`."
+        ).in_browser(Message("A partner approves or rejects under Manual bookings."))
         yield Condition("approval-waiting", message, remedy)

@@ -32,7 +32,7 @@ def test_key_in_custody_changes_at_once_and_an_own_key_after_seven_days(tmp_path
     assert "cannot approve its own" in call("community", "approve", folder, "m1", NEW.hex()).err
     advance(folder, at(8, 1))
     assert "the new key of Ada Moser needs another step" in run("community", "status", folder)
-    admit(folder)
+    assert "key of Ada Moser is continued" in admit(folder)
     assert read_key() == NEW
 
 

@@ -27,6 +27,7 @@ from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_application, set_accepting
 from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.fields import LABELS, Fields, format_member
+from gridpact.community.membership.keys import key_changes
 from gridpact.community.membership.mandates import read_debited_mandates, reuses_reference
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.change_requests import check_reverted_requests
@@ -70,7 +71,13 @@ class ImportMembers(Action[Update, None]):
         version = compute_version(office, read_people(office.folder))
         digest = compute_digest((version, update.joined, update.changed))
         reverted = check_reverted_requests(office, update.people)
-        return Plan(update, [*reverted, *_check_update(office, update)], digest)
+        texts = (
+            Message("The change of the key of {name} is continued.", name=person.member.name)
+            for person in update.people
+            if key_changes(office, [person])
+        )
+        keys = list_findings("key_change_continued", Level.NOTE, texts)
+        return Plan(update, [*reverted, *_check_update(office, update), *keys], digest)
 
     def apply(self, session: Session, preview: Update) -> Outcome[None]:
         """Store the members."""

@@ -24,6 +24,7 @@ from gridpact.ledger.governance.policy import (
     get_deputy,
     get_fees,
     get_limit_nano,
+    has_deputy_taken_over,
 )
 from gridpact.ledger.rules.seats import separates_duties
 
@@ -49,6 +50,7 @@ class PolicySummary:
     limit: Money
     deputy: Deputy | None
     currency: str
+    has_deputy_taken_over: bool = False
 
     def describe(self) -> list[Message]:
         """Return one line for each fee, for the limit and for the deputy."""
@@ -61,7 +63,9 @@ class PolicySummary:
             amount=self.limit,
         )
         deputy = Message("No deputy is named")
-        if self.deputy:
+        if self.deputy and self.has_deputy_taken_over:
+            deputy = describe_former_deputy(self.deputy.name)
+        elif self.deputy:
             name, key = self.deputy.name, self.deputy.public_key.hex()
             deputy = Message("The deputy is {name}, with the key {key}", name=name, key=key)
         return [*(lines or [no_fees]), limit, deputy]
@@ -83,7 +87,18 @@ def summarize_policy(view: LedgerView) -> PolicySummary | None:
     if not separates_duties(rules_of(genesis), view):
         return None
     limit = Money(get_limit_nano(view), genesis.currency)
-    return PolicySummary(get_fees(view), limit, get_deputy(genesis, view), genesis.currency)
+    return PolicySummary(
+        get_fees(view),
+        limit,
+        get_deputy(genesis, view),
+        genesis.currency,
+        has_deputy_taken_over(genesis, view),
+    )
+
+
+def describe_former_deputy(name: str) -> Message:
+    """Say that the office needs another deputy, without a full stop."""
+    return Message("The deputy {name} has taken the office over, so propose a new one", name=name)
 
 
 def describe_policy_changes(proposal: PolicyProposal, currency: str) -> Iterator[Message]:

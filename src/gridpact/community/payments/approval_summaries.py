@@ -63,6 +63,11 @@ class RequestSummary:
         """Whether the money is in the office's books already, and only the ledger waits."""
         return self.booking.purpose == Purpose.PAYMENT
 
+    @property
+    def is_document(self) -> bool:
+        """Whether the amount is the total of documents less their bill on the ledger."""
+        return self.booking.purpose == Purpose.DOCUMENT
+
     def advise_office(self) -> Message:
         """Tell the office what to do next."""
         if self.state == "waiting":

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from gridpact.community.findings import Finding, Level, build_stop
+from gridpact.community.governance.policy_texts import describe_former_deputy
 from gridpact.community.office import LEDGER, Office, command_line
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
 from gridpact.community.payments.held_files import list_bank_files, locate_file
@@ -167,6 +168,8 @@ def describe_deputy(status: CopyStatus) -> Message:
     """Return who can open the copy."""
     if not status.deputy:
         return Message("No deputy is named, so only the office's recovery code opens the copy.")
+    if status.has_deputy_taken_over:
+        return Message("{reason}.", reason=describe_former_deputy(status.deputy))
     if status.is_open_to_deputy:
         return Message("The deputy {name} can read the copy.", name=status.deputy)
     return Message("The deputy {name} cannot read the copy yet.", name=status.deputy)
@@ -181,7 +184,8 @@ def describe_copy(folder: Path) -> list[str]:
         return lines
     if status.head is not None:
         lines.append(f"Copy {status.head.head.serial} is from {format_time(status.head.head)}.")
-    lines.append(f"{'' if status.is_open_to_deputy else '! '}{describe_deputy(status)}")
+    has_stand_in = status.is_open_to_deputy and not status.has_deputy_taken_over
+    lines.append(f"{'' if has_stand_in else '! '}{describe_deputy(status)}")
     if status.is_office and not status.is_retired:
         lines += [f"! held back: {path}" for path in list_held_back(folder)[:10]]
     return lines

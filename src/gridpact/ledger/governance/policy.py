@@ -170,6 +170,12 @@ def list_office_validators(genesis: Genesis, state: StateReader) -> list[str]:
     return [*founders, *(deputy.name for deputy in list_takeovers(state))]
 
 
+def has_deputy_taken_over(genesis: Genesis, state: StateReader) -> bool:
+    """Return whether the named deputy runs the office, so that nobody stands in for it."""
+    deputy = get_deputy(genesis, state)
+    return deputy is not None and [deputy.name] == list_office_validators(genesis, state)[-1:]
+
+
 def list_policy_proposals(state: StateReader) -> list[PolicyProposal]:
     """Return the policy parts of the open and the recent proposals, oldest first."""
     stored = state.get(POLICY_PROPOSALS, PolicyProposals)

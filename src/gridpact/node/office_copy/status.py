@@ -10,7 +10,7 @@ import msgspec
 
 from gridpact.core.model import Party
 from gridpact.ledger.app.genesis_files import genesis_hash
-from gridpact.ledger.governance.policy import get_deputy
+from gridpact.ledger.governance.policy import get_deputy, has_deputy_taken_over
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import RULES, RulesInForce, party_key
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, get_seats
@@ -53,6 +53,7 @@ class CopyStatus(NamedTuple):
     is_open_to_deputy: bool
     is_required: bool
     """Whether the rules let no file leave without a partner's confirmation or a person's."""
+    has_deputy_taken_over: bool = False
 
     @property
     def is_retired(self) -> bool:
@@ -130,6 +131,7 @@ def read_copy_status(home: Path, genesis: Genesis, state: StateReader) -> CopySt
         "" if deputy is None else deputy.name,
         deputy is not None and deputy.public_key in readers,
         rules >= SEPARATION_SINCE,
+        has_deputy_taken_over(genesis, state),
     )
 
 

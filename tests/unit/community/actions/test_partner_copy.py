@@ -277,6 +277,9 @@ def test_traded_days_are_recovered_when_the_copy_lacks_a_close(partners):
     partners.offline = {"operator"}
     partners.adopt("--hand-over")
     run("community", "takeover", partners.deputy)
+    assert read_status(partners.deputy).has_deputy_taken_over
+    for command in (("community", "status"), ("proposal", "list")):
+        assert "propose a new one" in run(*command, partners.deputy)
     # The close has made the days final, so the ledger lacks the readings of the charts.
     run("community", "recover", partners.deputy, "--accept", "all")
     assert not list_codes("recover", partners.deputy) & {"entries_unrecorded", "rows_unknown"}

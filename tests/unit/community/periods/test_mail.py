@@ -142,7 +142,7 @@ def test_a_server_that_refuses_everybody_is_told_once(issued: Office, start: Sta
     _, *told = said.output.splitlines()
     assert (said.exit_code, told) == (
         1,
-        [f"! not sent to anybody, refused: {DENIED}; see [mail] in {SETTINGS}", "0 messages sent"],
+        [f"! not sent to anybody (see [mail] in {SETTINGS}): refused: {DENIED}", "0 messages sent"],
     )
 
 

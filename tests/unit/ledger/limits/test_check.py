@@ -1,6 +1,7 @@
 """The office's key alone moves no more than documents, VAT, agreed fees and the limit explain."""
 
 from itertools import count
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import given, settings
@@ -269,6 +270,14 @@ def test_invented_periods_multiply_neither_fees_nor_the_limit(ledger):
         assert issue(check, -12) == []
         check.time_s += 30 * DAY_S
     assert sum(not issue(check, -12) for _ in range(100)) <= 6
+
+
+def test_fees_from_long_before_a_new_market_count(ledger):
+    monthly = MemberFee("", "", FeeBasis.WHOLE_MONTH, [FeeRate("", 10 * 10**6)])
+    adopt_policy(ledger, SLOT, fees=FeeTable([monthly]), limit_nano=0)
+    check = ledger.check_limit()
+    check.genesis = replace(check.genesis, terms=[SimpleNamespace(start_s=SLOT)])
+    assert [issue(check, -12) for _ in range(5)] == [[], [], [], [-12], [-12]]
 
 
 def test_invented_buyers_do_not_multiply_a_seller_s_limit(ledger):

@@ -14,7 +14,8 @@ def invite(
     name: Annotated[
         str,
         typer.Argument(
-            help="A member's name, e-mail address or number; for anyone else, a user name."
+            help="A member's name, e-mail address or number; for anyone else, a user name. "
+            "In a validator's folder, an e-mail address."
         ),
     ],
     role: Annotated[

@@ -62,7 +62,7 @@ def members(
             typer.echo(f"settles {counted(update.settled_days, 'day')} again")
         elif update.tasks:
             typer.echo(f"updates: {', '.join(dict.fromkeys(task.what for task in update.tasks))}")
-        else:
+        elif all(finding.code != "key_change_continued" for finding in plan.findings):
             typer.echo("nothing has changed")
     if dry_run:
         runner.check_strict(plan)

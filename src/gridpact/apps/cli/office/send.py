@@ -55,11 +55,11 @@ def send(
             typer.echo(f"sent to {letter.name}: {letter.numbers}")
     for error, failed in failures.items():
         if len(failed) == len(mailed) > 1:
-            typer.echo(f"! not sent to anybody, {error}; see [mail] in {SETTINGS}")
+            typer.echo(f"! not sent to anybody (see [mail] in {SETTINGS}): {error}")
         else:
             names = ", ".join(letter.name for letter in failed)
             numbers = ", ".join(letter.numbers for letter in failed)
-            typer.echo(f"! not sent to {names}, {error}: {numbers}")
+            typer.echo(f"! not sent to {names} ({numbers}): {error}")
     typer.echo(f"{counted(len(mailed) - sum(map(len, failures.values())), 'message')} sent")
     accepted = (letter for letter, rejection in outcome.result if not rejection)
     output.print(

@@ -30,7 +30,7 @@ def status(folder: Folder) -> None:
     from gridpact.community.views.mailbox import check_mailbox, read_state
     from gridpact.community.views.members import holds_own_key, read_people
     from gridpact.community.views.money import open_lines
-    from gridpact.community.views.office_copy import describe_copy
+    from gridpact.community.views.office_copy import describe_copy, read_status
     from gridpact.community.views.readings import (
         check_plants,
         days_with_readings,
@@ -50,6 +50,10 @@ def status(folder: Folder) -> None:
     people = read_people(folder)
     members = [person for person in people if not person.is_forgotten]
     typer.echo(f"{office.settings.name}: {counted(len(members), 'member')}")
+    if (copy := read_status(folder)) is not None and copy.is_retired:
+        # All other advice would be for an office that must do nothing any more.
+        typer.echo("\n".join(describe_copy(folder)))
+        return
     for finding in check_records(office):
         typer.echo(f"! {finding}")
     for line in get_mode(office).describe_status(people, clock.today(office)):

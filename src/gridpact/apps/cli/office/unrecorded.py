@@ -31,6 +31,7 @@ def unrecorded(command: typer.Context, folder: Folder, as_json: Json = False) ->
     from gridpact.core.text.formatting import round_money
 
     output = JsonOutput(command, as_json)
+    behind = view.check_caught_up(folder)
     office = open_office(folder, may_lack_members=True)
     entries, incomplete = view.list_unrecorded(office), view.list_incomplete(office)
     for entry in entries:
@@ -44,14 +45,21 @@ def unrecorded(command: typer.Context, folder: Folder, as_json: Json = False) ->
     if entries:
         recovery, reversal = command_line("recover", folder), command_line("reverse", folder, "ID")
         typer.echo(f"The commands are `{recovery}` and `{reversal}`.")
-    else:
+    elif not behind:
         typer.echo("The office's records have everything that is on the ledger.")
+    for finding in behind:
+        typer.echo(f"! {finding}")
     if incomplete:
         typer.echo(f"! {view.describe_unknown_rows(incomplete)}")
     rows = [entry._asdict() for entry in entries]
     for row in rows:
         row["owed_cents"] = round_money(row.pop("owed_nano"), 2) // NANO_PER_CENT
-    output.print(currency=office.settings.currency, entries=rows, unknown_rows=incomplete)
+    output.print(
+        currency=office.settings.currency,
+        entries=rows,
+        unknown_rows=incomplete,
+        findings=[finding.to_json() for finding in behind],
+    )
 
 
 def recover(

@@ -46,7 +46,11 @@ def list_(folder: Folder, as_json: Json = False) -> None:
         _print_request(request)
     if not requests:
         typer.echo("no requests for approval")
-    typer.echo("manual bookings:" if bookings else "no manual bookings")
+    typer.echo(
+        "manual bookings, less what VAT and the agreed fees could explain:"
+        if bookings
+        else "no manual bookings"
+    )
     for item in bookings:
         sides = (("credited", item.credit), ("debited", item.debit))
         amounts = " and ".join(
@@ -109,6 +113,8 @@ def _print_request(request: RequestSummary) -> None:
     needs = f", needs {counted(request.missing, 'more approval')}" if request.missing else ""
     typer.echo(f"request {request.id}: {request.state}{needs}")
     typer.echo(f"  {request.describe()}")
+    if request.is_document:
+        typer.echo("  this is the documents' total, less the energy that they bill without VAT")
     for name, validators in (("approved", request.approvals), ("rejected", request.rejections)):
         if validators:
             typer.echo(f"  {name}: {', '.join(validators)}")
