@@ -44,6 +44,8 @@ class Engine(NamedTuple):
     """Whether the validators take turns running a market's solver, instead of the operator."""
     ranks_by_accuracy: bool = False
     """Whether elections use the accuracy of the validators' own carbon results."""
+    named_after_scores: bool = False
+    """Whether its name promises votes by score, which only the ledger's voting policy supplies."""
 
     @property
     def elects(self) -> bool:
@@ -65,6 +67,7 @@ ENGINES = {
     ),
     "weighted-raft": Engine(
         "gridpact.consensus.raft.protocol:WEIGHTED_RAFT",
+        named_after_scores=True,
         follows=False,
         idle_timers=_HEARTBEATS,
         reports_participation=True,
@@ -82,7 +85,10 @@ ENGINES = {
         idle_timers=_POLLS,
     ),
     "score-dpos": Engine(
-        "gridpact.consensus.dpos.hardened.protocol:SCORE", grows=True, idle_timers=_POLLS
+        "gridpact.consensus.dpos.hardened.protocol:SCORE",
+        grows=True,
+        idle_timers=_POLLS,
+        named_after_scores=True,
     ),
     "ea-dpos": Engine(
         "gridpact.consensus.dpos.agents.protocol:AGENTS",

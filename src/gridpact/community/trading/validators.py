@@ -14,13 +14,17 @@ from nacl.utils import random
 
 from gridpact.community.creation import require_empty
 from gridpact.community.office import OFFICE
-from gridpact.consensus.engines import NETWORK_ENGINES
+from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically, written_aside
 from gridpact.core.model import Role
+from gridpact.core.registry import MARKETS, Feature
 from gridpact.ledger.app.genesis_files import genesis_to_json
-from gridpact.ledger.rules.genesis import GenesisParty, list_seat_problems
+from gridpact.ledger.rules.composite_scoring import DELEGATED
+from gridpact.ledger.rules.elections import BY_SCORE, ELECTED, ELECTIONS, FIXED, SCORED
+from gridpact.ledger.rules.genesis import PAPER_SCORING, GenesisParty, list_seat_problems
+from gridpact.ledger.rules.tallies import ELECTED_MIN, compute_elected_min
 from gridpact.node.candidacy import (
     CANDIDATE,
     Candidate,
@@ -47,6 +51,10 @@ if TYPE_CHECKING:
 
 OPERATOR = "operator"
 """Duty party and validator name of the office's own node."""
+VOTING_POLICIES = {"fixed": FIXED, "scores": BY_SCORE, "ballots": ELECTED, "delegates": DELEGATED}
+"""The policies of the genesis file by the words of `--voting`."""
+TOLERANCE_PERMILLE = 250
+"""Share of a day's contracts that a member may miss without losing credit, as in `bilateral`."""
 
 
 def create_candidate(
@@ -148,6 +156,8 @@ class Consortium:
     host: str = "127.0.0.1"
     port: int = 7101
     """Port at which the candidates reach the office's node on `host`."""
+    voting: str = "fixed"
+    """How the votes on blocks are assigned; a key of `VOTING_POLICIES`."""
     _keys: list[ValidatorKeys] = field(init=False, repr=False, default_factory=list)
     """Keys of the validators on this machine, the office's first."""
     _seeds: dict[str, bytes] = field(init=False, repr=False, default_factory=dict)
@@ -177,6 +187,73 @@ class Consortium:
             known = ", ".join(NETWORK_ENGINES)
             yield Problem("--engine", f"{self.engine!r} is not one of: {known}")
         yield from check_names([candidate.name for candidate in self.candidates])
+        if text := self._explain_wrong_voting():
+            yield Problem("--voting", text)
+
+    def _explain_wrong_voting(self) -> str:
+        policy, engine = VOTING_POLICIES.get(self.voting), ENGINES.get(self.engine)
+        count = 1 + len(self.candidates) + self.local_fellows
+        if policy is None:
+            return f"{self.voting!r} is not one of: {', '.join(VOTING_POLICIES)}"
+        if policy == FIXED or engine is None:
+            return ""
+        if count == 1:
+            return "needs several validators; add --validator or --local-validators"
+        fitting = [
+            name
+            for name in NETWORK_ENGINES
+            if (ENGINES[name].elects if policy in ELECTIONS else ENGINES[name].weighted)
+        ]
+        if self.engine not in fitting:
+            reason = "cannot leave validators out" if engine.weighted else "selects its own voters"
+            return f"{self.engine} {reason}; choose one of these engines: {', '.join(fitting)}"
+        if policy in ELECTIONS and count <= ELECTED_MIN:
+            return (
+                f"at least {ELECTED_MIN} validators are elected, so {count} leave no choice; add "
+                "validators, or choose --voting scores"
+            )
+        return ""
+
+    def apply_voting(self, genesis: Genesis) -> Genesis:
+        """Return the genesis with the voting policy, and with the scores that it needs.
+
+        Raises:
+            InputError: the market has no contracts by which members could earn a score.
+        """
+        policy, market = VOTING_POLICIES[self.voting], genesis.markets[0]
+        if policy in SCORED and Feature.CONTRACTS in MARKETS[market.mechanism].lacks:
+            text = (
+                f"{market.mechanism} has no contracts by which members could earn a score; choose "
+                "--voting ballots, or another market"
+            )
+            raise InputError([Problem("--voting", text)])
+        if policy in SCORED and market.scores is None:
+            scores = msgspec.structs.replace(PAPER_SCORING, tolerance_permille=TOLERANCE_PERMILLE)
+            market = msgspec.structs.replace(market, scores=scores)
+        return msgspec.structs.replace(genesis, voting=policy, markets=[market])
+
+    def describe_voting(self) -> Iterator[str]:
+        """Describe how votes are assigned, and warn if a name promises more than that."""
+        policy, count = VOTING_POLICIES[self.voting], len(self.list_founders())
+        if policy == BY_SCORE:
+            yield "each day, validators are weighted by the scores of the members who back them"
+        elif policy in ELECTIONS:
+            seats = compute_elected_min(count)
+            yield f"each day, members elect at least {seats} of them to vote on blocks"
+            if seats == count:
+                yield (
+                    f"! all {count} are needed to tolerate {(count - 1) // 3} faults, so none can "
+                    "lose an election until another one is admitted"
+                )
+        elif ENGINES[self.engine].named_after_scores:
+            yield (
+                f"! votes are fixed and equal: {self.engine} uses no scores unless the ledger is "
+                "founded with --voting scores"
+            )
+        elif not ENGINES[self.engine].weighted:
+            yield f"{self.engine} rates the validators itself, and uses no scores of members"
+        if policy != FIXED:
+            yield "members choose in the web app, or with `gridpact community vote`"
 
     def list_founders(self) -> list[Candidate]:
         """Return the validators, the office's first; none if its node keeps the ledger alone."""

@@ -13,6 +13,8 @@ GOVERNANCE_SINCE = 6
 """First version of the rules that has proposals."""
 SEPARATION_SINCE = 7
 """First version of the rules that separates duties from money."""
+PHASES_BEHIND_MAX = 32
+"""Maximum number of barriers by which a validator may lag when it asks for its vote."""
 
 
 class Seats(Wire, frozen=True):

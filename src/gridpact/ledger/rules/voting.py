@@ -2,7 +2,8 @@
 
 Engines read the weights from the ledger, so all engines use the same ones and an auditor can
 recompute them. A policy sees only the state, so no engine or validator can report its own weight.
-Validators without a weight follow the chain but do not vote.
+Validators without a weight follow the chain but do not vote. From rules 7, a real market counts
+by the rules of `elections` instead.
 """
 
 from __future__ import annotations
@@ -13,9 +14,9 @@ from collections.abc import Callable, Mapping
 from gridpact.consensus.configuration import Faults, tolerates
 from gridpact.consensus.quorum import majority
 from gridpact.core.errors import invariant
-from gridpact.core.model import Party, Role, Verdict
+from gridpact.core.model import Party, Role, SlotState, Verdict
 from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
-from gridpact.ledger.rules import composite_scoring
+from gridpact.ledger.rules import composite_scoring, elections, tallies
 from gridpact.ledger.rules.delegates import elect_delegates
 from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.ledger.rules.interfaces import Call, Rules
@@ -24,6 +25,7 @@ from gridpact.ledger.rules.keys import (
     VotingWeights,
     ballot_key,
     party_key,
+    slot_key,
 )
 from gridpact.ledger.rules.rounds import ended_days
 from gridpact.ledger.rules.seats import get_seats
@@ -36,12 +38,7 @@ Policy = Callable[[Rules, Draft, Weights], Weights]
 """Function that returns the next round's weights from the state and the current weights."""
 WEIGHT_MAX = 1_000_000
 """Maximum voting weight, which keeps the total far below the limit of any engine."""
-ELECTED_MIN = 4
-"""Minimum size of an elected validator set, which tolerates one fault on every engine.
-
-PBFT and CometBFT need more than two thirds of the votes, so three validators tolerate no fault
-there, although they would on SDBFT. The state is engine-independent, so this number must be too.
-"""
+ELECTED_MIN = tallies.ELECTED_MIN
 
 
 def keep(_rules: Rules, _draft: Draft, current: Weights) -> Weights:
@@ -83,9 +80,8 @@ def delegate(rules: Rules, draft: Draft, _current: Weights) -> Weights:
     return elect_delegates(ELECTED_MIN, rules, draft)
 
 
-FIXED, ELECTED, BY_SCORE, DELEGATED = "fixed", "elected", "scores", composite_scoring.DELEGATED
-ELECTIONS = (ELECTED, DELEGATED)
-"""Policies in which members have a vote."""
+FIXED, ELECTED, BY_SCORE = elections.FIXED, elections.ELECTED, elections.BY_SCORE
+DELEGATED, ELECTIONS = composite_scoring.DELEGATED, elections.ELECTIONS
 POLICIES: dict[str, Policy] = {
     FIXED: keep,
     "turns": take_turns,
@@ -142,11 +138,14 @@ def end_round(draft: Draft, rules: Rules, market: Market, starts: range) -> None
 
     Unsafe weights are discarded, and the current ones remain in force.
     """
-    if not ended_days(draft, market, starts):
+    if not (days := ended_days(draft, market, starts)):
         return
-    stored = draft.get(VOTING, VotingWeights)
+    if elections.holds_elections(rules, draft):
+        slot = draft.require(slot_key(market.market, starts[-1]), SlotState)
+        elections.hold_election(draft, rules, days[-1].billing_day, slot)
+        return
     candidates = set(get_seats(rules.genesis, draft).list_active())
-    current = first_weights(rules.genesis) if stored is None else dict(stored.weights)
+    epoch, current = elections.get_weights(rules.genesis, draft)
     proposed = POLICIES[rules.genesis.voting](rules, draft, current)
     valid = proposed.keys() <= candidates and all(0 < w <= WEIGHT_MAX for w in proposed.values())
     invariant(
@@ -154,5 +153,4 @@ def end_round(draft: Draft, rules: Rules, market: Market, starts: range) -> None
         f"the policy {rules.genesis.voting!r} gave {dict(proposed)} after {current}",
     )
     if proposed != current and are_safe(proposed):
-        epoch = 1 if stored is None else stored.epoch + 1
-        draft.put(VOTING, VotingWeights(epoch, sorted(proposed.items())))
+        draft.put(VOTING, VotingWeights(epoch + 1, sorted(proposed.items())))

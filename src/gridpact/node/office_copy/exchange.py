@@ -22,7 +22,7 @@ from gridpact.core.codec import CodecError, Hash, Natural, Wire, decode, encode,
 from gridpact.core.errors import StoreError
 from gridpact.core.log import get_logger
 from gridpact.core.model import Party
-from gridpact.ledger.rules.seats import SEPARATION_SINCE
+from gridpact.ledger.rules.seats import SEPARATION_SINCE, get_seats
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.office_copy.heads import OFFICE, SignedHead
 from gridpact.node.office_copy.store import (
@@ -343,7 +343,9 @@ def open_exchange(
             for name, received in statuses.peers.items()
             if name in links.reached and received.status.rules >= SEPARATION_SINCE
         }
-        validators = len(application.engine_state.validators)
+        # Validators that lost an election still hold copies, and may be faulty too.
+        state = application.state.draft(application.phase)
+        validators = len(get_seats(application.genesis, state).active)
         return Surroundings(application.party(OFFICE), application.height, validators, peers)
 
     return CopyExchange(CopyStore(home, engine.application.genesis_hash), send, observe)

@@ -108,6 +108,7 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
                 "scores": open_namespaces("score", "composite", "defaults"),
                 "waiting": open_namespaces("claim"),
                 "allowances": open_namespaces(*OF_ALLOWANCES),
+                **({"backing": backing} if (backing := open_namespaces("backing")) else {}),
                 **({"supply": supply} if (supply := open_namespaces(*OF_SUPPLY)) else {}),
                 **({"unit_limits": units} if (units := open_namespaces("unit-limits")) else {}),
                 "annual_totals": {

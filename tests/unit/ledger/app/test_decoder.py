@@ -20,6 +20,7 @@ from tests.support.carbon_harness import ANN, SLOTS
 from tests.support.certificate_cases import CERTIFICATE_BODIES
 from tests.support.chain_harness import CHAIN_BODIES
 from tests.support.community_cases import COMMUNITY_BODIES
+from tests.support.election_cases import ELECTION_BODIES
 from tests.support.erasure_cases import ERASURE_BODIES
 from tests.support.governance_cases import GOVERNANCE_BODIES
 from tests.support.ledger_harness import MARKET, SLOT, TARIFF, Bench, genesis_with
@@ -220,6 +221,7 @@ def bodies() -> dict[Kind, Wire]:
         *(bench.write("ann", kind, *written) for kind, written in LIFECYCLE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in GOVERNANCE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SEAT_KEY_BODIES.items()),
+        *(bench.write("ann", kind, *written) for kind, written in ELECTION_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in LIMIT_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SUCCESSION_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in ERASURE_BODIES.items()),

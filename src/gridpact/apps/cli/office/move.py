@@ -34,7 +34,14 @@ if TYPE_CHECKING:
 
 _MARKET_OPTIONS = {"start", "slot_minutes", "readings", "term", "rule", "carbon", "grid"}
 """Options that found a new market, even one of the same design."""
-_OF_THE_NODES = ("--validator ", "--local-validators ", "--engine ", "--host ", "--port ")
+_OF_THE_NODES = (
+    "--validator ",
+    "--local-validators ",
+    "--engine ",
+    "--voting ",
+    "--host ",
+    "--port ",
+)
 _OF_THE_COMMAND = {"folder", "passphrase_file", "dry_run", "copy", "replace_validators"}
 
 
@@ -79,6 +86,7 @@ def move(
     validator: options.Validators = None,
     local_validators: options.LocalValidators = None,
     engine: options.Engine = None,
+    voting: options.Voting = "fixed",
     host: options.Host = "127.0.0.1",
     port: options.Port = 7101,
 ) -> None:

@@ -68,6 +68,7 @@ _CATEGORIES = (
         Message("Proposals"),
         "PROPOSE VOTE ENACT TAKE_SEAT PROPOSE_POLICY DECLARE_FEES",
     ),
+    (Message("Elections"), "BALLOT BACK_VALIDATOR CONFIRM_ELECTION"),
     (Message("Other transactions"), ""),
 )
 _CATEGORY_OF = {

@@ -197,6 +197,6 @@ def _build_successor(
         rehearsal = genesis.rehearsal and replace(genesis.rehearsal, start_s=office.now_s())
         genesis = replace(genesis, terms=office.terms.terms[:1], rehearsal=rehearsal)
     if old.mechanism == market.mechanism and not founding.rules:
-        market = replace(market, rules=old.rules, scores=old.scores)
+        market = replace(market, rules=old.rules, scores=old.scores or market.scores)
     market = replace(market, carbon=market.carbon or old.carbon)
     return replace(genesis, markets=[market], network=genesis.network or office.genesis.network)
