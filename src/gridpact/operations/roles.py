@@ -15,6 +15,7 @@ from gridpact.node.client.submitter import Author
 from gridpact.operations.carbon import allocate_carbon
 from gridpact.operations.certificates import expire_certificates, issue_certificates
 from gridpact.operations.duty import Assignment, Context, Duty, Step
+from gridpact.operations.elections import confirm_election
 from gridpact.operations.erasures import confirm_erasures
 from gridpact.operations.governance import claim_seat, enact_proposals
 from gridpact.operations.leaders import has_solving_leader
@@ -41,6 +42,7 @@ def list_duties(folder: Path, market: Market) -> list[RoleDuty]:
         # Proposals come first, so that new terms precede the tariff of their first day.
         RoleDuty("proposals", "validators", Role.VALIDATOR, enact_proposals),
         RoleDuty("seat", "validators", Role.VALIDATOR, claim_seat),
+        RoleDuty("election", "validators", None, partial(confirm_election, folder)),
         RoleDuty("erasures", "validators", Role.VALIDATOR, partial(confirm_erasures, folder)),
         RoleDuty("tariffs", "price authority", Role.PRICE_AUTHORITY, tariffs),
         RoleDuty("readings", "metering operator", Role.METERING_OPERATOR, report_readings),

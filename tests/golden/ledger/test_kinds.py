@@ -17,6 +17,7 @@ from tests.support.certificate_cases import CERTIFICATE_BODIES
 from tests.support.certificate_harness import ROOF
 from tests.support.chain_harness import CHAIN_BODIES, VALIDATORS
 from tests.support.community_cases import COMMUNITY_BODIES, COMMUNITY_VALUES
+from tests.support.election_cases import ELECTION_BODIES, ELECTION_VALUES
 from tests.support.erasure_cases import ERASURE_BODIES, ERASURE_VALUES
 from tests.support.governance_cases import GOVERNANCE_BODIES, GOVERNANCE_VALUES
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES, LIFECYCLE_VALUES
@@ -434,6 +435,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     **LIFECYCLE_BODIES,
     **GOVERNANCE_BODIES,
     **SEAT_KEY_BODIES,
+    **ELECTION_BODIES,
     **ERASURE_BODIES,
     **LIMIT_BODIES,
     **SUCCESSION_BODIES,
@@ -742,6 +744,7 @@ for stored in (
     *LIFECYCLE_VALUES,
     *GOVERNANCE_VALUES,
     *SEAT_KEY_VALUES,
+    *ELECTION_VALUES,
     *ERASURE_VALUES,
 ):
     case(stored)

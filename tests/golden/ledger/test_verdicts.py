@@ -17,6 +17,7 @@ from tests.support import (
     certificate_cases,
     chain_cases,
     community_cases,
+    election_cases,
     erasure_cases,
     governance_cases,
     lifecycle_cases,
@@ -770,6 +771,7 @@ TABLE: list[tuple[str, list[Row]]] = [
         (kind.name.lower(), rows(row(kind), Odd(1)))
         for kind, rows in (governance_cases.POLICY_ROWS | limit_cases.ROWS).items()
     ),
+    *((kind.name.lower(), rows(row(kind))) for kind, rows in election_cases.ROWS.items()),
     ("rotate_seat_key", seat_key_cases.list_rows(row(Kind.ROTATE_SEAT_KEY))),
     ("suspend_key", lifecycle_cases.list_suspension_rows(row(Kind.SUSPEND_KEY))),
 ]
@@ -781,7 +783,7 @@ WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_
 WORLDS["participation"] = participation_cases.world
 WORLDS |= dict.fromkeys(("grant_role", "raise_rules", "market_terms"), world_with_one_seat)
 WORLDS |= dict.fromkeys(("propose_policy", "declare_fees"), governance_cases.world)
-WORLDS["rotate_seat_key"] = governance_cases.world
+WORLDS |= dict.fromkeys(("rotate_seat_key", "confirm_election"), governance_cases.world)
 WORLDS["suspend_key"] = lifecycle_cases.world
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""

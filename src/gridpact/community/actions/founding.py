@@ -170,7 +170,7 @@ def assign_validators(genesis: Genesis, consortium: Consortium) -> Genesis:
     """Return a community's genesis with these validators, in place of any that it has."""
     nodes = consortium.list_parties()
     return replace(
-        genesis,
+        consortium.apply_voting(genesis),
         parties=[genesis.parties[0], *nodes],
         validators=[Validator(node.party, 1) for node in nodes],
         fallback=FallbackRule(quorum=len(nodes) // 2 + 1, delay_s=SECONDS_PER_DAY),

@@ -221,7 +221,7 @@ class Verdict(IntEnum):
 
     # 112 and above: ballots.
     NO_ELECTION = 112
-    """The genesis file does not provide for the election of validators."""
+    """The chain's voting policy has no use for this ballot or choice of a validator."""
     TOO_MANY_NAMED = 113
     """The ballot names more validators than the chain has."""
     NAMED_TWICE = 114
@@ -512,6 +512,10 @@ class Verdict(IntEnum):
     # 340: members' keys.
     KEY_SUSPENDED = 340
     """The office has suspended the sender's key."""
+
+    # 345: a real market's elections.
+    NOT_ELECTED = 345
+    """The latest election has another number, or has not elected the sender."""
 
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193

@@ -46,6 +46,7 @@ from gridpact.ledger.rules import (
     voting,
 )
 from gridpact.ledger.rules.calendar import Calendar
+from gridpact.ledger.rules.elections import ELECTION_KINDS, ELECTION_LEAVES
 from gridpact.ledger.rules.erasures import ERASURE_KINDS, ERASURE_LEAF
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import KindRule, Rules
@@ -216,6 +217,7 @@ REGISTER_KINDS = (
     INSTRUCTION_KINDS,
     DAY_KINDS,
     ARCHIVE_KINDS,
+    ELECTION_KINDS,
     ERASURE_KINDS,
     GOVERNANCE_KINDS,
     LIMIT_KINDS,
@@ -240,6 +242,7 @@ REGISTER_LEAVES = (
     INSTRUCTION_LEAVES,
     DAY_LEAVES,
     ARCHIVE_LEAVES,
+    ELECTION_LEAVES,
     (ERASURE_LEAF,),
     GOVERNANCE_LEAVES,
     LIMIT_LEAVES,

@@ -67,7 +67,14 @@ from gridpact.ledger.rules.keys import (
     VotingWeights,
     party_key,
 )
-from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, SEATS, SEPARATION_SINCE, Seats, get_seats
+from gridpact.ledger.rules.seats import (
+    GOVERNANCE_SINCE,
+    PHASES_BEHIND_MAX,
+    SEATS,
+    SEPARATION_SINCE,
+    Seats,
+    get_seats,
+)
 from gridpact.ledger.rules.terms_changes import store_terms
 from gridpact.ledger.rules.transactions import Claim, Kind, RotateKey
 
@@ -76,8 +83,6 @@ OPEN_MAX = 8
 """Maximum number of open proposals per validator, so that none can crowd out the others."""
 RECENT_MAX = 32
 """Number of ended proposals that stay in the state. Older ones remain in the blocks."""
-PHASES_BEHIND_MAX = 32
-"""Maximum number of barriers by which a new validator may lag when it takes its seat."""
 
 
 def propose(call: Call, body: Propose, _: None) -> Verdict:

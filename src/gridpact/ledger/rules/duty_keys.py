@@ -181,6 +181,7 @@ DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     Kind.DECIDE_APPROVAL: None,
     # A validator's statements about itself and its work.
     Kind.TAKE_SEAT: None,
+    Kind.CONFIRM_ELECTION: None,
     Kind.ROTATE_KEY: None,
     Kind.ROTATE_SEAT_KEY: None,
     Kind.CONFIRM_ERASURE: None,

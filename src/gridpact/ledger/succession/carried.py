@@ -18,6 +18,7 @@ _CHAIN_NAMESPACES = frozenset(
     {
         "rules",
         "voting",
+        "election",
         "seats",
         "proposals",
         "policy",
@@ -42,7 +43,7 @@ _COMMUNITY_NAMESPACES = PARTIES | {
     *("energy", "marks", "member-day", "day", "timed-prices", "traded-day", "day-prices"),
     *("slot", "shared", "lapse", "bill", "credit", "issued", "documents"),
     *("slot-carbon", "carbon", "carbon-store", "score", "rounds", "archive", "archived-days"),
-    "composite",
+    *("composite", "backing"),
 }
 """Namespaces that mean the same in every market."""
 _MARKET_NAMESPACES = frozenset(

@@ -21,6 +21,7 @@ from tests.support.carbon_harness import ANN, SLOTS
 from tests.support.certificate_cases import CERTIFICATE_BODIES
 from tests.support.chain_harness import CHAIN_BODIES
 from tests.support.community_cases import COMMUNITY_BODIES
+from tests.support.election_cases import ELECTION_BODIES
 from tests.support.erasure_cases import ERASURE_BODIES
 from tests.support.governance_cases import GOVERNANCE_BODIES
 from tests.support.ledger_harness import (
@@ -79,6 +80,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.MARKET_TERMS: {Role.OPERATOR},
     Kind.STANDING_INSTRUCTIONS: {Role.MEMBER},
     Kind.BALLOT: {Role.MEMBER},
+    Kind.BACK_VALIDATOR: {Role.MEMBER},
     Kind.PREFERENCE: {Role.MEMBER, Role.OPERATOR},
     Kind.PARTICIPATION: {Role.OPERATOR, Role.VALIDATOR},
     Kind.BARRIER: {Role.OPERATOR},
@@ -174,6 +176,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     **{kind: {Role.MEMBER} for kind in SUPPLY_BODIES},
     # These need a seat instead of a role.
     **{kind: set(Role) for kind in GOVERNANCE_BODIES | SEAT_KEY_BODIES},
+    Kind.CONFIRM_ELECTION: set(Role),
     Kind.DECLARE_FEES: {Role.OPERATOR},
     Kind.REQUEST_APPROVAL: {Role.OPERATOR},
     Kind.DECIDE_APPROVAL: {Role.OPERATOR, Role.VALIDATOR},
@@ -186,7 +189,7 @@ STEPS = [GreenStep([500], 10_000)]
 CERTIFICATE = Certificate(b"", b"", b"", b"", b"", [], [], [], [])
 WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | COMMUNITY_BODIES
 WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES | ERASURE_BODIES | SUCCESSION_BODIES
-WRITTEN |= SUPPLY_BODIES | LIMIT_BODIES | SEAT_KEY_BODIES
+WRITTEN |= SUPPLY_BODIES | LIMIT_BODIES | SEAT_KEY_BODIES | ELECTION_BODIES
 WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     Kind.REGISTER_PARTICIPANT: lambda bench, sender: bench.register(f"of-{sender}", sender=sender),
     Kind.REGISTER_METER: lambda bench, sender: bench.meter("ann", f"m-{sender}", sender=sender),

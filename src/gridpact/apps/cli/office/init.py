@@ -59,6 +59,7 @@ def init(
     validator: options.Validators = None,
     local_validators: options.LocalValidators = None,
     engine: options.Engine = None,
+    voting: options.Voting = "fixed",
     host: options.Host = "127.0.0.1",
     port: options.Port = 7101,
 ) -> None:

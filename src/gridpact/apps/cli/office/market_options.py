@@ -116,6 +116,15 @@ Engine = Annotated[
         rich_help_panel=_VALIDATORS,
     ),
 ]
+Voting = Annotated[
+    str,
+    typer.Option(
+        metavar="fixed|scores|ballots|delegates",
+        help="Validators' votes on blocks: equal, weighted by their members' scores, elected by "
+        "ballots, or elected by ballots that count by score.",
+        rich_help_panel=_VALIDATORS,
+    ),
+]
 Host = Annotated[
     str,
     typer.Option(
@@ -187,7 +196,12 @@ def read_founding(command: typer.Context, market: str) -> Founding:
         grid_g_per_kwh=values.carbon,
         grid=values.grid or "",
         consortium=Consortium(
-            values.engine or default_engine, candidates, local_fellows, values.host, values.port
+            values.engine or default_engine,
+            candidates,
+            local_fellows,
+            values.host,
+            values.port,
+            values.voting,
         ),
     )
 
@@ -242,6 +256,7 @@ def describe_validators(consortium: Consortium) -> Iterator[str]:
         f"and {compute_threshold(count)} must approve a proposal"
     )
     yield f"{names[1]} is the standby, which runs the market if the office's node fails"
+    yield from consortium.describe_voting()
     if consortium.candidates:
         yield f"  {names[0]} at {consortium.host}:{consortium.port} is the office's node"
         for fellow in consortium.candidates:
