@@ -19,6 +19,7 @@ from tests.support.certificate_harness import (
     ZONE,
     CertificateBench,
 )
+from tests.support.goods_cases import GOODS_BODIES
 from tests.support.ledger_harness import DAY, LENGTH_S, MARKET, OTHER_MARKET, SLOT
 
 from gridpact.core.codec import Wire
@@ -65,6 +66,7 @@ SEEN = BatchPayload(2, [SlotReading(Quality.MEASURED, 0, 0)])
 AUDITOR, OPERATOR = "auditor", "operator"
 
 CERTIFICATE_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
+    **GOODS_BODIES,
     Kind.OPEN_ZONE: (OpenZone(MARKET, ZONE, ISSUER, GRANULAR, 1), None),
     Kind.REGISTER_DEVICE: (RegisterDevice("roof", "sun", 1), DevicePayload(ROOF)),
     Kind.DEVICE_READINGS: (ReportDevice(MARKET, SLOT, "sun", "roof"), SEEN),

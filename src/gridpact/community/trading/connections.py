@@ -15,7 +15,7 @@ from nacl.utils import random
 from gridpact.community.membership.keys import plan_key_change
 from gridpact.community.office import MARKET, OFFICE, Task
 from gridpact.community.trading.terms_update import find_first_unopened_day
-from gridpact.community.trading.unit_limits import plan_unit_limits, read_registered_w
+from gridpact.community.trading.unit_limits import plan_unit_limits
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.model import Role
@@ -26,7 +26,13 @@ from gridpact.core.text.translation import Message
 from gridpact.core.units import PERMILLE
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.certificates.keys import device_key, zone_key
-from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
+from gridpact.ledger.certificates.transactions import (
+    DevicePayload,
+    EnlargeDevice,
+    EnlargementPayload,
+    OpenZone,
+    RegisterDevice,
+)
 from gridpact.ledger.days.types import member_key_key
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.meters import DaySpan, ServiceDays, SetMeterService, service_days
@@ -169,12 +175,15 @@ def _plan_plant(office: Office, zone: Zone, person: Person, site: Site) -> Itera
     name, plant = person.member.name, f"{person.id}-plant"
     known = office.value(device_key(person.id, plant), Device)
     if known is not None:
-        if (known.terms.capacity_w, known.terms.technology) != (site.plant_w, site.technology):
-            limited = "offers and " if read_registered_w(office, person.id) is None else ""
+        capacity_w, technology = known.terms.capacity_w, known.terms.technology
+        if site.plant_w > capacity_w and site.technology == technology:
+            larger, what = EnlargementPayload(site.plant_w), f"larger plant of {name}"
+            yield Task(Kind.ENLARGE_DEVICE, EnlargeDevice(plant, person.id, 0), larger, what)
+        elif (capacity_w, technology) != (site.plant_w, site.technology):
             yield (
-                f"{name}'s plant stays registered with {known.terms.capacity_w / 1000:g} kW of "
-                f"{known.terms.technology}, which limits its {limited}certificates. It cannot be "
-                "changed; enter an extension that has its own metering point as another member"
+                f"{name}'s plant stays registered for certificates with {capacity_w / 1000:g} kW "
+                f"of {technology}. It can only be enlarged; enter a plant of another technology "
+                "as another member, with its own metering point"
             )
     elif not site.plant_w:
         if any(holding.gives for holding in person.member.holdings):

@@ -29,7 +29,7 @@ from gridpact.ledger.certificates.holdings import is_expired
 from gridpact.ledger.certificates.keys import final_slots_key, month_group, month_of
 from gridpact.ledger.certificates.order_book import CERTIFICATE_GOODS, list_goods
 from gridpact.ledger.days.types import issued_key, midnight_s
-from gridpact.ledger.goods.trading import trades_key
+from gridpact.ledger.goods.books import trades_key
 from gridpact.ledger.kernel import Draft, Privacy, owner_of
 from gridpact.ledger.kernel.archive import ARCHIVE, Archive, ArchivedEntry, archive_key
 from gridpact.ledger.kernel.trees import Frontier

@@ -4,12 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from msgspec.structs import replace
+
 from gridpact.core.model import Metering, Verdict
 from gridpact.core.model.certificates import Device, DeviceTerms, ListedDevice, PowerLimits, Scheme
 from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR, ceil_divide
 from gridpact.ledger.certificates.keys import device_key, listed_key
-from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice
-from gridpact.ledger.certificates.zones import may_issue, zone_of
+from gridpact.ledger.certificates.transactions import (
+    DevicePayload,
+    EnlargeDevice,
+    EnlargementPayload,
+    RegisterDevice,
+)
+from gridpact.ledger.certificates.zones import may_issue, require_zone, zone_of
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.device_limits import limit_active_w
 from gridpact.ledger.rules.interfaces import Call, Claimed
@@ -38,8 +45,7 @@ def apply_register_device(
     if verdict == Verdict.ACCEPTED:
         draft.put(listed_key(body.device), ListedDevice(terms.zone, draft.phase))
         draft.put(device_key(body.owner, body.device), Device(terms, draft.phase, 0, 0, 0, ""))
-        owned = [device.terms for device in devices_of(draft, body.owner).values()]
-        draft.put(power_key(body.owner), power_limits(owned))
+        _store_power_limits(draft, body.owner)
     return verdict
 
 
@@ -64,6 +70,50 @@ def register_device(call: Call | Claimed, body: RegisterDevice, payload: DeviceP
     ):
         return Verdict.DEVICE_WRONG
     return Verdict.ACCEPTED
+
+
+def enlarge_device(
+    call: Call | Claimed, body: EnlargeDevice, payload: EnlargementPayload
+) -> Verdict:
+    """Request a larger capacity for a plant.
+
+    A capacity never falls, because the audit compares the certificates of all days with it.
+
+    Rejections: UNKNOWN_DEVICE, ISSUER_FOREIGN, DEVICE_WRONG unless it is a plant that grows.
+    """
+    device = call.draft.get(device_key(body.owner, body.device), Device)
+    if device is None:
+        return Verdict.UNKNOWN_DEVICE
+    terms = device.terms
+    zone = require_zone(call.rules, call.draft, terms.zone)
+    if not may_issue(call.rules, call.draft, zone, call.sender):
+        return Verdict.ISSUER_FOREIGN
+    if terms.technology in (STORAGE, LOAD) or payload.capacity_w <= terms.capacity_w:
+        return Verdict.DEVICE_WRONG
+    return Verdict.ACCEPTED
+
+
+def apply_enlargement(
+    claimed: Claimed, body: EnlargeDevice, payload: EnlargementPayload
+) -> Verdict:
+    """Store the capacity for all certificates that are issued from now on.
+
+    Rejections: those of `enlarge_device`.
+    """
+    if (verdict := enlarge_device(claimed, body, payload)) != Verdict.ACCEPTED:
+        return verdict
+    draft, key = claimed.draft, device_key(body.owner, body.device)
+    device = draft.require(key, Device)
+    p_max_w = max(device.terms.p_max_w, payload.capacity_w)
+    terms = replace(device.terms, capacity_w=payload.capacity_w, p_max_w=p_max_w)
+    draft.put(key, replace(device, terms=terms))
+    _store_power_limits(draft, body.owner)
+    return Verdict.ACCEPTED
+
+
+def _store_power_limits(draft: Draft, owner: str) -> None:
+    owned = [device.terms for device in devices_of(draft, owner).values()]
+    draft.put(power_key(owner), power_limits(owned))
 
 
 def _are_valid_terms(terms: DeviceTerms, scheme: Scheme) -> bool:

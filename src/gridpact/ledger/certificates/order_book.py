@@ -22,8 +22,8 @@ from gridpact.ledger.certificates.bundles import first_come, split
 from gridpact.ledger.certificates.holdings import bundles_of, is_expired, put_bundles
 from gridpact.ledger.certificates.keys import final_slots_key, month_group, month_of
 from gridpact.ledger.certificates.zones import certified_market, zone_of
+from gridpact.ledger.goods.books import cut_offers, empty_book, orders_key
 from gridpact.ledger.goods.registry import Register
-from gridpact.ledger.goods.trading import cut_offers, empty_book, orders_key
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import slot_key
@@ -165,6 +165,7 @@ def cut_to_holding(rules: Rules, draft: Draft, owner: str, zone_name: str, day: 
         key = orders_key(owner, REGISTER, name)
         if draft.entry(key) is not None:
             cut_offers(
+                rules,
                 draft,
                 key,
                 _count_held(draft, _require_good(rules, draft, name), owner, _is_on_offer),

@@ -37,6 +37,20 @@ class DevicePayload(Wire, frozen=True):
     terms: DeviceTerms
 
 
+class EnlargeDevice(Wire, frozen=True):
+    """Raises the capacity of a member's plant."""
+
+    device: Name
+    owner: Name
+    submitted_ms: Natural
+
+
+class EnlargementPayload(Wire, frozen=True):
+    """The new capacity of a plant."""
+
+    capacity_w: Quantity
+
+
 class ReportDevice(Wire, frozen=True):
     """Readings of a submetered device for consecutive slots; the payload is a `BatchPayload`."""
 

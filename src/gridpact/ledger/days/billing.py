@@ -26,8 +26,14 @@ from gridpact.core.model import (
 from gridpact.core.units import floor_divide, split_by_largest_remainder
 from gridpact.ledger.archive.types import has_day_ended, is_bill_closed
 from gridpact.ledger.days.corrections import SlotShare, divide_day
+from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
 from gridpact.ledger.days.intervals import DayReadings
-from gridpact.ledger.days.lines import ENERGY_KINDS, sum_energy_lines, sum_other_lines
+from gridpact.ledger.days.lines import (
+    ENERGY_KINDS,
+    sum_energy_lines,
+    sum_goods_lines,
+    sum_other_lines,
+)
 from gridpact.ledger.days.records import diff_lines, read_by_member
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import (
@@ -143,6 +149,7 @@ def _hash_inputs(draft: Draft, market: str, readings: DayReadings) -> bytes:
     """
     day = readings.prices.day
     traders = set(map(owner_of, draft.group(f"traded-day/{market}/{day}")))
+    goods_keys = draft.group(f"{GOODS_DAY}/{market}/{day}")
     inputs = (
         [
             (owner, sorted(percents.items()))
@@ -153,7 +160,9 @@ def _hash_inputs(draft: Draft, market: str, readings: DayReadings) -> bytes:
         # The totals include the salted hashes of the lines, so the result reveals no amount.
         [_read_daily_bills(draft, owner_of(key), day) for key in draft.group(f"bill/{day}")],
     )
-    return sha256(msgspec.msgpack.encode(inputs))
+    # A day without trades of goods keeps the hash that it had under earlier rules.
+    goods = [entry.content() for entry in map(draft.entry, goods_keys) if entry is not None]
+    return sha256(msgspec.msgpack.encode((*inputs, *goods)))
 
 
 def _compute_billing(draft: Draft, market: Market, readings: DayReadings) -> _Billing | Verdict:
@@ -162,12 +171,14 @@ def _compute_billing(draft: Draft, market: Market, readings: DayReadings) -> _Bi
     if _sum_bought_wh(settled, len(prices.slots)) != [slot.shared_wh for slot in prices.slots]:
         return Verdict.DAY_UNBALANCED
     before = read_by_member(draft, "member-day", name, day, MemberDay)
+    goods = read_by_member(draft, GOODS_DAY, name, day, GoodsDay)
     members, posted = {}, {}
-    for owner in sorted({*corrected, *before, *map(owner_of, draft.group(f"bill/{day}"))}):
+    for owner in sorted({*corrected, *before, *goods, *map(owner_of, draft.group(f"bill/{day}"))}):
         settled_lines = sum_energy_lines(name, prices, settled.get(owner, []))
         shares = corrected.get(owner, [])
         lines = sum_energy_lines(name, prices, shares)
         lines += sum_other_lines(name, day, _read_daily_bills(draft, owner, day), settled_lines)
+        lines += sum_goods_lines(name, day, goods.get(owner, GoodsDay([])))
         points = _split_by_point(readings, owner, shares)
         previous = before.get(owner)
         now = MemberDay(1, readings.versions.get(owner, 0), lines, points)

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from gridpact.core.model import Bill, BillLine, LineKind, Side
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.days.corrections import SlotShare
+from gridpact.ledger.days.goods import GoodsDay
 from gridpact.ledger.days.trading import DayPrices
 from gridpact.ledger.days.types import midnight_s
 from gridpact.ledger.settlement import NO_BILL, add_lines
@@ -70,6 +71,19 @@ def sum_other_lines(
             (LineKind.PREMIUM, "premiums-received", 0, sign * bill.sales_nano),
         ]
     return _sum_rows(market, day, rows)
+
+
+def sum_goods_lines(market: str, day: str, goods: GoodsDay) -> list[BillLine]:
+    """Return the lines for a member's trades of goods, whose `energy_wh` is their quantity."""
+    lines = []
+    for item in goods.sums:
+        if item.quantity_milli or item.amount_nano:
+            sign, part = (1, "received") if item.side == Side.OFFER else (-1, "paid")
+            reference, quantity = f"{market}.{day}.{item.register}-{part}", item.quantity_milli
+            price_sum = floor_divide(2 * item.amount_nano, quantity) if quantity else 0
+            amounts = quantity, price_sum, sign * item.amount_nano
+            lines.append(BillLine(midnight_s(day), LineKind.PREMIUM, 0, reference, *amounts))
+    return lines
 
 
 def _sum_rows(market: str, day: str, rows: Iterable[_Row]) -> list[BillLine]:

@@ -113,11 +113,6 @@ class LimitCheck:
             result = Explanation(result.history, max(0, amount_nano), max(0, -amount_nano))
         return self._count(member, purpose, result, amount_nano)
 
-    def book_trade(self, member: str, amount_nano: int) -> list[Excess]:
-        """Stage a sale (positive) or purchase of goods, which is on no bill and counts in full."""
-        result = Explanation(self._get_history(member), max(0, amount_nano), max(0, -amount_nano))
-        return self._count(member, Purpose.PAYMENT, result, amount_nano)
-
     def book_documents(
         self, member: str, seller: str, bill: Bill | None, totals: Sequence[int]
     ) -> list[Excess]:

@@ -43,7 +43,7 @@ from gridpact.ledger.certificates.transactions import (
     RetirePayload,
     StatePremium,
 )
-from gridpact.ledger.goods.trading import orders_key, trades_key
+from gridpact.ledger.goods.books import orders_key, trades_key
 from gridpact.ledger.goods.types import (
     CancelGoodsOrder,
     GoodsOrderPayload,

@@ -12,8 +12,9 @@ from tests.support.ledger_harness import Signed
 from gridpact.core.model import Side, Verdict
 from gridpact.ledger.allowances.types import Basis
 from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.goods.books import trades_key
 from gridpact.ledger.goods.registry import Register
-from gridpact.ledger.goods.trading import book_kinds, trades_key
+from gridpact.ledger.goods.trading import book_kinds
 from gridpact.ledger.goods.types import GoodsOrderPayload, GoodsTrades, MatchGoods, PlaceGoodsOrder
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.interfaces import Rules

@@ -8,10 +8,10 @@ from tests.support.ledger_harness import (
     MARKET,
     OPERATOR,
     UNIT,
-    VALIDATORS,
     Bench,
     genesis_with,
 )
+from tests.support.lifecycle_cases import apply
 from tests.support.timetables import TERMS, with_terms
 
 from gridpact.core.model import Side, Verdict
@@ -19,12 +19,10 @@ from gridpact.core.model.certificates import DatedPremium, Premiums
 from gridpact.ledger.certificates.keys import premium_key
 from gridpact.ledger.certificates.premiums import premiums_on
 from gridpact.ledger.kernel.state import Secret, secret_key
-from gridpact.ledger.limits.types import DecideApproval, Purpose, RequestApproval, RequestedBooking
 from gridpact.ledger.rules.keys import claim_key
-from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import SimulatedKeys
 
-OK, MISSING = Verdict.ACCEPTED, Verdict.APPROVAL_MISSING
+OK = Verdict.ACCEPTED
 
 
 @pytest.fixture
@@ -56,19 +54,16 @@ def test_selling_back_and_forth_ends_at_the_limit(bench):
     for _ in range(2):
         assert sell(bench, "sun", "ann", 100) == OK
         assert sell(bench, "ann", "sun", 0) == OK
-    assert sell(bench, "sun", "bob", 100) == MISSING
-    assert bench.account("sun")[0] - before == 200 * UNIT
-    assert (bench.held("sun"), bench.held("bob")) == ([1_000], [])
+    assert sell(bench, "sun", "bob", 100) == OK
+    assert bench.account("sun")[0] - before == 250 * UNIT
+    assert (bench.held("sun"), bench.held("bob")) == ([500], [500])
+    assert match(bench) == OK
+    assert bench.held("bob") == [500]
 
 
-def test_a_larger_sale_needs_an_approval_for_each_side(bench):
-    assert sell(bench, "sun", "ann", 251) == MISSING
-    for member, units, verdict in (("sun", 251, MISSING), ("ann", -251, OK)):
-        booking = RequestedBooking(Purpose.PAYMENT, units * UNIT)
-        bench.accept(bench.write(OPERATOR, Kind.REQUEST_APPROVAL, RequestApproval(member), booking))
-        bench.accept(bench.write(VALIDATORS[1], Kind.DECIDE_APPROVAL, DecideApproval(member, 1, 1)))
-        assert match(bench) == verdict
-    assert bench.held("ann") == [1_000]
+def test_trades_leave_the_limit_on_bookings_alone(bench):
+    assert sell(bench, "sun", "ann", 250) == OK
+    assert apply(bench, bench.deposit("ann", 250 * UNIT)) == OK
 
 
 @pytest.mark.parametrize(

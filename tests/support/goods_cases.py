@@ -1,0 +1,77 @@
+"""Golden cases of standing orders for goods and of a plant's enlargement."""
+
+from tests.support.certificate_harness import ISSUER, OTHER_ISSUER, CertificateBench
+from tests.support.ledger_harness import OPERATOR
+
+from gridpact.core.model import Side
+from gridpact.ledger.certificates.transactions import EnlargeDevice, EnlargementPayload
+from gridpact.ledger.days.goods import GoodsDay, GoodsSum
+from gridpact.ledger.goods.types import (
+    Books,
+    MatchBooks,
+    SetStandingOrders,
+    StandingOrder,
+    StandingOrders,
+    Turnover,
+)
+from gridpact.ledger.rules.transactions import Kind
+
+NOON = "valley/pv-rooftop/1699999200"
+OFFER = StandingOrders([StandingOrder(NOON, Side.OFFER, 20_000, 900)])
+GOODS_BODIES = {
+    Kind.STANDING_ORDERS: (SetStandingOrders("certificates"), OFFER),
+    Kind.MATCH_BOOKS: (MatchBooks("certificates", 7), None),
+    Kind.ENLARGE_DEVICE: (EnlargeDevice("roof", "sun", 7), EnlargementPayload(12_000)),
+}
+GOODS_VALUES = (
+    Books([NOON], [], [], [(NOON, 20_000)], 1_700_000_000),
+    Turnover([(19_675, 18_000_000)]),
+    GoodsDay([GoodsSum("certificates", Side.OFFER, 900, 18_000_000)]),
+)
+
+
+def world():
+    """Sun offers 100 of its 1,000 certificates."""
+    bench = CertificateBench()
+    bench.trade_day(sun=[1_000])
+    bench.end_day()
+    bench.accept(bench.issue(1_000))
+    bench.barrier()
+    bench.accept(bench.book("sun", Side.OFFER, 30_000, 100))
+    return bench
+
+
+def _standing_rows(make):
+    body, _ = GOODS_BODIES[Kind.STANDING_ORDERS]
+    return [
+        make("no role, no registry", OPERATOR, SetStandingOrders("none"), OFFER),
+        make("no registry", "ann", SetStandingOrders("none"), OFFER),
+        make("", "sun", body, OFFER),
+    ]
+
+
+def _matching_rows(make):
+    return [
+        make("no role, no orders", "ann", MatchBooks("allowances", 0)),
+        make("no orders", OPERATOR, MatchBooks("allowances", 0)),
+        make("", OPERATOR, MatchBooks("certificates", 0)),
+    ]
+
+
+def _enlargement_rows(make):
+    body, larger = GOODS_BODIES[Kind.ENLARGE_DEVICE]
+    unknown, same = EnlargeDevice("roof", "ann", 0), EnlargementPayload(9_000)
+    return [
+        make("no role, no device", "sun", unknown, larger),
+        make("another issuer, not larger", OTHER_ISSUER, body, same),
+        make("not larger", ISSUER, body, same),
+        make("no device", ISSUER, unknown, same),
+        make("", ISSUER, body, larger),
+    ]
+
+
+ROWS = {
+    Kind.STANDING_ORDERS: _standing_rows,
+    Kind.MATCH_BOOKS: _matching_rows,
+    Kind.ENLARGE_DEVICE: _enlargement_rows,
+}
