@@ -17,6 +17,7 @@ from gridpact.operations.certificates import expire_certificates, issue_certific
 from gridpact.operations.duty import Assignment, Context, Duty, Step
 from gridpact.operations.elections import confirm_election
 from gridpact.operations.erasures import confirm_erasures
+from gridpact.operations.goods import match_goods
 from gridpact.operations.governance import claim_seat, enact_proposals
 from gridpact.operations.leaders import has_solving_leader
 from gridpact.operations.metering import report_readings
@@ -59,6 +60,7 @@ def list_duties(folder: Path, market: Market) -> list[RoleDuty]:
         *duties,
         RoleDuty("certificates", "issuer", Role.ISSUER, issue_certificates),
         RoleDuty("expiry", "issuer", Role.ISSUER, expire_certificates),
+        RoleDuty("goods", "operator", Role.OPERATOR, match_goods),
         # Barriers come last, so that they apply what the other duties have just deferred.
         RoleDuty("phases", "operator", Role.OPERATOR | Role.VALIDATOR, move_phases),
         RoleDuty("barriers", "operator", Role.OPERATOR, apply_deferred),

@@ -19,6 +19,7 @@ from tests.support.chain_harness import CHAIN_BODIES, VALIDATORS
 from tests.support.community_cases import COMMUNITY_BODIES, COMMUNITY_VALUES
 from tests.support.election_cases import ELECTION_BODIES, ELECTION_VALUES
 from tests.support.erasure_cases import ERASURE_BODIES, ERASURE_VALUES
+from tests.support.goods_cases import GOODS_VALUES
 from tests.support.governance_cases import GOVERNANCE_BODIES, GOVERNANCE_VALUES
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES, LIFECYCLE_VALUES
 from tests.support.limit_cases import LIMIT_BODIES, LIMIT_VALUES
@@ -744,6 +745,7 @@ for stored in (
     *LIFECYCLE_VALUES,
     *GOVERNANCE_VALUES,
     *SEAT_KEY_VALUES,
+    *GOODS_VALUES,
     *ELECTION_VALUES,
     *ERASURE_VALUES,
 ):

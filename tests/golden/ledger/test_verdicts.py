@@ -19,6 +19,7 @@ from tests.support import (
     community_cases,
     election_cases,
     erasure_cases,
+    goods_cases,
     governance_cases,
     lifecycle_cases,
     limit_cases,
@@ -771,9 +772,10 @@ TABLE: list[tuple[str, list[Row]]] = [
         (kind.name.lower(), rows(row(kind), Odd(1)))
         for kind, rows in (governance_cases.POLICY_ROWS | limit_cases.ROWS).items()
     ),
-    *((kind.name.lower(), rows(row(kind))) for kind, rows in election_cases.ROWS.items()),
     ("rotate_seat_key", seat_key_cases.list_rows(row(Kind.ROTATE_SEAT_KEY))),
     ("suspend_key", lifecycle_cases.list_suspension_rows(row(Kind.SUSPEND_KEY))),
+    *((kind.name.lower(), rows(row(kind))) for kind, rows in election_cases.ROWS.items()),
+    *((kind.name.lower(), rows(row(kind))) for kind, rows in goods_cases.ROWS.items()),
 ]
 BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases, limit_cases)
@@ -785,6 +787,7 @@ WORLDS |= dict.fromkeys(("grant_role", "raise_rules", "market_terms"), world_wit
 WORLDS |= dict.fromkeys(("propose_policy", "declare_fees"), governance_cases.world)
 WORLDS |= dict.fromkeys(("rotate_seat_key", "confirm_election"), governance_cases.world)
 WORLDS["suspend_key"] = lifecycle_cases.world
+WORLDS |= {kind.name.lower(): goods_cases.world for kind in goods_cases.ROWS}
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""
 

@@ -19,8 +19,9 @@ from gridpact.ledger.certificates.order_book import CERTIFICATE_GOODS
 from gridpact.ledger.certificates.scoring import score_certificates
 from gridpact.ledger.days.handlers import DAY_KINDS, DAY_LEAVES
 from gridpact.ledger.days.key_suspension import SUSPENSION_KINDS, SUSPENSION_LEAF
+from gridpact.ledger.goods.books import BOOK_LEAVES
 from gridpact.ledger.goods.registry import Register
-from gridpact.ledger.goods.trading import BOOK_LEAVES, book_kinds
+from gridpact.ledger.goods.trading import book_kinds
 from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS, GOVERNANCE_LEAVES
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.limits.approvals import LIMIT_KINDS, LIMIT_LEAVES
