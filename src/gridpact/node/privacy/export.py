@@ -17,7 +17,7 @@ from gridpact.core.model.certificates import UseLine
 from gridpact.ledger.allowances.keys import ALLOWANCE_LEAVES
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
-from gridpact.ledger.goods.books import BOOK_LEAVES
+from gridpact.ledger.goods.trading import BOOK_LEAVES
 from gridpact.ledger.kernel import Document, Entry, owner_of
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.envelope import SALT_BYTES, open_payload
