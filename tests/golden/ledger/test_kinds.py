@@ -21,6 +21,7 @@ from tests.support.election_cases import ELECTION_BODIES, ELECTION_VALUES
 from tests.support.erasure_cases import ERASURE_BODIES, ERASURE_VALUES
 from tests.support.goods_cases import GOODS_VALUES
 from tests.support.governance_cases import GOVERNANCE_BODIES, GOVERNANCE_VALUES
+from tests.support.grid_cases import GRID_BODIES, GRID_VALUES
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES, LIFECYCLE_VALUES
 from tests.support.limit_cases import LIMIT_BODIES, LIMIT_VALUES
 from tests.support.path_cases import PATH_BODIES, ROUTES, SENT
@@ -431,6 +432,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     **CERTIFICATE_BODIES,
     **ALLOWANCE_BODIES,
     **PATH_BODIES,
+    **GRID_BODIES,
     **CHAIN_BODIES,
     **COMMUNITY_BODIES,
     **LIFECYCLE_BODIES,
@@ -742,6 +744,7 @@ case(RoundEnergy(10_000, 2_000, 500))
 case(PAPER_SCORING)
 for stored in (
     *COMMUNITY_VALUES,
+    *GRID_VALUES,
     *LIFECYCLE_VALUES,
     *GOVERNANCE_VALUES,
     *SEAT_KEY_VALUES,

@@ -21,6 +21,7 @@ from tests.support import (
     erasure_cases,
     goods_cases,
     governance_cases,
+    grid_cases,
     lifecycle_cases,
     limit_cases,
     participation_cases,
@@ -775,9 +776,10 @@ TABLE: list[tuple[str, list[Row]]] = [
     ("rotate_seat_key", seat_key_cases.list_rows(row(Kind.ROTATE_SEAT_KEY))),
     ("suspend_key", lifecycle_cases.list_suspension_rows(row(Kind.SUSPEND_KEY))),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in election_cases.ROWS.items()),
+    *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in grid_cases.ROWS.items()),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in goods_cases.ROWS.items()),
 ]
-BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)
+BY_KIND = (lifecycle_cases, grid_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases, limit_cases)
 WORLDS = {kind.name.lower(): part.world for part in BY_KIND for kind in part.ROWS}
 WORLDS |= dict.fromkeys(("request", "supply_offer"), request_world)
@@ -836,6 +838,7 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     elsewhere |= {Verdict.TOO_MANY_PROPOSALS, Verdict.NOT_CAUGHT_UP}
     elsewhere.add(Verdict.TOO_MANY_ROTATIONS)  # test_seat_keys.py
     elsewhere.add(Verdict.KEY_SUSPENDED)  # test_key_suspension.py
+    elsewhere |= {Verdict.BEYOND_GRID_LIMIT, Verdict.GRID_LIMITS_WRONG}  # tests/unit/ledger/grid
     # archive/test_handlers.py
     elsewhere |= {Verdict.PERIOD_NOT_INVOICED, Verdict.DAY_IN_USE, Verdict.ALREADY_ARCHIVED}
     elsewhere |= {Verdict.CHAIN_FROZEN, Verdict.IMPORT_PENDING}  # tests/unit/ledger/succession

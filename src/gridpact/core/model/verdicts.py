@@ -517,6 +517,14 @@ class Verdict(IntEnum):
     NOT_ELECTED = 345
     """The latest election has another number, or has not elected the sender."""
 
+    # 355 to 357: grid limits.
+    BEYOND_GRID_LIMIT = 355
+    """The member's orders or contracts in a slot would exceed the limit of its connection."""
+    GRID_CHECK_NOT_DUE = 356
+    """The market has no grid limits, or the day lacks a tariff, was checked or has opened."""
+    GRID_LIMITS_WRONG = 357
+    """Limits are unsorted, overlap, miss the day's slots or are below the guaranteed power."""
+
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193
     """A member may set only its own preference; the operator may set anyone's."""

@@ -23,6 +23,7 @@ from gridpact.ledger.goods.books import BOOK_LEAVES
 from gridpact.ledger.goods.registry import Register
 from gridpact.ledger.goods.trading import book_kinds
 from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS, GOVERNANCE_LEAVES
+from gridpact.ledger.grid.handlers import GRID_KINDS, GRID_LEAVES
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.limits.approvals import LIMIT_KINDS, LIMIT_LEAVES
 from gridpact.ledger.rules import (
@@ -221,6 +222,7 @@ REGISTER_KINDS = (
     ELECTION_KINDS,
     ERASURE_KINDS,
     GOVERNANCE_KINDS,
+    GRID_KINDS,
     LIMIT_KINDS,
     SEAT_KEY_KINDS,
     SUCCESSION_KINDS,
@@ -246,6 +248,7 @@ REGISTER_LEAVES = (
     ELECTION_LEAVES,
     (ERASURE_LEAF,),
     GOVERNANCE_LEAVES,
+    GRID_LEAVES,
     LIMIT_LEAVES,
     (RETIRED_KEYS_LEAF,),
     SUCCESSION_LEAVES,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from gridpact.core.model import Side
 from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide, floor_divide
 from gridpact.ledger.days.records import read_by_member
 from gridpact.ledger.days.trading import BillableEnergy, DayPrices
@@ -17,6 +18,7 @@ from gridpact.ledger.days.types import (
     join_marks,
     midnight_s,
 )
+from gridpact.ledger.grid.limits import MemberLimits, find_limit_wh
 from gridpact.ledger.kernel import Draft, owner_of
 
 _SHORTEST_DAY_H, _DAY_H, _LONGEST_DAY_H = 23, 24, 25
@@ -68,6 +70,8 @@ class DayReadings:
     versions: dict[str, int]
     is_stated: bool
     """Whether the grid operator has allocated the day's shared energy."""
+    grid_limits: dict[str, MemberLimits]
+    """Limits of the members' connections. An allocation by the grid operator overrides them."""
 
     @classmethod
     def read(cls, draft: Draft, market: str, prices: DayPrices) -> DayReadings:
@@ -97,7 +101,10 @@ class DayReadings:
         is_stated = any(
             point.allocated_wh or point.sold_wh for own in points.values() for point in own
         )
-        return cls(prices, percents, points, versions, is_stated)
+        # Suppliers bill only what was not allocated, so capping an allocation would leave energy
+        # for which nobody pays.
+        limits = read_by_member(draft, "grid-limits", market, prices.day, MemberLimits)
+        return cls(prices, percents, points, versions, is_stated, {} if is_stated else limits)
 
     def takes_part(self, owner: str) -> bool:
         """Return whether a member shares energy on this day; without a membership it does."""
@@ -122,7 +129,8 @@ class DayReadings:
         else:
             need_wh, surplus_wh = _scale(import_wh, percent), _scale(export_wh, percent)
         return metered._replace(
-            need_wh=min(need_wh, import_wh), surplus_wh=min(surplus_wh, export_wh)
+            need_wh=self._cap(owner, slot, Side.BID, min(need_wh, import_wh)),
+            surplus_wh=self._cap(owner, slot, Side.OFFER, min(surplus_wh, export_wh)),
         )
 
     def correct(self, owner: str, slot: range, settled: BillableEnergy) -> BillableEnergy:
@@ -139,6 +147,11 @@ class DayReadings:
                     estimated=int(is_estimate),
                 )
         return self.limit(owner, slot, latest)
+
+    def _cap(self, owner: str, slot: range, side: Side, energy_wh: int) -> int:
+        stored = self.grid_limits.get(owner)
+        limit_wh = None if stored is None else find_limit_wh(stored.limits, slot, side)
+        return energy_wh if limit_wh is None else min(energy_wh, limit_wh)
 
     def _locate(self, intervals: int, slot: range) -> tuple[int, int, int]:
         day = range(self.prices.start_s, self.prices.end_s)

@@ -167,6 +167,9 @@ DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     # Solver results, which every replica verifies.
     Kind.CLEARING: None,
     Kind.BLOCK_PROPOSAL: None,
+    # The grid: limits leave the guaranteed power, and every replica recomputes the paths.
+    Kind.GRID_LIMITS: None,
+    Kind.PATHS: None,
     # Carbon and certificates.
     Kind.MEMBER_CARBON: _is_due_carbon,
     Kind.SLOT_CARBON: _is_due_slot_carbon,

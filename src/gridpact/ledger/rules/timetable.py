@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from gridpact.core.codec import Name, Natural, PositiveQuantity, Wire
 from gridpact.core.model import OPEN_PHASES, Clock, Phase, SlotCarbon
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.grid.limits import awaits_grid_check
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import CLOCK, slot_carbon_key
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, Timetable, terms_key
@@ -98,6 +99,12 @@ class DayPlan:
             self.day.get_moved_s(Phase.DELIVERED) + self.timetable.grace_s,
         )
 
+    @property
+    def grid_deadline_s(self) -> int:
+        """Time at which a day opens without its grid limits: a quarter of the way to its gate."""
+        opening_s = self.compute_due_s(Phase.OPEN, self.day.start_s)
+        return opening_s + max(0, self.compute_gate_s(self.day.start_s) - opening_s) // 4
+
     def compute_lapse_s(self, start_s: int) -> int:
         """Return the Unix time from which a slot lapses unless it has been cleared.
 
@@ -182,8 +189,10 @@ def find_next_tariff(state: StateReader, market: str) -> tuple[int, int] | None:
 
 
 def compute_phase_due_s(state: StateReader, plan: DayPlan, phase: Phase, start_s: int) -> int:
-    """Return `DayPlan.compute_due_s`, but delay `final` while the day's carbon is missing."""
+    """Return `DayPlan.compute_due_s`, but wait a while for a day's grid limits and its carbon."""
     due_s = plan.compute_due_s(phase, start_s)
+    if phase == Phase.OPEN and awaits_grid_check(state, plan.market.market, plan.day.day):
+        return plan.grid_deadline_s
     if phase != Phase.FINAL or plan.market.carbon is None:
         return due_s
     keys = (slot_carbon_key(plan.market.market, slot_s) for slot_s in plan.starts)

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from gridpact.core.codec import encode, sha256, tagged_hash
 from gridpact.core.model import Party, Phase, Role, SlotState
+from gridpact.ledger.grid.limits import grid_rules_key
 from gridpact.ledger.kernel import Entry, Namespace, Privacy, owner_of
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import party_key
@@ -44,12 +45,15 @@ _COMMUNITY_NAMESPACES = PARTIES | {
     *("slot", "shared", "lapse", "bill", "credit", "issued", "documents"),
     *("slot-carbon", "carbon", "carbon-store", "score", "rounds", "archive", "archived-days"),
     *("composite", "backing"),
+    *("grid-rules", "grid-limits", "grid-check"),
 }
 """Namespaces that mean the same in every market."""
 _MARKET_NAMESPACES = frozenset(
     {"terms", "schedule", "calendar", "tariff", "recent", "call", "proposal", "outcome"}
 )
 """Prices, the timetable and public results of clearing, which another market has no use for."""
+_ROUTING_NAMESPACES = frozenset({"routes", "connection", "paths"})
+"""With grid limits, these stay behind: the office declares the routes again on the new chain."""
 _MEMBER_ROLES = int(Role.MEMBER | Role.METER)
 
 
@@ -73,9 +77,14 @@ def select_entries(
     founders = {party_key(party.party) for party in genesis.parties}  # the successor has its own
     carried: list[str] = []
     obstacles: list[str] = []
+    has_grid = any(grid_rules_key(market.market) in entries for market in genesis.markets)
     for key, entry in entries.items():
         name = key.partition("/")[0]
-        if key in founders or name in _CHAIN_NAMESPACES:
+        if (
+            key in founders
+            or name in _CHAIN_NAMESPACES
+            or (has_grid and name in _ROUTING_NAMESPACES)
+        ):
             continue
         if not keeps_market and name in _MARKET_NAMESPACES:
             continue

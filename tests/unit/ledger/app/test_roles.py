@@ -24,6 +24,7 @@ from tests.support.community_cases import COMMUNITY_BODIES
 from tests.support.election_cases import ELECTION_BODIES
 from tests.support.erasure_cases import ERASURE_BODIES
 from tests.support.governance_cases import GOVERNANCE_BODIES
+from tests.support.grid_cases import GRID_BODIES
 from tests.support.ledger_harness import (
     MARKET,
     METERING,
@@ -167,6 +168,8 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.ARCHIVE_PERIOD: {Role.OPERATOR},
     Kind.ARCHIVE_DAY: {Role.OPERATOR},
     Kind.MEMBER_KEY: {Role.OPERATOR},
+    Kind.GRID_RULES: {Role.OPERATOR},
+    Kind.GRID_LIMITS: {Role.GRID_COMPANY},
     Kind.CARBON_REPORT: {Role.VALIDATOR},
     Kind.UNIT_LIMITS: {Role.OPERATOR},
     Kind.METER_SERVICE: {Role.OPERATOR},
@@ -191,6 +194,7 @@ MICROGRID = bids_of()["ann"]
 STEPS = [GreenStep([500], 10_000)]
 CERTIFICATE = Certificate(b"", b"", b"", b"", b"", [], [], [], [])
 WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | COMMUNITY_BODIES
+WRITTEN |= GRID_BODIES
 WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES | ERASURE_BODIES | SUCCESSION_BODIES
 WRITTEN |= SUPPLY_BODIES | LIMIT_BODIES | SEAT_KEY_BODIES | ELECTION_BODIES
 WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {

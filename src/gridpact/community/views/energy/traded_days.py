@@ -114,7 +114,8 @@ def _load_day(source: DaySource) -> Draft:
     for member in source.memberships:
         keys.append(f"membership/{member}/{name}")
         keys += (
-            f"{kind}/{member}/{name}/{source.day}" for kind in ("traded-day", "energy", "marks")
+            f"{kind}/{member}/{name}/{source.day}"
+            for kind in ("traded-day", "energy", "marks", "grid-limits")
         )
     keys += [calendar_key(name), *(slot_key(name, start_s) for start_s in source.slot_starts)]
     state = PlainState(LEAVES.values())

@@ -1,0 +1,1 @@
+"""Export and import limits, by which the grid operator keeps a real market within its grid."""
