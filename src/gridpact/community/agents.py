@@ -5,12 +5,14 @@ from __future__ import annotations
 import base64
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, NoReturn
 
 from nacl.exceptions import CryptoError
 
 from gridpact.community.member_types import Person
+from gridpact.community.membership.battery_reports import read_battery_report
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.office import MARKET, Office, send_with_shared_keys
 from gridpact.core.codec import Name
@@ -92,7 +94,9 @@ class _OfficeAgents:
             author = open_author(person, self._key)
         except CryptoError:
             return Assignment(name, Author(person.id, self._key.sign), market, _demand_restart)
-        return Assignment(name, author, market, MemberAgent(author, owns_orders=True))
+        read_battery = partial(read_battery_report, self._folder, person.id)
+        agent = MemberAgent(author, owns_orders=True, read_battery=read_battery)
+        return Assignment(name, author, market, agent)
 
 
 def _demand_restart(_: Context) -> NoReturn:

@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.core.codec import Name, tagged_hash
+from gridpact.operations.agents.battery import BatteryReport
 from gridpact.operations.agents.dispatch import Dispatch
 
 ACCOUNT_PATH = "/api/member/account"
@@ -28,7 +29,7 @@ class SignedRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """A member's proof that it holds its key."""
 
     member: Annotated[str, Meta(pattern=r"^[a-z0-9][a-z0-9._-]{0,47}$")]
-    """The member's id on the ledger, such as `m7`."""
+    """The member's id on the ledger, such as `m7`; under `/api/device`, the device's id."""
     challenge: Annotated[str, Meta(pattern=r"^[0-9a-f]{64}$")]
     """The value that `POST /api/member/challenge` returned."""
     signature: Annotated[str, Meta(pattern=r"^[0-9a-f]{128}$")]
@@ -119,3 +120,5 @@ class MemberState(msgspec.Struct, frozen=True):
     """Market time, in Unix seconds."""
     entries: dict[str, Base64]
     """Canonical MessagePack of the public and the member's own entries, without past slots."""
+    battery: BatteryReport | None = None
+    """The state of charge that the member's home has reported within the last hour."""

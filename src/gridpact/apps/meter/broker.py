@@ -35,6 +35,9 @@ class Broker(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Whether to connect with TLS."""
     publish: bool = True
     """Whether to publish this program's results for Home Assistant and other subscribers."""
+    name: Annotated[str, Meta(pattern=r"^[a-zA-Z0-9._-]{0,48}\Z")] = ""
+    """Name in topics and entity ids. By default, the name of the first run is kept: that of the
+    device, or `meter` without one."""
 
     @asynccontextmanager
     async def connect(self, will: Will | None = None) -> AsyncIterator[Client]:

@@ -11,7 +11,7 @@ from gridpact.core.units import SECONDS_PER_DAY, WH_PER_KWH
 
 Log = Callable[[str], None]
 """Callback that prints a line for the user."""
-Component = Literal["meter", "market", "orders", "broker"]
+Component = Literal["meter", "market", "orders", "broker", "outlook", "battery"]
 _WARNING_DAYS = 7
 _MAX_WARNINGS_SHOWN = 5
 

@@ -6,6 +6,9 @@ import re
 from datetime import UTC, datetime
 from typing import Any
 
+from msgspec.structs import asdict
+
+from gridpact.apps.client.outlook import Outlook, Setpoints
 from gridpact.apps.meter.overview import Overview
 from gridpact.core.version import __version__
 from gridpact.operations.agents.history import Direction
@@ -35,6 +38,23 @@ ENTITIES: dict[str, tuple[str, str, dict[str, Any]]] = {
     "cheapest_start": ("sensor", "Best time for 2 kWh", {"device_class": "timestamp"}),
 }
 """Component, name and further discovery options of each entity, by its key in the state."""
+_SETPOINT = {"device_class": "power", "unit_of_measurement": "kW", "expire_after": 90}
+"""A setpoint becomes unavailable like the surplus, so that no device keeps following an old one."""
+_PRICE = {"icon": "mdi:cash", "suggested_display_precision": 3}
+_SCHEDULE = {
+    "battery_kw": ("sensor", "Battery setpoint", _SETPOINT),
+    "load_kw": ("sensor", "Load setpoint", _SETPOINT),
+    "generator_kw": ("sensor", "Generator setpoint", _SETPOINT),
+}
+_LIMITS = {
+    "import_limit_kw": ("sensor", "Import limit", _SETPOINT),
+    "export_limit_kw": ("sensor", "Export limit", _SETPOINT),
+}
+_PRICES = {
+    "import_price": ("sensor", "Import price", _PRICE),
+    "local_price": ("sensor", "Local price", _PRICE),
+    "export_price": ("sensor", "Export price", _PRICE),
+}
 
 
 def get_state_topic(name: str) -> str:
@@ -42,9 +62,20 @@ def get_state_topic(name: str) -> str:
     return f"gridpact/{_sanitize(name)}"
 
 
-def build_discovery(name: str, currency: str) -> dict[str, dict[str, Any]]:
-    """Return the retained discovery message of each entity, by topic."""
+def build_discovery(
+    name: str, currency: str, outlook: Outlook | None = None
+) -> dict[str, dict[str, Any]]:
+    """Return the retained discovery message of each entity, by topic.
+
+    Args:
+        outlook: adds the entities for the values that this community provides.
+    """
     node_id, state_topic = _sanitize(name), get_state_topic(name)
+    entities = dict(ENTITIES)
+    if outlook is not None:
+        entities |= _PRICES | {"time": ("sensor", "Outlook", _describe_outlook(state_topic))}
+        entities |= {} if outlook.schedule is None else _SCHEDULE
+        entities |= {} if outlook.limits is None else _LIMITS
     device = {
         "identifiers": [f"gridpact_{node_id}"],
         "name": f"gridpact {name}",
@@ -52,7 +83,7 @@ def build_discovery(name: str, currency: str) -> dict[str, dict[str, Any]]:
         "sw_version": __version__,
     }
     messages = {}
-    for key, (component, title, options) in ENTITIES.items():
+    for key, (component, title, options) in entities.items():
         message: dict[str, Any] = {
             "name": title,
             "unique_id": f"gridpact_{node_id}_{key}",
@@ -64,8 +95,21 @@ def build_discovery(name: str, currency: str) -> dict[str, dict[str, Any]]:
         }
         if options.get("device_class") == "monetary":
             message["unit_of_measurement"] = currency
+        elif outlook is not None and key in _PRICES:
+            message["unit_of_measurement"] = f"{outlook.currency}/kWh"
         messages[f"{PREFIX}/{component}/gridpact_{node_id}/{key}/config"] = message
     return messages
+
+
+def _describe_outlook(state_topic: str) -> dict[str, Any]:
+    """Return the options of the sensor whose attributes are the outlook's lists."""
+    lists = ", ".join(f"'{key}': value_json.{key}" for key in ("schedule", "limits", "prices"))
+    return {
+        "device_class": "timestamp",
+        "state_topic": f"{state_topic}/outlook",
+        "json_attributes_topic": f"{state_topic}/outlook",
+        "json_attributes_template": "{{ {" + lists + "} | tojson }}",
+    }
 
 
 def build_state(
@@ -92,6 +136,11 @@ def build_state(
         if overview.load_shift
         else None,
     }
+
+
+def encode_setpoints(setpoints: Setpoints | None) -> dict[str, Any]:
+    """Return the keys that the state of a connected meter has in addition."""
+    return asdict(setpoints) if setpoints else dict.fromkeys(Setpoints.__struct_fields__)
 
 
 def _format_time(at_s: int) -> str:

@@ -8,6 +8,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+import msgspec
+
 from gridpact.apps.client.cancellation import preserve_cancellation
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.health import Health
@@ -16,8 +18,10 @@ from gridpact.apps.meter.home_assistant import (
     OFFLINE,
     ONLINE,
     build_discovery,
+    encode_setpoints,
     get_state_topic,
 )
+from gridpact.apps.meter.outlook_feed import OutlookFeed
 
 if TYPE_CHECKING:
     from aiomqtt import Client
@@ -38,12 +42,17 @@ class Publisher:
         currency: str,
         get_state: Callable[[], dict[str, Any]],
         health: Health,
+        feed: OutlookFeed | None = None,
     ) -> None:
         self._broker, self._get_state, self._health = broker, get_state, health
-        self._discovery = build_discovery(name, currency)
+        self._name, self._currency, self._feed = name, currency, feed
+        self._published: dict[str, str] = {}
+        """The retained messages of this connection that are sent only when they change."""
         self._state_topic = get_state_topic(name)
         self._status_topic = f"{self._state_topic}/status"
         self.changed = asyncio.Event()
+        if feed is not None:
+            feed.on_change = self.changed.set
 
     async def run(self) -> None:
         """Publish until the task is cancelled; an unreachable broker blocks no other task."""
@@ -68,12 +77,24 @@ class Publisher:
                 await asyncio.sleep(RECONNECT_S)
 
     async def _publish(self, client: Client) -> None:
-        for topic, message in self._discovery.items():
-            await _publish_retained(client, topic, json.dumps(message))
+        self._published = {}
         # The state goes first, because the one retained from a killed process may show a surplus.
         await self._publish_state(client)
         await _publish_retained(client, self._status_topic, ONLINE)
         self._health.clear("broker", "The MQTT broker is reachable again.")
+        if self._feed is None:
+            await self._publish_changes(client)
+            return
+        with preserve_cancellation():
+            await client.subscribe(f"{self._state_topic}/state_of_charge", qos=1)
+        # A lost connection ends this task too, and the next heartbeat then raises the error.
+        receiver = asyncio.create_task(_receive_charge(client, self._feed))
+        try:
+            await self._publish_changes(client)
+        finally:
+            receiver.cancel()
+
+    async def _publish_changes(self, client: Client) -> None:
         while True:
             with suppress(TimeoutError):
                 async with asyncio.timeout(HEARTBEAT_S):
@@ -82,14 +103,38 @@ class Publisher:
             await self._publish_state(client)
             await asyncio.sleep(MIN_INTERVAL_S)
 
-    async def _publish_state(self, client: Client, **overrides: str) -> None:
-        state = json.dumps(self._get_state() | overrides)
-        await _publish_retained(client, self._state_topic, state)
+    async def _publish_state(self, client: Client) -> None:
+        outlook = self._feed.outlook if self._feed else None
+        discovery = build_discovery(self._name, self._currency, outlook)
+        messages = {topic: json.dumps(message) for topic, message in discovery.items()}
+        if outlook is not None:
+            messages[f"{self._state_topic}/outlook"] = msgspec.json.encode(outlook).decode()
+        for topic, payload in messages.items():
+            if self._published.get(topic) != payload:
+                await _publish_retained(client, topic, payload)
+                self._published[topic] = payload
+        state = self._get_state()
+        if self._feed is not None:
+            state |= encode_setpoints(self._feed.find_setpoints())
+        await _publish_retained(client, self._state_topic, json.dumps(state))
 
     async def _go_offline(self, client: Client) -> None:
-        """Publish "no surplus" and "offline", since a clean disconnect sends no last will."""
-        await self._publish_state(client, surplus="OFF")
+        """Publish an idle state and "offline", since a clean disconnect sends no last will."""
+        state = self._get_state() | {"surplus": "OFF"}
+        if self._feed is not None:
+            state |= encode_setpoints(None)
+        await _publish_retained(client, self._state_topic, json.dumps(state))
         await _publish_retained(client, self._status_topic, OFFLINE)
+
+
+async def _receive_charge(client: Client, feed: OutlookFeed) -> None:
+    from aiomqtt import MqttError
+
+    with suppress(MqttError):
+        async for message in client.messages:
+            # The age of a retained message is unknown.
+            if not message.retain and isinstance(message.payload, bytes):
+                feed.record_charge(message.payload)
 
 
 async def _publish_retained(client: Client, topic: str, payload: str) -> None:

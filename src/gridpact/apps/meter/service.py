@@ -17,6 +17,7 @@ from gridpact.apps.meter.clock import Clock
 from gridpact.apps.meter.health import Health, Log
 from gridpact.apps.meter.home_assistant import build_state
 from gridpact.apps.meter.messages import MILLIWH, TimedReadings
+from gridpact.apps.meter.outlook_feed import OutlookFeed
 from gridpact.apps.meter.overview import Overview, compute_overview
 from gridpact.apps.meter.publisher import Publisher
 from gridpact.apps.meter.settings import Meter
@@ -82,12 +83,14 @@ class _Service:
         self._has_reading = False
         self._message_arrived = asyncio.Event()
         device, settings = meter.device, meter.settings
+        feed = OutlookFeed(self._health) if device and settings.mqtt.publish else None
         self._uploader = (
-            Uploader(meter, device, store, self._clock, self._health, log) if device else None
+            Uploader(meter, device, store, self._clock, self._health, log, feed) if device else None
         )
-        name = device.device if device else "meter"
+        # Automations refer to the name, so it must outlast connecting or replacing a device.
+        name = settings.mqtt.name or store.keep_name(device.device if device else "meter")
         self._publisher = Publisher(
-            settings.mqtt, name, settings.currency, self._get_state, self._health
+            settings.mqtt, name, settings.currency, self._get_state, self._health, feed
         )
 
     async def run(self) -> None:

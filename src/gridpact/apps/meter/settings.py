@@ -30,6 +30,7 @@ _EXPECTED_FORMATS = {
     "currency": "three capital letters, such as EUR",
     "device": "the name that your community assigned",
     "key": "the complete key in hexadecimal digits, without spaces",
+    "name": "up to 48 letters, digits, dots, hyphens or underscores",
     "owner": "the name that your community assigned",
     "parity": "N or E",
     "server": "an address that begins with https://",

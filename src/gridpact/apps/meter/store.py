@@ -67,6 +67,7 @@ CREATE TABLE IF NOT EXISTS orders (
 );
 """
 _PROBLEMS = "CREATE TABLE IF NOT EXISTS problems (component TEXT PRIMARY KEY, text TEXT)"
+_NAME = "CREATE TABLE IF NOT EXISTS published_name (id INTEGER PRIMARY KEY, name TEXT)"
 
 
 class StoredSlot(NamedTuple):
@@ -133,6 +134,7 @@ class MeterStore:
         execute(_PRICES)
         execute(_ORDERS)
         execute(_PROBLEMS)
+        execute(_NAME)
 
     def flush(self) -> None:
         """Write the register states; only the process that takes readings may call this."""
@@ -287,6 +289,11 @@ class MeterStore:
     def get_problems(self) -> list[str]:
         """Return the problems that the running program, or its last run, has not resolved."""
         return [text for (text,) in self._database.execute("SELECT text FROM problems")]
+
+    def keep_name(self, name: str) -> str:
+        """Return the name of the first run, and store this one if there was none."""
+        self._database.execute("INSERT OR IGNORE INTO published_name VALUES (1, ?)", (name,))
+        return str(self._database.execute("SELECT name FROM published_name").fetchone()[0])
 
     def totals(self) -> dict[Direction, float]:
         """Return the cumulative energy per direction in Wh, which never decreases."""

@@ -21,6 +21,7 @@ from gridpact.ledger.kernel.key_parts import parse_namespace
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.transactions import CancelOrder, Kind, PlaceOrder
 from gridpact.node.client.submitter import Author
+from gridpact.operations.agents.battery import BatteryReport
 from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.agents.forecast import HISTORY_DAYS
 from gridpact.operations.agents.history import SlotEnergy
@@ -64,10 +65,12 @@ class Trader:
         self._unread: dict[int, SlotEnergy] = {}
         """Stored slots that the agent has not seen; its thread cannot use the database."""
         self._read_until_s = int(signer.market.now_s) - HISTORY_DAYS * SECONDS_PER_DAY
+        self._battery: BatteryReport | None = None
         self._agent = MemberAgent(
             Author(signer.party, lambda digest: signer.key.sign(digest)),  # noqa: PLW0108 - it rotates
             overrides=limits.as_instructions(),
             local_readings=self._take_unread,
+            read_battery=lambda: self._battery,
         )
         self._is_confirmed = False
         """Whether the ledger accepted the nonces of the last batch, so that none is pending."""
@@ -88,6 +91,7 @@ class Trader:
         signer = self._signer
         state = await signer.fetch(server, STATE_PATH, MemberState)
         view = _Snapshot(genesis_from_bytes(state.genesis), state.entries)
+        self._battery = state.battery
         market, party = view.genesis.markets[0], view.party(signer.party)
         slots = [slot.energy for slot in self._store.since(self._read_until_s)]
         self._unread |= {slot.start_s: slot for slot in slots}

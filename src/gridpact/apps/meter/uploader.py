@@ -7,12 +7,13 @@ from collections import Counter
 from collections.abc import Sequence
 from contextlib import AsyncExitStack
 
-from gridpact.apps.client.server import MAX_BATCH, Market, Server, ServerError
+from gridpact.apps.client.server import MAX_BATCH, Server, ServerError
 from gridpact.apps.client.signer import Signer
 from gridpact.apps.meter.clock import Clock
 from gridpact.apps.meter.device_key import DeviceKeyFile
 from gridpact.apps.meter.health import Health, Log
 from gridpact.apps.meter.orders import place_orders
+from gridpact.apps.meter.outlook_feed import OutlookFeed
 from gridpact.apps.meter.overview import compute_overview
 from gridpact.apps.meter.prices import fetch_market_prices
 from gridpact.apps.meter.settings import Device, Meter
@@ -40,6 +41,7 @@ class Uploader:
         clock: Clock,
         health: Health,
         log: Log,
+        feed: OutlookFeed | None = None,
     ) -> None:
         self._meter, self._device, self._store = meter, device, store
         self._clock, self._health, self._log = clock, health, log
@@ -48,20 +50,22 @@ class Uploader:
         self.slot_ended.set()
         self.time_requested = asyncio.Event()
         """Set once the market's time has been requested, whether or not the request succeeded."""
-        self._trader: asyncio.Task[None] | None = None
+        self._feed = feed
+        self._tasks: list[asyncio.Task[None]] = []
+        """The agent and the feed, which sign for the ledger that the server has now."""
 
     async def run(self) -> None:
         """Send until the task is cancelled."""
         delay_s, signer = MIN_RETRY_S, None
         async with Server(self._device.server) as server, AsyncExitStack() as cleanup:
-            cleanup.callback(self._stop_trader)
+            cleanup.callback(self._stop_tasks)
             while True:
                 await self.slot_ended.wait()
                 self.slot_ended.clear()
                 try:
                     known, signer = signer, await self._connect(server, signer)
                     if signer is not known:
-                        self._start_trader(server, signer.market)
+                        self._start_tasks(server, signer)
                     reason = await self._send(server, signer)
                 except ServerError as error:
                     reason, delay_s = str(error), max(delay_s, error.wait_s)
@@ -78,19 +82,23 @@ class Uploader:
                 delay_s = min(2 * delay_s, MAX_RETRY_S)
                 self.slot_ended.set()
 
-    def _start_trader(self, server: Server, market: Market) -> None:
-        """Start the member's agent in a real market, if the member's key is configured."""
-        self._stop_trader()  # The server may have another ledger now.
+    def _start_tasks(self, server: Server, device: Signer) -> None:
+        """Start the feed, and in a real market the member's agent if its key is configured."""
+        self._stop_tasks()  # The server may have another ledger now.
+        market = device.market
+        if self._feed is not None:
+            feed = self._feed.run(server, device, self._device.owner)
+            self._tasks.append(asyncio.create_task(feed))
         orders, key = self._meter.settings.orders, self._meter.member_key
         if orders is not None and key is not None and market.start_s is not None:
             file = orders.locate_key(self._meter.folder)
             signer = Signer(self._device.owner, key, market, file.find_key)
             trader = Trader(signer, orders, self._store, self._health, self._log)
-            self._trader = asyncio.create_task(trader.run(server))
+            self._tasks.append(asyncio.create_task(trader.run(server)))
 
-    def _stop_trader(self) -> None:
-        if self._trader is not None:
-            self._trader.cancel()
+    def _stop_tasks(self) -> None:
+        while self._tasks:
+            self._tasks.pop().cancel()
 
     async def _connect(self, server: Server, known: Signer | None) -> Signer:
         """Fetch the market's genesis hash and time; each demo run starts a new ledger."""

@@ -2,20 +2,41 @@
 
 from __future__ import annotations
 
-from gridpact.apps.web.accounts import KNOWN_S, REVOKE_READ_TOKEN, Account, Accounts, insert_token
+from gridpact.apps.web.accounts import (
+    KNOWN_S,
+    REVOKE_READ_TOKEN,
+    Account,
+    Accounts,
+    hash_token,
+    insert_token,
+)
 
 HOUSEHOLD_S = 100 * KNOWN_S
 """Lifetime of a read-only token: 100 years, because an expiry would silently stop a device."""
 
 
-def create_token(accounts: Accounts, account: Account, now_s: int) -> str:
+def create_token(
+    accounts: Accounts, account: Account, now_s: int, *, may_report: bool = False
+) -> str:
     """Return a new read-only token for home automation, in place of any earlier one.
 
     Like all tokens, it ends when the password is reset or the account is removed.
+
+    Args:
+        may_report: whether it may also report a battery's state of charge.
     """
     with accounts.transaction() as db:
         db.execute(REVOKE_READ_TOKEN, (account.id,))
-        return insert_token(db, account.id, "household", now_s + HOUSEHOLD_S)
+        token = insert_token(db, account.id, "household", now_s + HOUSEHOLD_S)
+        if may_report:
+            db.execute("INSERT INTO reporting_tokens VALUES (?)", (hash_token(token),))
+        return token
+
+
+def is_reporting_token(accounts: Accounts, token: str) -> bool:
+    """Return whether a token may report a battery's state of charge."""
+    query = "SELECT 1 FROM reporting_tokens WHERE hash = ?"
+    return bool(accounts.select(query, (hash_token(token),)))
 
 
 def read_token_created_s(accounts: Accounts, account: Account) -> int | None:

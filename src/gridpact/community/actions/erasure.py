@@ -15,6 +15,7 @@ from gridpact.community.database.supplier_prices import SupplierPrices, save_sup
 from gridpact.community.eda.events import erase_events
 from gridpact.community.findings import build_stop
 from gridpact.community.membership.applications import erase_applications
+from gridpact.community.membership.battery_reports import erase_battery_report
 from gridpact.community.membership.change_requests import erase_requests
 from gridpact.community.membership.circulars import erase_deliveries
 from gridpact.community.membership.directory import find_person, read_people
@@ -87,6 +88,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     erase_applications(office.folder, person)
     erase_requests(office.folder, person.id)
     erase_preferences(office.folder, person.id)
+    erase_battery_report(office.folder, person.id)
     erase_period_totals(office.folder, person.id)
     erase_deliveries(office.folder, person.id)
     erase_findings(office.folder)

@@ -21,6 +21,7 @@ from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Privacy, owner_of
 from gridpact.ledger.rules.device_limits import read_power_range
 from gridpact.ledger.rules.genesis import Market
+from gridpact.operations.agents.battery import BatteryReport
 from gridpact.operations.agents.dispatch import Dispatch
 from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.agents.instructions import InstructionsType
@@ -76,6 +77,8 @@ class AgentContext(Generic[InstructionsType]):
     """Signs a statement hash with the member's key, as `ledger.kernel.envelope.countersign`."""
     owns_orders: bool = False
     """Whether all orders of the member are the agent's, because the member cannot sign any."""
+    read_battery: Callable[[], BatteryReport | None] = lambda: None
+    """Returns the latest state of charge that the member's home has reported."""
 
     def forecast_net_wh(self, starts: Iterable[int]) -> dict[int, int]:
         """Forecast export minus import by slot, within the power of the registered devices."""
@@ -135,10 +138,11 @@ def list_schedule(view: LedgerView, member: str, now_s: int) -> list[Dispatch]:
 
 def require_schedule(mechanism: str) -> None:
     """Raise InputError if a market does not schedule its members' plants."""
-    if not _has_schedule(mechanism):
-        names = " and ".join(filter(_has_schedule, MARKETS))
+    if not has_schedule(mechanism):
+        names = " and ".join(filter(has_schedule, MARKETS))
         raise InputError([Problem("market", f"{mechanism} has no schedules; only {names} do")])
 
 
-def _has_schedule(mechanism: str) -> bool:
+def has_schedule(mechanism: str) -> bool:
+    """Return whether a market schedules its members' plants."""
     return bool(MARKETS[mechanism].agent) and load_agent(mechanism).schedule is not None

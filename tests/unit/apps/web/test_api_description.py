@@ -12,7 +12,9 @@ PATHS = {"/api/market": "get", "/api/ledger/values": "post", "/api/ledger/transa
 
 
 def test_the_description_has_all_requests(visitor):
-    assert set(visitor.get("/api/openapi.json").json()["paths"]) == {*PATHS, "/api/household"}
+    homes = ("household", "household/battery", "device/outlook", "device/battery")
+    expected = {*PATHS, "/api/member/challenge", *(f"/api/{path}" for path in homes)}
+    assert set(visitor.get("/api/openapi.json").json()["paths"]) == expected
 
 
 @pytest.mark.parametrize("mode", GenerationMode)

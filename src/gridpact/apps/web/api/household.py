@@ -1,21 +1,28 @@
-"""Read-only HTTP API for a member's home automation, with a token that is valid only here."""
+"""HTTP API for a member's home automation, with a token that is valid only here."""
 
 from __future__ import annotations
 
 from datetime import date, datetime
+from typing import Any
 
 import msgspec
-from litestar import get
-from litestar.exceptions import NotAuthorizedException
+from litestar import get, post
+from litestar.connection import ASGIConnection
+from litestar.exceptions import NotAuthorizedException, PermissionDeniedException
+from litestar.params import JSONBody
 
+from gridpact.apps.client.outlook import Outlook, Setpoints
 from gridpact.apps.web import read_tokens
-from gridpact.apps.web.api.problems import describe_rejection
+from gridpact.apps.web.api.problems import RESPONSES, describe_rejection
 from gridpact.apps.web.data.forecast import ForecastHour, forecast
+from gridpact.apps.web.data.outlook import build_outlook
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.apps.web.site import Part
+from gridpact.apps.web.site import Part, Site
+from gridpact.community.actions.battery_reports import report_battery
 from gridpact.community.views.energy.types import Totals
 
 PATH = "/api/household"
+_UNAUTHORIZED = {401: describe_rejection("The token is missing or was revoked.")}
 
 
 class DayEnergy(msgspec.Struct):
@@ -45,11 +52,11 @@ class Rate(msgspec.Struct):
     """The community's export minus its import; null if too few members take part."""
 
 
-class Household(msgspec.Struct):
-    """A member's energy and forecast."""
+class Household(Outlook, frozen=True):
+    """A member's energy, forecast, schedule and limits."""
 
-    time: datetime
-    currency: str
+    now: Setpoints
+    """The schedule, limits and prices that hold at `time`."""
     price: float | None
     """Expected price per kWh in the current hour; null without a forecast."""
     share_percent: float | None
@@ -65,39 +72,82 @@ class Household(msgspec.Struct):
     """The next 24 hours; empty with fewer than three recent days of readings."""
 
 
-@get(
-    PATH,
+class Charge(msgspec.Struct, forbid_unknown_fields=True):
+    """A battery's measured state of charge."""
+
+    percent: float
+    """From 0 to 100, of the capacity in the standing instructions."""
+
+
+@get(PATH, sync_to_thread=True, include_in_schema=True, responses=_UNAUTHORIZED)
+def read_household(request: WebRequest) -> Household:
+    """Read your own energy and outlook, with the header `Authorization: Bearer TOKEN`."""
+    context, (member, _) = get_context(request), _authenticate(request)
+    outlook = read_outlook(request, member)
+    now, history = context.now, context.folder.history
+    days = history.list_days(member, date.min, now.date())
+    today = days.pop(now.date(), None)
+    expected = forecast(context.folder, now, member)
+    rates = [_build_rate(hour, now) for hour in expected.hours] if expected else []
+    best = [_build_rate(hour, now) for hour in expected.best] if expected else []
+    return Household(
+        **msgspec.structs.asdict(outlook),
+        now=outlook.find_setpoints(outlook.time.timestamp()),
+        price=rates[0].value if rates else None,
+        share_percent=rates[0].share_percent if rates else None,
+        best_start=best[0].start if best else None,
+        best_end=best[-1].end if best else None,
+        today=_build_day(context, member, now.date(), today) if today else None,
+        latest=_build_day(context, member, *days.popitem()) if days else None,
+        forecast=rates,
+    )
+
+
+def _require_reporting_token(connection: ASGIConnection[Any, Any, Any, Any], _: object) -> None:
+    site: Site = connection.app.state.site
+    if not read_tokens.is_reporting_token(site.accounts, _authenticate(connection)[1]):
+        text = "This token is read-only. Create one at /account that may report a state of charge."
+        raise PermissionDeniedException(text)
+
+
+@post(
+    f"{PATH}/battery",
+    guards=[_require_reporting_token],
+    status_code=200,
     sync_to_thread=True,
     include_in_schema=True,
-    responses={401: describe_rejection("The token is missing or was revoked.")},
+    responses=RESPONSES | _UNAUTHORIZED | {403: describe_rejection("The token is read-only.")},
 )
-def read_household(request: WebRequest) -> Household:
-    """Read your own energy and forecast, with the header `Authorization: Bearer TOKEN`."""
+def report_charge(request: WebRequest, data: JSONBody[Charge]) -> Outlook:
+    """Report your battery's state of charge to your agent, with a token that may do so."""
+    return accept_report(request, _authenticate(request)[0], data.percent)
+
+
+def read_outlook(request: WebRequest, member: str) -> Outlook:
+    """Return the outlook of an authenticated member."""
     context = get_context(request)
+    return build_outlook(context.folder, member, context.now, context.site.currency)
+
+
+def accept_report(request: WebRequest, member: str, percent: float) -> Outlook:
+    """Store the state of charge of an authenticated member, and return its outlook."""
+    context = get_context(request)
+    now_s = int(context.now.timestamp())
+    with context.folder.read_ledger() as view:
+        report_battery(context.folder.path, view, member, percent, now_s)
+    return read_outlook(request, member)
+
+
+def _authenticate(request: ASGIConnection[Any, Any, Any, Any]) -> tuple[str, str]:
+    """Return the member whose token the request carries, and that token."""
     scheme, _, token = request.headers.get("authorization", "").partition(" ")
-    account = read_tokens.find_token_holder(context.site.accounts, token.strip())
+    account = read_tokens.find_token_holder(request.app.state.site.accounts, token.strip())
     if scheme.lower() != "bearer" or account is None or not account.member:
         raise NotAuthorizedException(
             "Send a valid token as `Authorization: Bearer TOKEN`. Create one at /account.",
             headers={"www-authenticate": "Bearer"},
         )
-    now, history = context.now, context.folder.history
-    days = history.list_days(account.member, date.min, now.date())
-    today = days.pop(now.date(), None)
-    expected = forecast(context.folder, now, account.member)
-    rates = [_build_rate(hour, now) for hour in expected.hours] if expected else []
-    best = [_build_rate(hour, now) for hour in expected.best] if expected else []
-    return Household(
-        time=now,
-        currency=context.site.currency,
-        price=rates[0].value if rates else None,
-        share_percent=rates[0].share_percent if rates else None,
-        best_start=best[0].start if best else None,
-        best_end=best[-1].end if best else None,
-        today=_build_day(context, account.member, now.date(), today) if today else None,
-        latest=_build_day(context, account.member, *days.popitem()) if days else None,
-        forecast=rates,
-    )
+    return account.member, token.strip()
 
 
 def _build_day(context: RequestContext, member: str, day: date, totals: Totals) -> DayEnergy:
@@ -126,4 +176,4 @@ def _build_rate(hour: ForecastHour, now: datetime) -> Rate:
     )
 
 
-HOUSEHOLD_API = Part([read_household])
+HOUSEHOLD_API = Part([read_household, report_charge])

@@ -7,6 +7,8 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
 from typing import TypeVar
 
 from litestar import post
@@ -21,6 +23,7 @@ from gridpact.apps.web.api.problems import RESPONSES, describe_rejection
 from gridpact.apps.web.passkeys.challenges import Challenges
 from gridpact.apps.web.request_context import WebRequest
 from gridpact.apps.web.site import Part, Site
+from gridpact.community.views.batteries import find_current_report
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Role, Side, SlotContracts, SlotOrders
 from gridpact.core.units import SECONDS_PER_DAY
@@ -50,8 +53,7 @@ async def read_signed(
 ) -> Result:
     """Authenticate a request, and build its response from the same state."""
     site: Site = request.app.state.site
-    if not _get_challenges(request).take(bytes.fromhex(data.challenge), 0, int(time.monotonic())):
-        raise PermissionDeniedException("the challenge is used or has expired; fetch a new one")
+    take_challenge(request, data)
 
     def respond() -> Result:
         with site.folder.read_ledger() as view:
@@ -59,6 +61,12 @@ async def read_signed(
             return build(view, data.member)
 
     return await sync_to_thread(respond)
+
+
+def take_challenge(request: WebRequest, data: SignedRequest) -> None:
+    """Use up a request's challenge, and reject the request if that is not valid."""
+    if not _get_challenges(request).take(bytes.fromhex(data.challenge), 0, int(time.monotonic())):
+        raise PermissionDeniedException("the challenge is used or has expired; fetch a new one")
 
 
 @post(messages.CHALLENGE_PATH, status_code=200, include_in_schema=True)
@@ -76,7 +84,9 @@ async def account(request: WebRequest, data: JSONBody[SignedRequest]) -> message
 @post(messages.STATE_PATH, status_code=200, include_in_schema=True, responses=SIGNED_RESPONSES)
 async def state(request: WebRequest, data: JSONBody[SignedRequest]) -> MemberState:
     """Read the public ledger entries and your own, as an agent needs them."""
-    return await read_signed(request, messages.STATE_PATH, data, _build_state)
+    site: Site = request.app.state.site
+    build = partial(_build_state, site.folder.path)
+    return await read_signed(request, messages.STATE_PATH, data, build)
 
 
 def build_signed_part(*handlers: HTTPRouteHandler) -> Part:
@@ -153,13 +163,17 @@ def _build_account(ledger: StoreView, member: str) -> messages.Account:
     )
 
 
-def _build_state(view: StoreView, member: str) -> MemberState:
+def _build_state(folder: Path, view: StoreView, member: str) -> MemberState:
     """Collect the member's visible entries, leaving out the past ones that no agent needs."""
     now_s = read_market_time_s(view)
-    first_slot_s = now_s - view.genesis.markets[0].slot_length_s
+    length_s = view.genesis.markets[0].slot_length_s
+    battery = find_current_report(folder, member, now_s)
+    # The agent adds the member's schedule since the report to the reported state of charge.
+    own_since_s = min(now_s, battery.at_s) if battery else now_s
     entries = {}
     for name, leaf in LEAVES.items():
         is_public = leaf.privacy is Privacy.PUBLIC
+        first_slot_s = (now_s if is_public else own_since_s) - length_s
         age_s = (1 if is_public else HISTORY_DAYS) * SECONDS_PER_DAY
         first_day = datetime.fromtimestamp(now_s - age_s, UTC).date().isoformat()
         for key in view.keys(name if is_public else f"{name}/{member}"):
@@ -169,4 +183,4 @@ def _build_state(view: StoreView, member: str) -> MemberState:
             )
             if not is_past and is_visible(key, member):
                 entries[key] = view.store.encoded_value(key) or b""
-    return MemberState(genesis_to_bytes(view.genesis), now_s, entries)
+    return MemberState(genesis_to_bytes(view.genesis), now_s, entries, battery)

@@ -85,6 +85,11 @@ class Devices:
         """Return whether the member has a registered device."""
         return bool(self._all("SELECT 1 FROM devices WHERE member = ?", member))
 
+    def find_key(self, member: str, name: str) -> bytes | None:
+        """Return the public key of a member's device, or None if it has none of this name."""
+        query = "SELECT public_key FROM devices WHERE member = ? AND name = ?"
+        return next((key for (key,) in self._all(query, member, name)), None)
+
     def connect(self, member: str) -> DeviceKey:
         """Register a new device for the member, replacing any earlier one, and return its key."""
         seed = random(SEED_BYTES)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import date, datetime
 from statistics import fmean
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.views.contracts.queries import list_contracts
 from gridpact.community.views.contracts.savings import add_vat, get_vat_permille
@@ -45,6 +45,17 @@ def average_contract_prices(snapshot: Snapshot, buyer: str, days: list[date]) ->
     return prices
 
 
+class HourTariff(NamedTuple):
+    """The prices of an hour in micro-currency per kWh."""
+
+    local: int
+    """Energy from neighbours, with the network fee and any VAT."""
+    retail: int
+    """Energy from the grid, on the same basis."""
+    feed_in: int
+    """Energy to the grid, without VAT."""
+
+
 @dataclass(frozen=True, slots=True)
 class ExpectedPrices:
     """Combines agreed prices, cleared slots and past prices."""
@@ -54,8 +65,8 @@ class ExpectedPrices:
     member: str
     shows_everything: bool
 
-    def predict(self, time: datetime, usual_price: float | None) -> tuple[int, int] | None:
-        """Return the all-in prices of an hour from neighbours and from the grid.
+    def predict(self, time: datetime, usual_price: float | None) -> HourTariff | None:
+        """Return the prices of an hour from neighbours, and from and to the grid.
 
         Args:
             time: start of the hour in the members' time zone.
@@ -73,14 +84,14 @@ class ExpectedPrices:
             if settings.has_own_prices(day):
                 comparison = settings.get_comparison(day)  # it includes VAT already
                 local = self._get_agreed_price(settings, time) * with_vat + comparison.network_fee
-                return round(local), comparison.retail
+                return HourTariff(round(local), comparison.retail, comparison.feed_in)
         start_s, length_s = int(time.timestamp()), self.view.genesis.markets[0].slot_length_s
         starts = range(start_s - start_s % length_s, start_s + SECONDS_PER_HOUR, length_s)
         slots = [prices for at_s in starts if (prices := self._predict_slot(at_s, usual_price))]
         if not slots:
             return None
-        local, retail = (fmean(prices) * with_vat for prices in zip(*slots, strict=True))
-        return round(local), round(retail)
+        local, retail, feed_in = (fmean(prices) for prices in zip(*slots, strict=True))
+        return HourTariff(round(local * with_vat), round(retail * with_vat), round(feed_in))
 
     def _get_agreed_price(self, settings: Settings, time: datetime) -> float:
         """Return a sharing community's mean net price of an hour."""
@@ -101,8 +112,10 @@ class ExpectedPrices:
             for clock in clocks
         )
 
-    def _predict_slot(self, start_s: int, usual_price: float | None) -> tuple[float, int] | None:
-        """Return a market slot's net prices from neighbours, with the fee, and from the grid."""
+    def _predict_slot(
+        self, start_s: int, usual_price: float | None
+    ) -> tuple[float, int, int] | None:
+        """Return a market slot's net prices in the order of `HourTariff`."""
         market = self.view.genesis.markets[0].market
         slot = self.view.get(slot_key(market, start_s), SlotState)
         tariff = slot.tariff if slot else self._find_tariff(market, start_s)
@@ -114,7 +127,8 @@ class ExpectedPrices:
         if slot and is_cleared and (self.shows_everything or slot.trades >= MEMBERS_MIN):
             price = slot.turnover_nano / slot.traded_wh
         price = min(max(price, lowest), highest)
-        return price + tariff.network_fee_micro_per_kwh, tariff.retail_micro_per_kwh
+        local = price + tariff.network_fee_micro_per_kwh
+        return local, tariff.retail_micro_per_kwh, tariff.feed_in_micro_per_kwh
 
     def _find_tariff(self, market: str, start_s: int) -> SlotTariff | None:
         """Return the tariff of a slot that is not open: published, standing or yesterday's."""

@@ -11,7 +11,11 @@ from datetime import date, datetime, timedelta, tzinfo
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.apps.web.data.expected_prices import ExpectedPrices, average_contract_prices
+from gridpact.apps.web.data.expected_prices import (
+    ExpectedPrices,
+    HourTariff,
+    average_contract_prices,
+)
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.operations.agents.forecast import predict_from_recent_days
@@ -45,6 +49,10 @@ class ForecastHour(NamedTuple):
     """Price without the community, on the same basis."""
     local_micro_per_kwh: int | None = None
     """Usual price between members, without fee and VAT; None if they share nothing at this hour."""
+    neighbours_micro_per_kwh: int | None = None
+    """Expected price from neighbours, with the network fee and any VAT; None without a contract."""
+    export_micro_per_kwh: int = 0
+    """Mean price of exported energy, at the usual share that neighbours take, without VAT."""
 
 
 class Forecast(NamedTuple):
@@ -54,7 +62,7 @@ class Forecast(NamedTuple):
     best: list[ForecastHour]
     """The consecutive hours around the lowest price; empty if prices hardly differ."""
     days: int
-    """Number of days on which the forecast is based."""
+    """Number of days on which the forecast is based; 0 if it has only the tariffs."""
 
 
 _Days = Mapping[date, Mapping[int, Slot]]
@@ -69,6 +77,17 @@ def forecast(folder: MarketFolder, now: datetime, member: str = "") -> Forecast 
     Args:
         now: the market time in the members' time zone.
     """
+    expected = _recall(folder, now, member)
+    return expected if expected and expected.days else None
+
+
+def forecast_prices(folder: MarketFolder, now: datetime, member: str) -> list[ForecastHour]:
+    """Return a member's next 24 hours, which with too little history have only the tariffs."""
+    expected = _recall(folder, now, member)
+    return expected.hours if expected else []
+
+
+def _recall(folder: MarketFolder, now: datetime, member: str) -> Forecast | None:
     if folder.history.is_far_behind():
         return None  # The server catches up in the background.
     hour = now.replace(minute=0, second=0, microsecond=0).isoformat()
@@ -87,7 +106,7 @@ def _compute(folder: MarketFolder, now: datetime, member: str) -> Forecast | Non
         public = {}  # withheld sums are zero, and must not pass for a community without sharing
     own = _index_hours(history.read_days(member, days, hourly=True), zone, now_s) if member else {}
     if (count := len({*public, *own} - {today})) < DAYS_MIN:
-        return None
+        public, own, count = {}, {}, 0
     first_s = now_s - 60 * now.minute - now.second
     starts = range(first_s, first_s + HOURS * SECONDS_PER_HOUR, SECONDS_PER_HOUR)
     # A producer imports by day only when nobody has sun, so its own share would mislead.
@@ -98,8 +117,7 @@ def _compute(folder: MarketFolder, now: datetime, member: str) -> Forecast | Non
         sources = [own]  # other members' contracts say nothing about this one's share
         days = [today, today + timedelta(days=1)]
         contract_prices = average_contract_prices(folder.community.read(), member, days)
-        if not contract_prices:
-            return None
+        count = count if contract_prices else 0  # There is no best time without a contract.
     with folder.read_ledger() as view:
         settings = folder.community.read().office.settings if folder.community else None
         prices = ExpectedPrices(view, settings, member, shows_everything=history.shows_everything)
@@ -108,16 +126,19 @@ def _compute(folder: MarketFolder, now: datetime, member: str) -> Forecast | Non
             share = _predict_first(sources, time, _get_share) or 0.0
             surplus_wh = _predict_first([public], time, _get_surplus_wh)
             usual_price = _predict_first(sources, time, _get_price)
+            has_supply = contract_prices is None or time.date() in contract_prices
             if settings is not None and contract_prices is not None:
                 comparison = settings.get_comparison(time.date())
-                share = share if time.date() in contract_prices else 0.0
+                share = share if has_supply else 0.0
                 gross = contract_prices.get(time.date(), 0)
-                expected = gross + comparison.network_fee, comparison.retail
+                expected = HourTariff(
+                    gross + comparison.network_fee, comparison.retail, comparison.feed_in
+                )
             elif (predicted := prices.predict(time, usual_price)) is None:
                 return None
             else:
                 expected = predicted
-            local, retail = expected
+            local, retail, feed_in = expected
             hours.append(
                 ForecastHour(
                     start_s,
@@ -127,6 +148,8 @@ def _compute(folder: MarketFolder, now: datetime, member: str) -> Forecast | Non
                     round(share * local + (1 - share) * retail),
                     retail,
                     None if usual_price is None else round(usual_price),
+                    local if has_supply else None,
+                    _predict_export_price([own] if is_producer else sources, time, feed_in),
                 )
             )
     return Forecast(hours, find_best_hours(hours), count)
@@ -170,6 +193,17 @@ def _predict_first(
         if profiles and (value := predict_from_recent_days(profiles)[0]) is not None:
             return value
     return None
+
+
+def _predict_export_price(sources: Sequence[_Days], time: datetime, feed_in: int) -> int:
+    """Mix the usual selling price with the feed-in tariff, by the share that neighbours take."""
+    price = _predict_first(sources, time, lambda hour: hour.sale_price_micro_per_kwh)
+    share = _predict_first(sources, time, _get_export_share)
+    return feed_in if price is None or share is None else round(feed_in + share * (price - feed_in))
+
+
+def _get_export_share(hour: Slot) -> float | None:
+    return hour.sold_wh / hour.export_wh if hour.export_wh else None
 
 
 def _get_share(hour: Slot) -> float | None:

@@ -33,6 +33,7 @@ from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.apps.web.second_factor.store import has_authenticator
 from gridpact.community.office import LEDGER
+from gridpact.community.views.batteries import has_scheduled_battery
 from gridpact.community.views.documents import format_address
 from gridpact.community.views.member_export import export_member
 from gridpact.core.errors import InputError
@@ -106,10 +107,11 @@ def create_token(request: WebRequest) -> Response[str]:
     """Create the member's read-only token and show it. Only its hash is stored."""
     context = get_context(request)
     find_person(context)
+    may_report = bool(get_form(request).values.get("may_report"))
     token = read_tokens.create_token(
-        context.site.accounts, require_account(request), context.site.now_s()
+        context.site.accounts, require_account(request), context.site.now_s(), may_report=may_report
     )
-    return render(request, "member/token.html", token=token)
+    return render(request, "member/token.html", token=token, may_report=may_report)
 
 
 @post(f"{PATH}/token/revoke", guards=MEMBERS_ONLY, sync_to_thread=True)
@@ -143,6 +145,10 @@ def _render_account(request: WebRequest, form: Form) -> Response[str]:
         snapshot = context.community.read()
         person, contact = snapshot.people.get(context.member), snapshot.office.settings.sender.email
         member = None if person is None or person.is_forgotten else person.member
+    has_battery = False
+    if context.role is Role.MEMBER and context.folder.node is not None:
+        with context.folder.read_ledger() as view:
+            has_battery = has_scheduled_battery(view, context.member)
     created_s = read_tokens.read_token_created_s(context.site.accounts, account)
     return render(
         request,
@@ -159,6 +165,7 @@ def _render_account(request: WebRequest, form: Form) -> Response[str]:
         unlimited=(FIRST_DATE, LAST_DATE),
         contact=contact,
         token_created=created_s and datetime.fromtimestamp(created_s, context.now.tzinfo).date(),
+        has_battery=has_battery,
         passkey_count=len(list_passkeys(context.site.accounts.file, account.id)),
         has_authenticator=has_authenticator(context.site.accounts, account),
         min_length=PASSWORD_LETTERS,

@@ -71,7 +71,7 @@ def test_a_slot_has_its_cleared_price_or_the_usual_one_within_its_band(
     slot = SlotState(phase, 1, tariff, 9, trades, 10, 0, 0, 1_000_000, -1, 0, 0, b"")
     entries = {slot_key("community", int(time.timestamp())): Entry(slot, b"", 0, b"")}
     prices = ExpectedPrices(EntriesView(office.genesis, entries), None, "", shows_everything=False)
-    assert prices.predict(time, usual) == (price + 50_000, 300_000)
+    assert prices.predict(time, usual)[:2] == (price + 50_000, 300_000)
 
 
 @pytest.fixture

@@ -1,0 +1,123 @@
+"""A home's schedule, grid limits and expected prices, for the server and the meter program."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import Annotated, Literal, TypeVar
+
+import msgspec
+from msgspec import Meta
+
+from gridpact.operations.agents.dispatch import Action
+
+OUTLOOK_PATH = "/api/device/outlook"
+BATTERY_PATH = "/api/device/battery"
+Time = Annotated[datetime, Meta(tz=True)]
+
+
+class Interval(msgspec.Struct, frozen=True):
+    """A time span that includes its start but not its end."""
+
+    start: Time
+    end: Time
+
+
+IntervalType = TypeVar("IntervalType", bound=Interval)
+
+
+class ScheduleEntry(Interval, frozen=True):
+    """A trade, or the operation of a device, that results from clearing."""
+
+    action: Action
+    """`charge`, `discharge`, `run load` or `run generator`, or a trade: `buy` or `sell`."""
+    energy_kwh: float
+    power_kw: float
+    """Mean power."""
+
+
+class GridLimit(Interval, frozen=True):
+    """The highest mean power at the member's connection in each slot of a time span."""
+
+    direction: Literal["import", "export"]
+    power_kw: float
+
+
+class HourPrices(Interval, frozen=True):
+    """The expected prices of one hour, in currency units per kWh."""
+
+    import_price: float
+    """Mean cost of imported energy, from neighbours and the grid, with network fee and any VAT."""
+    local_price: float | None
+    """Cost of energy from neighbours, on the same basis; null without a contract."""
+    export_price: float
+    """Mean revenue of exported energy, from neighbours and the grid, without VAT."""
+
+
+class StateOfCharge(msgspec.Struct, frozen=True):
+    """The battery's reported state of charge."""
+
+    time: Time
+    percent: float
+
+
+class Setpoints(msgspec.Struct, frozen=True):
+    """The schedule, limits and prices that hold at one moment."""
+
+    battery_kw: float
+    """Scheduled power of the battery, positive while it charges; 0 without an entry."""
+    load_kw: float
+    """Scheduled power of the loads that the market starts."""
+    generator_kw: float
+    """Scheduled power of the generators."""
+    import_limit_kw: float | None
+    """Null without a limit."""
+    export_limit_kw: float | None
+    """Null without a limit."""
+    import_price: float | None
+    """As in `prices`, like the next two; null if no price is known."""
+    local_price: float | None
+    export_price: float | None
+
+
+class Outlook(msgspec.Struct, frozen=True):
+    """The data on which a home's automation acts."""
+
+    time: Time
+    """The market's time."""
+    currency: str
+    schedule: list[ScheduleEntry] | None
+    """The entries that have not ended; null except in the markets `microgrid` and `blocks`."""
+    limits: list[GridLimit] | None
+    """The grid limits that have not ended; null if the market has no grid limits."""
+    prices: list[HourPrices]
+    """The next 24 hours, starting with the current one; empty if no tariff is known."""
+    state_of_charge: StateOfCharge | None
+    """The report from which the agent's next bid starts; null without one in the last hour."""
+
+    def find_setpoints(self, at_s: float) -> Setpoints:
+        """Return the values that hold at a time, given in Unix seconds."""
+        entries = _select(self.schedule, at_s)
+        limits_kw = {limit.direction: limit.power_kw for limit in _select(self.limits, at_s)}
+        prices = next(iter(_select(self.prices, at_s)), None)
+
+        def sum_kw(action: Action) -> float:
+            return sum((entry.power_kw for entry in entries if entry.action == action), 0.0)
+
+        return Setpoints(
+            battery_kw=round(sum_kw("charge") - sum_kw("discharge"), 3),
+            load_kw=round(sum_kw("run load"), 3),
+            generator_kw=round(sum_kw("run generator"), 3),
+            import_limit_kw=limits_kw.get("import"),
+            export_limit_kw=limits_kw.get("export"),
+            import_price=prices.import_price if prices else None,
+            local_price=prices.local_price if prices else None,
+            export_price=prices.export_price if prices else None,
+        )
+
+
+def _select(intervals: Sequence[IntervalType] | None, at_s: float) -> list[IntervalType]:
+    # Local times compare wrongly in the hour that is repeated when daylight saving time ends.
+    return [
+        item for item in intervals or () if item.start.timestamp() <= at_s < item.end.timestamp()
+    ]
