@@ -21,6 +21,7 @@ from gridpact.ledger.rules.standing_instructions import StoredInstructions, inst
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import DayPlan, Schedule, list_plans, schedule_key
 from gridpact.node.client.submitter import Author
+from gridpact.operations.agents.battery import BatteryReport
 from gridpact.operations.agents.contract import AgentContext, MemberView, load_agent
 from gridpact.operations.agents.forecast import HISTORY_DAYS, forecast_slots
 from gridpact.operations.agents.history import History, SlotEnergy
@@ -100,6 +101,7 @@ class MemberAgent:
         overrides: dict[str, Any] | None = None,
         local_readings: Callable[[], Iterable[SlotEnergy]] = tuple,
         owns_orders: bool = False,
+        read_battery: Callable[[], BatteryReport | None] = lambda: None,
     ) -> None:
         """Prepare the agent.
 
@@ -107,7 +109,9 @@ class MemberAgent:
             overrides: instructions that take precedence over those on the ledger.
             local_readings: returns readings that are not on the ledger, such as today's.
             owns_orders: see `AgentContext.owns_orders`.
+            read_battery: see `AgentContext.read_battery`.
         """
+        self._read_battery = read_battery
         self._author, self._owns_orders = author, owns_orders
         self._overrides, self._local_readings = overrides or {}, local_readings
         self._ledger_history = LedgerHistory()
@@ -178,6 +182,7 @@ class MemberAgent:
                     countersign_digest(genesis_hash(view.genesis), statement)
                 ),
                 owns_orders=self._owns_orders,
+                read_battery=self._read_battery,
             )
         )
 

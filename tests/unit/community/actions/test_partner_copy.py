@@ -53,6 +53,7 @@ NOT_COPIED = {
     *("office-copy/", "deputy-key.json", "retired-records-N/", "address-test.json"),
     *("last-backup.json", "last-audit.json", "backup-schedule.json", "backup-failure.json"),
     *("next-key.json", "duty-key-NAME-KEY.json", ".node-key-handover", ".server-key-handover"),
+    "batteries.sqlite",
 }
 """The ledger, keys, and what holds only for one computer."""
 

@@ -18,6 +18,7 @@ from gridpact.apps.web.member import (
     meters,
     overview,
     sales,
+    schedule,
     statements,
 )
 from gridpact.apps.web.member.access import NoMemberError, explain_missing_member
@@ -64,6 +65,8 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         ]
     else:
         handlers += [contracts.show_contracts, contracts.save_instructions]
+    if folder.node is not None:
+        handlers.append(schedule.show_schedule)
     if folder.community is not None:
         handlers += [invoices.list_invoices, invoices.show_invoice, invoices.send_document]
         handlers += [statements.show_statements, statements.download_own_statement]
