@@ -20,7 +20,16 @@ from tests.support.ledger_harness import (
 )
 
 from gridpact.core.codec import Wire
-from gridpact.core.model import AccountMode, Bill, BillLine, Clock, FeePayer, LineKind, Verdict
+from gridpact.core.model import (
+    AccountMode,
+    Bill,
+    BillLine,
+    Clock,
+    FeePayer,
+    LineKind,
+    Side,
+    Verdict,
+)
 from gridpact.ledger.archive.types import ArchiveDay, ArchivedDays, ArchivePeriod
 from gridpact.ledger.days.trading import DayPrices, SlotPrice, TradedDay, TradedSlot
 from gridpact.ledger.days.types import (
@@ -55,7 +64,8 @@ from gridpact.ledger.days.types import (
     midnight_s,
 )
 from gridpact.ledger.kernel.archive import Archive
-from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.fulfilment import Fines, Fulfilment, RoundResult, Shortfall
+from gridpact.ledger.rules.genesis import Deviations, Market
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, bill_key
 from gridpact.ledger.rules.transactions import Barrier, Kind
@@ -199,6 +209,13 @@ COMMUNITY_VALUES = (
     TimedPrices(86_400, [EVENING]),
     DayMarks([PointMarks("ann.point", [0], [1, 2])]),
     TradedDay(1, [TradedSlot(900, 9, 0, 8, 0, 1, 0, 5, -650_000, 0, 0)]),
+    Fulfilment(
+        [Shortfall(900, 0, "sun", "ann", Side.OFFER, 9, 4, 150_000, 0, 1)],
+        RoundResult(9, 5, 0, 0, 90, 50, 10),
+        Fines(8, 0),
+        Fines(4, 0),
+    ),
+    Deviations(),
     DayPrices(DAY, 900, 1_800, 0, 1, FeePayer.BUYER, [SlotPrice(900, 7, 8)], KEY),
     Archive(2, [CONTENT]),
     ArchivedDays([(ENDED, DAY)], 5),

@@ -29,7 +29,9 @@ if TYPE_CHECKING:
 Block = tuple[int, bytes | None]
 """Height and record of a ledger's last block."""
 Result = TypeVar("Result")
-_DAILY = frozenset(("energy", "marks", "member-day", "traded-day", "day", "day-prices"))
+_DAILY = frozenset(
+    ("energy", "marks", "member-day", "traded-day", "fulfilment", "day", "day-prices")
+)
 """Namespaces whose keys end with a day. They hold most of the state, and are indexed by day."""
 
 

@@ -34,6 +34,7 @@ from gridpact.ledger.rules.voting import (
 
 RULES: dict[str, type[Wire]] = {
     "carbon": CarbonRules,
+    "deviations": now.Deviations,
     "scores": now.Scoring,
     **{mechanism.name: mechanism.rules for mechanism in MECHANISMS.values()},
 }
@@ -126,6 +127,7 @@ def problems(genesis: now.Genesis) -> list[str]:
 def _read_market(market: Market) -> now.Market:
     registers = {entry.name: decode(RULES[entry.name], entry.rules) for entry in market.registers}
     carbon, scores = registers.get("carbon"), registers.get("scores")
+    deviations = registers.get("deviations")
     return now.Market(
         market.market,
         market.slot_length_s,
@@ -133,14 +135,12 @@ def _read_market(market: Market) -> now.Market:
         decode(MECHANISMS[market.mechanism.name].rules, market.mechanism.rules),
         carbon if isinstance(carbon, CarbonRules) else None,
         scores if isinstance(scores, now.Scoring) else None,
+        deviations if isinstance(deviations, now.Deviations) else None,
     )
 
 
 def _write_market(market: now.Market) -> Market:
-    registers = [
-        Named(name, encode(rules))
-        for name, rules in (("carbon", market.carbon), ("scores", market.scores))
-        if rules is not None
-    ]
+    chosen = {"carbon": market.carbon, "deviations": market.deviations, "scores": market.scores}
+    registers = [Named(name, encode(rules)) for name, rules in chosen.items() if rules is not None]
     mechanism = Named(market.mechanism, encode(market.rules))
     return Market(market.market, market.slot_length_s, mechanism, registers)

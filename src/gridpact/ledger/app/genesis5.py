@@ -7,6 +7,7 @@ import msgspec
 from gridpact.ledger.app import genesis4
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.rules import genesis as now
+from gridpact.ledger.rules.fulfilment import FULFILMENT_SINCE
 from gridpact.ledger.rules.genesis import Rehearsal, Seat, Succession, list_seat_problems
 from gridpact.ledger.rules.terms import MarketTerms
 from gridpact.ledger.rules.terms_changes import list_terms_problems
@@ -33,7 +34,7 @@ def write(genesis: now.Genesis) -> Genesis:
 
 
 def list_problems(genesis: now.Genesis) -> list[str]:
-    """Return the validation errors of the terms and seats."""
+    """Return the validation errors of the terms, the seats and the options of real markets."""
     problems = []
     names = [validator.party for validator in genesis.validators]
     if genesis.seats and [seat.name for seat in genesis.seats] != names:
@@ -41,6 +42,15 @@ def list_problems(genesis: now.Genesis) -> list[str]:
     for index, seat in enumerate(genesis.seats):
         texts = list_seat_problems(seat, genesis.seats[:index], [])
         problems += [f"seats: {text}" for text in texts]
+    for market in genesis.markets:
+        fits = market.mechanism == "microgrid" and market.scores is not None
+        has_terms = any(terms.market == market.market for terms in genesis.terms)
+        is_allowed = fits and has_terms and genesis.app_version >= FULFILMENT_SINCE
+        if market.deviations is not None and not is_allowed:
+            problems.append(
+                f"market {market.market}: the register deviations needs the mechanism microgrid, "
+                f"the register scores, terms and app_version {FULFILMENT_SINCE}; remove it"
+            )
     markets = {market.market: market for market in genesis.markets}
     for terms in genesis.terms:
         market = markets.pop(terms.market, None)

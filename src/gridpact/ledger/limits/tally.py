@@ -17,6 +17,8 @@ from gridpact.ledger.limits.types import Tally
 VAT_MAX_PERCENT = 27
 """The highest standard rate in Europe."""
 ROUNDING_NANO = 5 * NANO_PER_CENT
+_FEES, _PENALTIES = 2, 5
+"""Indices in the result of `list_sums`."""
 
 
 def add_vat(amount_nano: int) -> int:
@@ -38,6 +40,39 @@ def split_sums(sums: Sequence[int]) -> tuple[int, int]:
     """Return the total of the debits and that of the credits, both without a sign."""
     credits_nano = sum(amount for amount in sums if amount > 0)
     return credits_nano - sum(sums), credits_nano
+
+
+def find_implausible(
+    tally: Tally, bill: Bill | None, *, has_contract_fees: bool
+) -> tuple[int, int]:
+    """Return the credit and the debit of a bill's penalties that its energy does not explain.
+
+    Penalties and handling fees follow from contracts, which an office can sign for members in any
+    size and number. So each is plausible only up to the value of the metered energy.
+
+    Args:
+        tally: that of the earlier bills.
+    """
+    earlier, added = tally.bills_nano, list_sums(bill)
+    total = [old + new for old, new in zip(earlier, added, strict=True)]
+    excesses = []
+    for kind in (_PENALTIES, _FEES) if has_contract_fees else (_PENALTIES,):
+        sign = 1 if total[kind] > 0 else -1
+        # The part that only takes earlier amounts back, such as a refund, needs no explanation.
+        standing_nano = max(0, sign * earlier[kind])
+        of_bill_nano = abs(total[kind]) - standing_nano - _sum_energy_nano(added)
+        # Without the totals, false readings could explain penalties and then be corrected.
+        counted_nano = max(0, standing_nano - _sum_energy_nano(earlier))
+        of_total_nano = abs(total[kind]) - _sum_energy_nano(total) - counted_nano
+        excesses.append(sign * max(0, of_bill_nano, of_total_nano))
+    debit_nano, credit_nano = split_sums(excesses)
+    return credit_nano, debit_nano
+
+
+def _sum_energy_nano(sums: Sequence[int]) -> int:
+    """Return the value of the energy that was bought and sold, from the result of `list_sums`."""
+    purchases, sales, _, grid_import, grid_export, _ = sums
+    return max(0, -purchases - grid_import) + max(0, sales + grid_export)
 
 
 def begin_tally(earlier_totals: Iterable[int]) -> Tally:

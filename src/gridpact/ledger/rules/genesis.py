@@ -114,6 +114,12 @@ class Scoring(Wire, frozen=True):
 
 
 PAPER_SCORING = Scoring(**dataclasses.asdict(PAPER_RULES), participation_permille=0)
+HOUSEHOLD_SCORING = msgspec.structs.replace(PAPER_SCORING, tolerance_permille=250)
+"""A real market's default: a household may miss a quarter of a day's contracts, as forecasts do."""
+
+
+class Deviations(Wire, frozen=True):
+    """The choice of a real microgrid market to settle deviations as in [AEPS22]."""
 
 
 class Rehearsal(Wire, frozen=True):
@@ -151,6 +157,8 @@ class Market(msgspec.Struct, frozen=True):
     """Emission factors, or None if the market allocates no carbon."""
     scores: Scoring | None = None
     """Score parameters, or None if members are not scored."""
+    deviations: Deviations | None = None
+    """None unless a real microgrid market charges damages for deviations."""
 
 
 class Genesis(msgspec.Struct, frozen=True):

@@ -18,6 +18,12 @@ from gridpact.ledger.rules.composite_scoring import (
     has_composite_scores,
     update_composite_scores,
 )
+from gridpact.ledger.rules.fulfilment import (
+    RoundResult,
+    list_estimated,
+    records_fulfilment,
+    update_fulfilment,
+)
 from gridpact.ledger.rules.genesis import Market, Scoring
 from gridpact.ledger.rules.interfaces import EndedRound, Rules
 from gridpact.ledger.rules.keys import (
@@ -29,6 +35,7 @@ from gridpact.ledger.rules.keys import (
     score_key,
     slot_key,
 )
+from gridpact.ledger.rules.metered_settlement import latest_readings
 from gridpact.ledger.rules.participation import end_of_round
 from gridpact.ledger.rules.rounds import ended_days
 from gridpact.ledger.settlement.score_parts import ScoreParts, first_parts
@@ -60,6 +67,11 @@ def note_deliveries(draft: Draft, rules: Rules, market: Market, starts: range) -
     for start_s in starts:
         slot = draft.require(slot_key(market.market, start_s), SlotState)
         slot_deliveries = rules.mechanism(market.market).deliveries(draft, market, start_s, slot)
+        if slot_deliveries and records_fulfilment(draft, market.market):
+            estimated = list_estimated(latest_readings(draft, market, start_s))
+            slot_deliveries = [
+                item for item in slot_deliveries if estimated.isdisjoint((item.seller, item.buyer))
+            ]
         by_day[slot.tariff.billing_day] += slot_deliveries
     for day, deliveries in by_day.items():
         if has_composite_scores(rules, draft):
@@ -120,6 +132,10 @@ def _end_round(
     dealt = {owner_of(key): draft.require(key, RoundDeals).deals for key in keys}
     ended = evaluate_round(tariff, scores_of(draft, market.market), dealt, score_rules)
     rules.mechanism(market.market).end_round(draft, market, ended)
+    if records_fulfilment(draft, market.market):
+        for owner, deals in dealt.items():
+            result = _sum_round(deals, ended.before[owner], ended.after[owner])
+            update_fulfilment(draft, owner, market.market, tariff.billing_day, result=result)
     rounds = draft.get(rounds_key(market.market), Rounds)
     number = 1 if rounds is None else rounds.ended + 1
     board: Board = ended.after
@@ -133,6 +149,20 @@ def _end_round(
     draft.put(rounds_key(market.market), Rounds(number))
     for key in keys:
         draft.delete(key)
+
+
+def _sum_round(deals: Sequence[RoundDeal], before: ScoreParts, after: ScoreParts) -> RoundResult:
+    sales = [deal for deal in deals if deal.side == Side.OFFER]
+    purchases = [deal for deal in deals if deal.side == Side.BID]
+    return RoundResult(
+        sold_wh=sum(deal.contracted_wh for deal in sales),
+        supplied_wh=sum(deal.kept_wh for deal in sales),
+        bought_wh=sum(deal.contracted_wh for deal in purchases),
+        consumed_wh=sum(deal.kept_wh for deal in purchases),
+        before_micro=before.credit_micro,
+        after_micro=after.credit_micro,
+        restored_micro=0,
+    )
 
 
 def evaluate_round(

@@ -7,17 +7,19 @@ ends, because the fine depends on the credit that the member loses in the whole 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 
 from gridpact.core.codec import Name, Natural, PositiveQuantity, Quantity, Wire
 from gridpact.core.model import Side, SlotState, SlotTariff
 from gridpact.core.units import PERMILLE, ceil_divide, money_nano
 from gridpact.ledger.kernel import Draft, Leg, account_key
+from gridpact.ledger.rules.fulfilment import Shortfall, records_fulfilment, replace_shortfalls
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.settlement import deliverable_wh
 from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO
 from gridpact.markets.bilateral.delivery import Delivery
-from gridpact.markets.bilateral.rules import FineMode, PenaltyRules, bilateral_rules
+from gridpact.markets.bilateral.rules import FineMode, JointDefault, PenaltyRules, bilateral_rules
+from gridpact.markets.order_book.ledger.metered_volume import contracts_of
 
 PLEDGE = "pledge"
 """Marks the state key of the escrow for a day's fines in `POINTS` mode, in place of a slot start.
@@ -120,6 +122,32 @@ def find_defaults(
     return defaults
 
 
+def _list_shortfalls(
+    rules: PenaltyRules,
+    start_s: int,
+    deliveries: Collection[Delivery],
+    defaults: Mapping[str, list[Default]],
+) -> Iterator[Shortfall]:
+    """Yield a slot's defaults in the form in which members see them, and corrections undo them."""
+    by_trade = {delivery.contract.trade: delivery for delivery in deliveries}
+    for owner in sorted(defaults):
+        for default in defaults[owner]:
+            delivery = by_trade[default.trade]
+            is_free = default.joint and rules.joint_default is JointDefault.FREE
+            yield Shortfall(
+                start_s=start_s,
+                number=default.trade,
+                debtor=owner,
+                creditor=default.counterparty,
+                side=Side.OFFER if owner == delivery.seller else Side.BID,
+                contracted_wh=deliverable_wh(delivery.contract),
+                missing_wh=default.missing_wh,
+                price_micro_per_kwh=0 if is_free else default.loss_micro_per_kwh,
+                joint=default.joint,
+                excused_wh=0,
+            )
+
+
 def hold_for_defaults(
     draft: Draft,
     market: Market,
@@ -131,6 +159,12 @@ def hold_for_defaults(
     rules = bilateral_rules(market).penalties
     by_owner = find_defaults(deliveries, slot.tariff)
     owners = {owner for delivery in deliveries for owner in (delivery.seller, delivery.buyer)}
+    if records_fulfilment(draft, market.market):
+        # An estimate may have replaced the reading behind an earlier default, which must go too.
+        owners = set(contracts_of(draft, market, start_s))
+        shortfalls = _list_shortfalls(rules, start_s, deliveries, by_owner)
+        day = slot.tariff.billing_day
+        replace_shortfalls(draft, market.market, day, start_s, owners, shortfalls)
     for owner in sorted(owners):
         key = defaults_key(owner, market.market, slot.tariff.billing_day, start_s)
         before = draft.get(key, SlotDefaults)

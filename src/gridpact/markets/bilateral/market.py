@@ -6,10 +6,11 @@ offer. The meter readings determine the settlement.
 
 from __future__ import annotations
 
-from gridpact.core.model import Phase, Quality, Role, SlotState
+from gridpact.core.model import Phase, Role, SlotState
 from gridpact.ledger.days.slot_settlement import RealSettlement, has_terms
 from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.rules import interfaces
+from gridpact.ledger.rules.fulfilment import list_estimated
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import KindRule, Mechanism
 from gridpact.ledger.rules.keys import Leaf, of_slot
@@ -58,21 +59,14 @@ def _dealt_nano(slot_deals: SlotDeals, phase: Phase) -> int:
 def _list_measured_deliveries(draft: Draft, market: Market, start_s: int) -> list[Delivery]:
     """Return the deliveries that can lead to penalties and change scores.
 
-    A real market excludes deliveries with an estimated reading on either side, because a late
-    reading cannot reverse a penalty once the day is final.
+    A real market excludes deliveries with an estimated reading on either side.
     """
     readings = latest_readings(draft, market, start_s)
     deliveries = deliveries_of(draft, market, start_s, readings)
     if not has_terms(draft, market.market, start_s):
         return deliveries
-    return [
-        delivery
-        for delivery in deliveries
-        if all(
-            reading.quality == Quality.MEASURED
-            for reading in (*readings[delivery.seller], *readings[delivery.buyer])
-        )
-    ]
+    estimated = list_estimated(readings)
+    return [item for item in deliveries if estimated.isdisjoint((item.seller, item.buyer))]
 
 
 def _list_scored_deliveries(

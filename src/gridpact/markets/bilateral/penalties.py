@@ -13,6 +13,7 @@ from typing import NamedTuple
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.units import PERMILLE, ceil_divide, floor_divide, split_by_largest_remainder
 from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of
+from gridpact.ledger.rules.fulfilment import Fines, records_fulfilment, update_fulfilment
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import EndedRound
 from gridpact.ledger.rules.postings import SlotPostings
@@ -57,10 +58,16 @@ def fine_nano(rules: PenaltyRules, loss_nano: int, lost_credit_micro: int) -> in
 def end_round(draft: Draft, market: Market, ended: EndedRound) -> None:
     """Release the escrow for a round's defaults, and post the penalties on credit notes."""
     rules = bilateral_rules(market).penalties
-    defaults = _release_defaults(draft, market.market, ended.tariff.billing_day)
+    day = ended.tariff.billing_day
+    defaults = _release_defaults(draft, market.market, day)
     postings = SlotPostings(draft, ended.tariff)
     for owner, lines in penalties(rules, market.market, defaults, ended).items():
         postings.correct(owner, lines)  # a correction, because the bills have been issued
+        if records_fulfilment(draft, market.market):
+            # The lines of single trades have energy, and are in the record as shortfalls.
+            amounts = {line.kind: line.amount_nano for line in lines if not line.energy_wh}
+            fines = Fines(-amounts.get(LineKind.FINE, 0), amounts.get(LineKind.FINE_SHARE, 0))
+            update_fulfilment(draft, owner, market.market, day, charged=fines, due=fines)
     postings.close()
 
 

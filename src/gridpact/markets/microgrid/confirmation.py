@@ -2,17 +2,46 @@
 
 Ours: in [AEPS22] the transfers are due whatever is delivered, and a seller compensates for a
 shortfall. That presumes operators who control their plants. A household's forecast is often wrong,
-so here nobody pays for energy that no meter confirms, and a shortfall only lowers the score.
+so here nobody pays for energy that no meter confirms. Compensation is an option; see `deviations`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
 
-from gridpact.core.model import Agreement, BillLine, FeePayer, LineKind, SlotTariff
+from gridpact.core.model import Agreement, BillLine, FeePayer, Flow, LineKind, SlotTariff
 from gridpact.core.units import floor_divide, money_nano, split_by_largest_remainder
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.markets.microgrid.settlement import Metered, SlotBill, deliver_export
+
+
+class MeteredFlow(NamedTuple):
+    """An agreed sale, with the parts of it that the two meters confirm."""
+
+    seller: str
+    flow: Flow
+    sent_wh: int
+    received_wh: int
+    """Part of `sent_wh` that the buyer imported."""
+
+
+def meter_flows(
+    agreements: Mapping[str, Agreement], metered: Mapping[str, Metered]
+) -> Iterator[MeteredFlow]:
+    """Yield all sales of a slot, by buyer and then by seller. Both meters are split pro rata."""
+    incoming: dict[str, list[tuple[str, Flow, int]]] = {owner: [] for owner in agreements}
+    for owner, agreement in agreements.items():
+        delivery = deliver_export(agreement, metered[owner])
+        for flow, sent_wh in zip(agreement.sales, delivery.sent_wh, strict=True):
+            incoming[flow.counterparty].append((owner, flow, sent_wh))
+    for buyer, flows in incoming.items():
+        offered_wh = [sent_wh for _, _, sent_wh in flows]
+        received_wh = min(metered[buyer].consumed_wh, sum(offered_wh))
+        parts_wh = split_by_largest_remainder(received_wh, offered_wh)
+        for sale, part_wh in zip(flows, parts_wh, strict=True):
+            yield MeteredFlow(*sale, part_wh)
 
 
 def confirmed_lines(
@@ -26,17 +55,13 @@ def confirmed_lines(
     """Return each member's bill lines for the agreed energy that its meter readings confirm."""
     reference = f"{market}.{slot_start_s}"
     bills = {owner: SlotBill(slot_start_s, []) for owner in agreements}
-    incoming: dict[str, list[tuple[str, int]]] = {owner: [] for owner in agreements}
-    for owner, agreement in agreements.items():
-        delivery = deliver_export(agreement, metered[owner])
-        for flow, sent_wh in zip(agreement.sales, delivery.sent_wh, strict=True):
-            incoming[flow.counterparty].append((owner, sent_wh))
+    incoming: dict[str, list[MeteredFlow]] = defaultdict(list)
+    for sale in meter_flows(agreements, metered):
+        incoming[sale.flow.counterparty].append(sale)
     sold_wh = dict.fromkeys(agreements, 0)
     for buyer, flows in incoming.items():
-        offered_wh = [sent_wh for _, sent_wh in flows]
-        received_wh = min(metered[buyer].consumed_wh, sum(offered_wh))
-        parts_wh = split_by_largest_remainder(received_wh, offered_wh)
-        for (seller, _), energy_wh in zip(flows, parts_wh, strict=True):
+        received_wh = sum(sale.received_wh for sale in flows)
+        for seller, _, _, energy_wh in flows:
             # The reference pairs the two lines. Its suffix keeps it from being read as a trade id.
             flow_id = f"{reference}/{seller}/{buyer}.flow"
             bills[seller].add_moved(LineKind.SALE, flow_id, energy_wh)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from gridpact.core.model import Agreement, Clearing, Phase, Reading, Role, SlotBid, SlotState
+from collections import Counter
+
+from gridpact.core.model import Agreement, Clearing, Phase, Reading, Role, Side, SlotBid, SlotState
 from gridpact.core.model.microgrids import SlotSteps
 from gridpact.ledger.days.slot_settlement import RealSettlement, has_terms
 from gridpact.ledger.kernel import Draft, Privacy
@@ -30,6 +32,7 @@ from gridpact.markets.microgrid.billing import (
     escrow_nano,
     metered_in,
 )
+from gridpact.markets.microgrid.deviations import list_shortfalls, settle_deviations
 from gridpact.markets.microgrid.rules import BargainRules, rule_problems
 from gridpact.markets.microgrid.settlement import charged_wh, deliver, deliver_export
 
@@ -95,13 +98,25 @@ def _sales(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Sal
     ]
 
 
-def _deliveries(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Delivery]:
-    """Return the delivered energy of each sale; buyers always accept the full amount."""
+def _deliveries(draft: Draft, market: Market, start_s: int, slot: SlotState) -> list[Delivery]:
+    """Return the delivered energy of each sale; buyers default only under deviation settlement."""
     chosen = latest_readings(draft, market, start_s)
+    agreements = agreements_of(draft, market.market, start_s)
+    unused_wh: Counter[tuple[str, str]] = Counter()
+    if market.deviations is not None:
+        for shortfall in list_shortfalls(start_s, slot.tariff, agreements, chosen):
+            if shortfall.side == Side.BID:
+                unused_wh[shortfall.creditor, shortfall.debtor] = shortfall.missing_wh
     send = deliver_export if has_terms(draft, market.market, start_s) else deliver
     return [
-        Delivery(seller, flow.counterparty, flow.energy_wh, sent_wh, flow.energy_wh)
-        for seller, agreement in agreements_of(draft, market.market, start_s).items()
+        Delivery(
+            seller,
+            flow.counterparty,
+            flow.energy_wh,
+            sent_wh,
+            flow.energy_wh - unused_wh[seller, flow.counterparty],
+        )
+        for seller, agreement in agreements.items()
         for flow, sent_wh in zip(
             agreement.sales, send(agreement, metered_in(chosen[seller])).sent_wh, strict=True
         )
@@ -156,4 +171,6 @@ _MECHANISM = Mechanism(
     ),
     since=RELEASED_RULES,
 )
-MICROGRID = RealSettlement(_SETTLEMENT, confirm_flows).extend(_MECHANISM)
+MICROGRID = RealSettlement(_SETTLEMENT, confirm_flows, on_readings=settle_deviations).extend(
+    _MECHANISM
+)

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from gridpact.core.model.microgrids import PERIODS_MAX
 from gridpact.core.units import MICRO_PER_CURRENCY
+from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, Deviations
 from gridpact.markets.microgrid.rules import LONGEST_DAY_S, PLACES_MAX, BargainRules, BargainWeight
 
 if TYPE_CHECKING:
@@ -21,7 +22,7 @@ _WEIGHT_MAX = 10**6
 
 
 def read_community_rules(market: Market, table: TableReader) -> Market:
-    """Return the market with the given price limits and bargaining weights."""
+    """Return the market with the given price limits, bargaining weights and settlement."""
     rules, listed = cast("BargainRules", market.rules), table.table("weights")
     weights = []
     for member in sorted(listed.names()):
@@ -35,7 +36,10 @@ def read_community_rules(market: Market, table: TableReader) -> Market:
         "price_max_micro_per_kwh", 1, _PRICE_MAX, default=rules.price_max_micro_per_kwh
     )
     end = table.integer("end_micro_per_kwh", 0, _PRICE_MAX, default=rules.end_micro_per_kwh)
-    return replace(market, rules=BargainRules(rules.gap_ppb, price_max, end, weights))
+    market = replace(market, rules=BargainRules(rules.gap_ppb, price_max, end, weights))
+    if table.boolean("deviations", default=False):
+        return replace(market, scores=HOUSEHOLD_SCORING, deviations=Deviations())
+    return market
 
 
 def compute_members_max(market: Market) -> int:

@@ -1,0 +1,158 @@
+"""A real market's record of how each member fulfilled a day's contracts, and what that cost.
+
+Contracts and readings leave the state at `final`. This record stays until the day ends, so that
+members can see what each penalty was for, and a corrected reading can still refund it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Sequence
+
+from msgspec.structs import replace
+
+from gridpact.core.codec import Name, Natural, PositiveQuantity, Wire
+from gridpact.core.model import Quality, Side
+from gridpact.core.model.certificates import Flag
+from gridpact.core.units import money_nano
+from gridpact.ledger.kernel import Draft, Privacy
+from gridpact.ledger.rules.keys import Leaf, of_slot
+from gridpact.ledger.rules.metered_settlement import Readings
+from gridpact.ledger.rules.terms import is_real_market
+from gridpact.ledger.settlement.score_parts import PartMicro
+
+FULFILMENT_SINCE = 7
+"""First version of the rules that keeps these records, and corrects penalties after `final`."""
+
+
+class Shortfall(Wire, frozen=True):
+    """Contracted energy of one slot that a party did not supply or consume."""
+
+    start_s: Natural
+    number: Natural
+    """Number of the trade or flow within the slot."""
+    debtor: Name
+    """The party that fell short."""
+    creditor: Name
+    side: Side
+    """The debtor's side of the contract."""
+    contracted_wh: PositiveQuantity
+    missing_wh: PositiveQuantity
+    """Missing energy by the readings with which the slot became final."""
+    price_micro_per_kwh: Natural
+    """Amount that the debtor pays for each missing kWh."""
+    joint: Flag
+    """1 if the creditor fell short too. It then gets nothing, and any payment is a fine."""
+    excused_wh: Natural
+    """Part of `missing_wh` that a later correction has found."""
+
+    @property
+    def due_nano(self) -> int:
+        """The amount that the debtor pays, after corrections."""
+        return money_nano(self.price_micro_per_kwh, self.missing_wh - self.excused_wh)
+
+
+class RoundResult(Wire, frozen=True):
+    """The energy that counted for a member's score on a day, and its credit before and after."""
+
+    sold_wh: Natural
+    supplied_wh: Natural
+    """Part of `sold_wh` that the member's meter confirmed."""
+    bought_wh: Natural
+    consumed_wh: Natural
+    """Part of `bought_wh` that the member's meter confirmed."""
+    before_micro: PartMicro
+    after_micro: PartMicro
+    restored_micro: PartMicro
+    """Lost credit that corrections have given back."""
+
+
+class Fines(Wire, frozen=True):
+    """A member's fine of a day, and its share of the others' fines."""
+
+    fine_nano: Natural
+    share_nano: Natural
+
+
+NO_FINES = Fines(0, 0)
+
+
+class Fulfilment(Wire, frozen=True):
+    """A member's day in a real market with scores."""
+
+    shortfalls: list[Shortfall]
+    """Its own shortfalls and those that it is compensated for, in chronological order."""
+    result: RoundResult | None
+    """None until the day is final."""
+    charged: Fines
+    """Fines as they were charged when the day became final."""
+    due: Fines
+    """Fines after corrections."""
+
+    def sum_nano(self, owner: str) -> int:
+        """Return the balance of all damages and fines after corrections; + = it receives."""
+        damages_nano = sum(
+            -shortfall.due_nano if shortfall.debtor == owner else shortfall.due_nano
+            for shortfall in self.shortfalls
+        )
+        return damages_nano + self.due.share_nano - self.due.fine_nano
+
+
+NO_FULFILMENT = Fulfilment([], None, NO_FINES, NO_FINES)
+FULFILMENT_LEAF = Leaf("fulfilment", Fulfilment, Privacy.OWNED, of_slot, keeps_open=lambda _: True)
+
+
+def fulfilment_key(owner: str, market: str, day: str) -> str:
+    """Return the state key of a member's `Fulfilment`; it is absent without contracts."""
+    return f"{FULFILMENT_LEAF.name}/{owner}/{market}/{day}"
+
+
+def records_fulfilment(draft: Draft, market: str) -> bool:
+    """Return whether a market with scores keeps these records."""
+    return draft.rules_version >= FULFILMENT_SINCE and is_real_market(draft, market)
+
+
+def list_estimated(readings: Readings) -> set[str]:
+    """Return the members with a reading that is not measured, which must cost nobody anything."""
+    return {
+        owner
+        for owner, own in readings.items()
+        if any(reading.quality != Quality.MEASURED for reading in own)
+    }
+
+
+def update_fulfilment(draft: Draft, owner: str, market: str, day: str, **changes: object) -> None:
+    """Change some fields of a member's record."""
+    key = fulfilment_key(owner, market, day)
+    record = replace(draft.get(key, Fulfilment) or NO_FULFILMENT, **changes)
+    draft.put_or_delete(key, None if record == NO_FULFILMENT else record)
+
+
+def replace_shortfalls(
+    draft: Draft,
+    market: str,
+    day: str,
+    start_s: int,
+    parties: Collection[str],
+    shortfalls: Iterable[Shortfall],
+) -> dict[str, tuple[Sequence[Shortfall], Sequence[Shortfall]]]:
+    """Replace a slot's shortfalls in the records of the parties to its contracts.
+
+    Returns:
+        The earlier and the new shortfalls of each party for which they differ.
+    """
+    by_owner: dict[str, list[Shortfall]] = defaultdict(list)
+    for shortfall in shortfalls:
+        by_owner[shortfall.debtor].append(shortfall)
+        if not shortfall.joint:
+            by_owner[shortfall.creditor].append(shortfall)
+    changes: dict[str, tuple[Sequence[Shortfall], Sequence[Shortfall]]] = {}
+    for owner in sorted(parties):
+        record = draft.get(fulfilment_key(owner, market, day), Fulfilment) or NO_FULFILMENT
+        before = [item for item in record.shortfalls if item.start_s == start_s]
+        if before != by_owner[owner]:
+            others = [item for item in record.shortfalls if item.start_s != start_s]
+            merged = sorted([*others, *by_owner[owner]], key=lambda item: item.start_s)
+            update_fulfilment(draft, owner, market, day, shortfalls=merged)
+            changes[owner] = before, by_owner[owner]
+    return changes
