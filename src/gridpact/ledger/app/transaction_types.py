@@ -50,6 +50,7 @@ from gridpact.ledger.rules import (
 from gridpact.ledger.rules.calendar import Calendar
 from gridpact.ledger.rules.elections import ELECTION_KINDS, ELECTION_LEAVES
 from gridpact.ledger.rules.erasures import ERASURE_KINDS, ERASURE_LEAF
+from gridpact.ledger.rules.fulfilment import FULFILMENT_LEAF
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import KindRule, Rules
 from gridpact.ledger.rules.keys import CORE_LEAVES, Leaf
@@ -247,6 +248,7 @@ REGISTER_LEAVES = (
     ARCHIVE_LEAVES,
     ELECTION_LEAVES,
     (ERASURE_LEAF,),
+    (FULFILMENT_LEAF,),
     GOVERNANCE_LEAVES,
     GRID_LEAVES,
     LIMIT_LEAVES,
