@@ -5,7 +5,7 @@ from tests.support.ledger_harness import AUDITOR, DAY, MARKET, METERING, OPERATO
 from gridpact.core.model import Verdict
 from gridpact.ledger.days.key_suspension import SuspendKey
 from gridpact.ledger.days.member_keys import KeyRequest, KeyRequests, RequestKey
-from gridpact.ledger.rules.device_limits import SetUnitLimits, UnitLimits
+from gridpact.ledger.rules.device_limits import Rating, SetRating, SetUnitLimits, UnitLimits
 from gridpact.ledger.rules.meters import (
     LAST_DAY,
     DaySpan,
@@ -26,6 +26,7 @@ LIFECYCLE_BODIES = {
     Kind.REPLACE_METER: (RegisterMeter("ann.meter", KEY, "ann", METERING, 7), None),
     Kind.REQUEST_KEY: (RequestKey(MARKET, "ann", KEY, 7), None),
     Kind.SUSPEND_KEY: (SuspendKey("ann", 1), None),
+    Kind.RATING: (SetRating("ann", 7), Rating(9_000, None, 9_000)),
 }
 LIFECYCLE_VALUES = (
     MeterService([ServiceChange("ann.meter", 3, DAYS)]),
@@ -33,6 +34,7 @@ LIFECYCLE_VALUES = (
     BookedTransfer(3),
     LIFECYCLE_BODIES[Kind.UNIT_LIMITS][1],
     Suspension(KEY),
+    LIFECYCLE_BODIES[Kind.RATING][1],
 )
 
 
@@ -97,6 +99,15 @@ def list_limit_rows(make, odd):
         make("no role, minimum above maximum", "ann", body, empty),
         make("minimum above maximum", OPERATOR, body, empty),
         make("", OPERATOR, body, limits),
+    ]
+
+
+def list_rating_rows(make, odd):
+    body, rating = LIFECYCLE_BODIES[Kind.RATING]
+    return [
+        make("odd payload, no role", "ann", body, odd),
+        make("no role", "ann", body, rating),
+        make("", OPERATOR, body, rating),
     ]
 
 

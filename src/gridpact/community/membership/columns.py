@@ -79,6 +79,7 @@ FIELDS = {
     "payment": "debit",
     "price ct/kWh": "price",
     "plant kW": "plant",
+    "battery kW": "battery",
     **{key: key for key in (*_POINT_FIELDS, "technology", "bus", "household")},
 }
 """The fields to which a person can map a column, each with its key."""

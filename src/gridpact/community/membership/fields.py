@@ -35,6 +35,7 @@ MEMBER_LABELS = {
 }
 SITE_LABELS = {
     "plant": Message("Power of the plant"),
+    "battery": Message("Power of the battery"),
     "technology": Message("Technology"),
     "bus": Message("Bus in the grid model"),
     "household": Message("Household"),
@@ -84,7 +85,8 @@ def format_details(member: Member, site: Site) -> dict[str, str]:
         "vat": member.vat,
         "vat_id": party.vat_id,
         "tax_number": party.tax_number,
-        "plant": _format_number(site.plant_w, 3) if site.plant_w else "",
+        "plant": _format_number(site.plant_w, 3) if site.plant_w or site.is_plant_stated else "",
+        "battery": "" if site.battery_w is None else _format_number(site.battery_w, 3),
         "technology": site.technology if site.plant_w else "",
         "bus": site.bus,
         "household": "yes" if site.is_household else "no",

@@ -17,11 +17,13 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.community.membership.rows import Row
+    from gridpact.ledger.rules.device_limits import Rating
 
 DEFAULT_TECHNOLOGY = "pv-rooftop"
 PLANT_KW_MAX = 100_000
 _NAMES = {
     "plant": ("plant", "plant power", "anlage", "anlagenleistung", "engpassleistung"),
+    "battery": ("battery", "battery power", "batterie", "speicher", "speicherleistung"),
     "technology": ("technology", "technologie"),
     "bus": ("bus", "netzknoten"),
     "household": ("household", "haushalt", "haushaltskunde"),
@@ -39,6 +41,17 @@ class Site(NamedTuple):
     technology: str = DEFAULT_TECHNOLOGY
     bus: str = ""
     is_household: bool = True
+    battery_w: int | None = None
+    """Total discharging power of the member's batteries; None if it is not stated."""
+    is_plant_stated: bool = False
+    """Whether the office has stated `plant_w`, even as 0. Only then can it limit offers."""
+
+    def apply_rating(self, rating: Rating) -> Site:
+        """Return the site with the power that the office has registered for it."""
+        site = self._replace(battery_w=rating.battery_w)
+        if rating.plant_w is None:
+            return site
+        return site._replace(plant_w=rating.plant_w, is_plant_stated=True)
 
 
 def find_site_columns(header: Sequence[str], keys: Sequence[str]) -> dict[str, str]:
@@ -53,7 +66,7 @@ def find_site_columns(header: Sequence[str], keys: Sequence[str]) -> dict[str, s
         for name in header
         for key in keys
         if plain_name(_KILOWATTS.sub(" ", name)) in _NAMES[key]
-        and (key == "plant") == bool(_KILOWATTS.search(name))
+        and (key in {"plant", "battery"}) == bool(_KILOWATTS.search(name))
     }
 
 
@@ -71,13 +84,20 @@ def read_site(name: str, rows: Sequence[Row]) -> Site:
     technology = find_row(rows, "technology").read(
         "technology", _parse_technology, DEFAULT_TECHNOLOGY, ", ".join(RENEWABLE)
     )
-    plant_w = sum(row.read("plant", _parse_power_w, 0, rule) for row in rows)
+    plant_w, battery_w = (_sum_power_w(rows, key, rule) for key in ("plant", "battery"))
     answers = {row.read("household", _parse_answer, None, Message("yes or no")) for row in rows} - {
         None
     }
     if len(answers) > 1:
         rows[-1].reject(f"{name} is a household in one row but not in another; correct one")
-    return Site(plant_w, technology, find_row(rows, "bus").text("bus"), False not in answers)
+    bus, is_household = find_row(rows, "bus").text("bus"), False not in answers
+    return Site(plant_w or 0, technology, bus, is_household, battery_w, plant_w is not None)
+
+
+def _sum_power_w(rows: Sequence[Row], key: str, rule: Message) -> int | None:
+    """Return the sum of a column of kilowatts, or None if all its cells are empty."""
+    powers_w = [row.read(key, _parse_power_w, 0, rule) for row in rows if row.text(key)]
+    return sum(powers_w) if powers_w else None
 
 
 def _parse_answer(text: str) -> bool | None:

@@ -24,7 +24,7 @@ from gridpact.community.trading.market_days import list_unbilled_days, plan_day_
 from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.sites import read_sites
 from gridpact.community.trading.terms import format_terms
-from gridpact.community.trading.unit_limits import read_registered_w
+from gridpact.community.trading.unit_limits import plan_rating, read_registered_w
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import LAST_DATE
@@ -39,7 +39,7 @@ class Trading(Mode):
 
     name = "trading"
     setting_keys = frozenset(("terms", "certificates", "sharing_from", "billing", "netting"))
-    site_fields = ("plant", "technology", "bus")
+    site_fields = ("plant", "battery", "technology", "bus")
     correction_note = Message(
         "Correction: a member's readings or participation on those days changed later, "
         "which can affect every member's share."
@@ -62,13 +62,18 @@ class Trading(Mode):
 
     def plan_sites(self, people: Sequence[Person], entries: Sequence[TableEntry]) -> SitePlan:
         office, instructions = self.office, []
+        tasks, buses, warnings = plan_connections(office, people, entries)
         for person, entry in zip(people, entries, strict=False):
             # While the registered power stays, so does a member's own figure for its forecasts.
             is_known = entry.site.plant_w == read_registered_w(office, person.id)
             plant_w = 0 if is_known else entry.site.plant_w
             if wanted := plan_site_instructions(office, person, plant_w):
                 instructions.append((person, wanted))
-        tasks, buses, warnings = plan_connections(office, people, entries)
+            for step in plan_rating(office, person, entry.site) if person.member.holdings else ():
+                if isinstance(step, Task):
+                    tasks.append(step)
+                else:
+                    warnings.append(step)
         return SitePlan(tasks, buses, instructions, warnings)
 
     def get_first_day(self) -> date:

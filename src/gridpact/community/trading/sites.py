@@ -9,7 +9,7 @@ from gridpact.community.agents import read_instructions
 from gridpact.community.member_types import Person
 from gridpact.community.membership.sites import DEFAULT_TECHNOLOGY, PLANT_KW_MAX, Site
 from gridpact.community.office import MARKET, Office
-from gridpact.community.trading.unit_limits import read_registered_w
+from gridpact.community.trading.unit_limits import read_rating, read_registered_w
 from gridpact.core.errors import InputError
 from gridpact.core.model.certificates import Device
 from gridpact.core.units import W_PER_KW
@@ -30,7 +30,8 @@ def read_sites(office: Office, people: Sequence[Person]) -> dict[str, Site]:
         elif device or not has_certificates:
             plant_w = _read_instructed_power_w(office, person) or plant_w
         technology = device.terms.technology if device else DEFAULT_TECHNOLOGY
-        sites[person.id] = Site(plant_w, technology, buses.get(person.id, ""))
+        site = Site(plant_w, technology, buses.get(person.id, ""))
+        sites[person.id] = site.apply_rating(read_rating(office, person.id))
     return sites
 
 

@@ -35,6 +35,7 @@ _HEADERS = {
     "tariff": ("Tariff", "Tarif"),
     "price": ("Price ct/kWh", "Preis ct/kWh"),
     "plant": ("Plant kW", "Anlage kWp"),
+    "battery": ("Battery kW", "Speicher kW"),
     "technology": ("Technology", "Technologie"),
     "bus": ("Bus", "Netzknoten"),
     "household": ("Household", "Haushalt"),
@@ -73,7 +74,8 @@ HINTS = {
     "share": Message("The share of the community's generation, if the sharing key is static."),
     "tariff": Message("The name of a tariff in the settings."),
     "price": Message("Empty means the tariff's price, or else the common one."),
-    "plant": Message("For forecasts and certificates."),
+    "plant": Message("For forecasts and certificates. With the battery, it limits offers."),
+    "battery": Message("The power at which it discharges, not its capacity."),
     "bus": Message("Required if the community has a grid model."),
     "iban": Message("For direct debits and payouts."),
     "holder": Message("Only if it is not the member."),
@@ -101,14 +103,15 @@ def tabulate_members(office: Office, people: Sequence[Person], translator: Trans
         details["vat"] = statuses.get(details["vat"], details["vat"])
         for holding in person.member.points:
             cells = details | format_point(person.member, holding)
-            for key in ("percent", "share", "price", "plant"):
+            for key in ("percent", "share", "price", "plant", "battery"):
                 cells[key] = cells[key].replace(".", translator.decimal_symbol)
             cells |= {key: f"{cells[key]} %" for key in ("percent", "share") if cells[key]}
             if is_german:
                 choices = ("direction", "state", "household")
                 cells |= {key: _GERMAN_VALUES[cells[key]] for key in choices}
             rows.append([cells[key] for key in keys])
-            details |= {"plant": "", "technology": ""}  # the reader sums the power of all rows
+            # The reader sums the power of all rows.
+            details |= {"plant": "", "battery": "", "technology": ""}
     return rows
 
 

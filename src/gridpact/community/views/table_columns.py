@@ -22,6 +22,7 @@ _LABELS = {
     "payment": Message("Payment method"),
     "price ct/kWh": Message("Own price in cents"),
     "plant kW": Message("Power of the plant in kW"),
+    "battery kW": Message("Power of the battery in kW"),
     "consumption point": Message("Metering point for consumption"),
     "generation point": Message("Metering point for feed-in"),
 }

@@ -1,7 +1,8 @@
 """Trade limits from the rated power of a member's generating units: [XIONG23], (4) and (5).
 
-The operator registers the limits. Without a registration, those of the devices that are registered
-for certificates apply. Rules and agents get the result from `read_power_range`.
+The operator registers the limits, or the rated power of the plant and battery. Without either, the
+limits of the devices that are registered for certificates apply. Rules and agents get the result
+from `read_power_range`.
 """
 
 from __future__ import annotations
@@ -24,6 +25,8 @@ from gridpact.ledger.rules.terms import StateReader
 
 UNIT_LIMITS_SINCE = 6
 """First rules version in which the operator registers unit limits."""
+RATING_SINCE = 7
+"""First rules version in which the operator registers rated power, which binds in every market."""
 ReactivePower = Annotated[int, Meta(ge=-QUANTITY_MAX, le=QUANTITY_MAX)]
 """In var; + is supplied to the grid, and - is absorbed."""
 
@@ -50,6 +53,29 @@ class UnitLimits(Wire, frozen=True):
 UNIT_LIMITS_LEAF = Leaf("unit-limits", UnitLimits, Privacy.OWNED)
 
 
+class SetRating(Wire, frozen=True):
+    """Sets the rated power of a member's plant and battery from the next barrier."""
+
+    owner: Name
+    submitted_ms: Natural
+
+
+class Rating(Wire, frozen=True):
+    """Rated power of a member's equipment: 0 if it has none, and None if that is unknown."""
+
+    plant_w: Quantity | None
+    """Total power of all plants and generators."""
+    battery_w: Quantity | None
+    """Total discharging power of all batteries."""
+    output_w: Quantity | None
+    """Maximum power that the member may offer. The office may know it without both parts, for
+    example if the member has no metering point for feed-in."""
+
+
+RATING_LEAF = Leaf("rating", Rating, Privacy.OWNED)
+UNKNOWN_RATING = Rating(None, None, None)
+
+
 class PowerRange(NamedTuple):
     """The active power that a member may sell or buy, if it trades at all."""
 
@@ -72,6 +98,16 @@ class PowerRange(NamedTuple):
 def unit_limits_key(member: str) -> str:
     """Return the key of the limits that the operator has registered for a member."""
     return f"{UNIT_LIMITS_LEAF.name}/{member}"
+
+
+def rating_key(member: str) -> str:
+    """Return the key of the rated power that the operator has registered for a member."""
+    return f"{RATING_LEAF.name}/{member}"
+
+
+def get_rating(state: StateReader, member: str) -> Rating:
+    """Return the registered power of a member's plant and battery."""
+    return state.get(rating_key(member), Rating) or UNKNOWN_RATING
 
 
 def compute_output_range(limits: UnitLimits) -> PowerRange | None:
@@ -116,10 +152,41 @@ def apply_unit_limits(claimed: Claimed, body: SetUnitLimits, limits: UnitLimits)
     return Verdict.ACCEPTED
 
 
+def set_rating(call: Call, body: SetRating, rating: Rating) -> Verdict:
+    """Request a new rated power. Rejections: none before the barrier."""
+    return Verdict.ACCEPTED
+
+
+def apply_rating(claimed: Claimed, body: SetRating, rating: Rating) -> Verdict:
+    """Replace a member's rated power, and remove unit limits that have another maximum.
+
+    Contracts in force stay.
+
+    Rejections: UNKNOWN_PARTY.
+    """
+    draft = claimed.draft
+    if draft.entry(account_key(body.owner)) is None:
+        return Verdict.UNKNOWN_PARTY
+    draft.put_or_delete(rating_key(body.owner), None if rating == UNKNOWN_RATING else rating)
+    limits = draft.get(unit_limits_key(body.owner), UnitLimits)
+    if limits is not None and limits.p_max_w != rating.output_w:
+        draft.delete(unit_limits_key(body.owner))
+    return Verdict.ACCEPTED
+
+
+def read_plant_w(state: StateReader, member: str) -> int:
+    """Return the registered power of a member's plant, without its battery; 0 if it is unknown."""
+    if (rating := get_rating(state, member)) != UNKNOWN_RATING:
+        return rating.plant_w or 0
+    return read_power_range(state, member, Side.OFFER).max_w or 0
+
+
 def read_power_range(state: StateReader, member: str, side: Side) -> PowerRange:
     """Return the power that a member may sell or buy."""
     if side == Side.OFFER and (limits := state.get(unit_limits_key(member), UnitLimits)):
         return compute_output_range(limits) or PowerRange(0, 0)
+    if side == Side.OFFER and (output_w := get_rating(state, member).output_w) is not None:
+        return PowerRange(0, output_w)
     devices = state.get(power_key(member), PowerLimits) or PowerLimits(None, None)
     return PowerRange(0, devices.gives_w if side == Side.OFFER else devices.takes_w)
 

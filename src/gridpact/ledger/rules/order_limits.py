@@ -1,25 +1,22 @@
 """The most energy that a member may sell or buy in a slot, in every market design.
 
-Each market adds up a member's orders and contracts of a slot and passes the sum to `check_total`.
-Agents call `read_limit`, which needs only entries that the member may see. Limits change only at a
-barrier, so the order of transactions within a phase does not decide a verdict.
+Each market adds up a member's orders and contracts of a slot and compares the sum with
+`read_limit`. Agents call it too, since it reads only entries that the member may see. These entries
+exist only from rules 7, and change only at a barrier, so the order of transactions within a phase
+decides no verdict.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import NamedTuple
 
 from gridpact.core.model import Side, Verdict
 from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide
+from gridpact.ledger.grid.limits import read_connection_limit_wh
 from gridpact.ledger.rules.calendar import end_of_slot_s
-from gridpact.ledger.rules.device_limits import UnitLimits, compute_output_range, unit_limits_key
+from gridpact.ledger.rules.device_limits import get_rating
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.terms import StateReader
-
-ORDER_LIMITS_SINCE = 7
-"""First rules version in which every market enforces the limits."""
 
 
 class EnergyLimit(NamedTuple):
@@ -30,36 +27,45 @@ class EnergyLimit(NamedTuple):
     """The rejection of a larger sum, which also says where the limit comes from."""
 
 
+def read_plant_limit(
+    state: StateReader, market: Market, member: str, start_s: int
+) -> EnergyLimit | None:
+    """Return what a member's plant and battery can deliver in a slot; None if that is unknown."""
+    output_w = get_rating(state, member).output_w
+    if output_w is None:
+        return None
+    length_s = end_of_slot_s(state, market, start_s) - start_s
+    return EnergyLimit(ceil_divide(output_w * length_s, SECONDS_PER_HOUR), Verdict.BEYOND_DEVICES)
+
+
+def read_connection_limit(
+    state: StateReader, market: Market, member: str, start_s: int, side: Side
+) -> EnergyLimit | None:
+    """Return the grid operator's limit on a member's export or import in a slot, if any."""
+    energy_wh = read_connection_limit_wh(state, market, member, start_s, side)
+    return None if energy_wh is None else EnergyLimit(energy_wh, Verdict.BEYOND_GRID_LIMIT)
+
+
 def read_limit(
     state: StateReader, market: Market, member: str, start_s: int, side: Side
 ) -> EnergyLimit | None:
     """Return the tightest limit of a member on one side of a slot, or None if it has none."""
-    return min(_list_limits(state, market, member, start_s, side), default=None)
-
-
-def _list_limits(
-    state: StateReader, market: Market, member: str, start_s: int, side: Side
-) -> Iterator[EnergyLimit]:
-    # Devices that are registered for certificates do not count: they say nothing about a battery.
-    if side == Side.OFFER and (unit := state.get(unit_limits_key(member), UnitLimits)):
-        power = compute_output_range(unit)
-        length_s = end_of_slot_s(state, market, start_s) - start_s
-        energy_wh = ceil_divide(((power and power.max_w) or 0) * length_s, SECONDS_PER_HOUR)
-        yield EnergyLimit(energy_wh, Verdict.BEYOND_DEVICES)
-
-
-def read_enforced_limit(
-    call: Call | Claimed, market: Market, member: str, start_s: int, side: Side
-) -> EnergyLimit | None:
-    """Return `read_limit`, or None under rules that do not enforce it."""
-    if rules_version(call.rules, call.draft) < ORDER_LIMITS_SINCE:
-        return None
-    return read_limit(call.draft, market, member, start_s, side)
+    plant = read_plant_limit(state, market, member, start_s) if side == Side.OFFER else None
+    connection = read_connection_limit(state, market, member, start_s, side)
+    return min(plant, connection) if plant and connection else plant or connection
 
 
 def check_total(
-    call: Call | Claimed, market: Market, member: str, start_s: int, side: Side, total_wh: int
+    state: StateReader, market: Market, member: str, start_s: int, side: Side, total_wh: int
 ) -> Verdict:
     """Check the sum of a member's orders and contracts on one side of a slot against its limits."""
-    limit = read_enforced_limit(call, market, member, start_s, side)
-    return limit.verdict if limit is not None and total_wh > limit.energy_wh else Verdict.ACCEPTED
+    limit = read_limit(state, market, member, start_s, side)
+    return limit.verdict if limit and total_wh > limit.energy_wh else Verdict.ACCEPTED
+
+
+def cap_total_wh(
+    state: StateReader, market: Market, member: str, start_s: int, side: Side, total_wh: int
+) -> int:
+    """Reduce such a sum to the most that `check_total` accepts."""
+    limit = read_limit(state, market, member, start_s, side)
+    return min(total_wh, limit.energy_wh) if limit else total_wh

@@ -14,6 +14,7 @@ from gridpact.ledger.rules.admission import admit, is_metered
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import position_key, slot_key
+from gridpact.ledger.rules.order_limits import read_limit
 from gridpact.ledger.rules.transactions import CancelOrder, PlaceOrder
 from gridpact.markets.blocks.book import opened_together
 from gridpact.markets.blocks.terms import (
@@ -27,6 +28,7 @@ from gridpact.markets.blocks.terms import (
     SlotOutcome,
     outcome_key,
 )
+from gridpact.markets.blocks.totals import Totals, check_added, sum_block, sum_quotes
 from gridpact.markets.requests.suggested_price import band_of
 
 NOTHING_PLACED = PlacedOrders([], [])
@@ -37,7 +39,7 @@ def place_quotes(call: Call, body: PlaceOrder, payload: QuotesPayload) -> Verdic
 
     Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
     TOO_MANY_ORDERS, METER_MISSING, MECHANISM_WRONG, ENERGY_MISSING if all slots are empty,
-    SLOTS_APART.
+    SLOTS_APART, BEYOND_DEVICES, BEYOND_GRID_LIMIT.
     """
 
     def prices_fit(bands: Sequence[range]) -> bool:
@@ -57,7 +59,7 @@ def place_block(call: Call, body: PlaceOrder, payload: BlockPayload) -> Verdict:
 
     Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
     TOO_MANY_ORDERS, METER_MISSING, MECHANISM_WRONG, ENERGY_MISSING if any slot is empty,
-    SLOTS_APART, PARENT_MISSING.
+    SLOTS_APART, PARENT_MISSING, BEYOND_DEVICES, BEYOND_GRID_LIMIT.
     """
 
     def prices_fit(bands: Sequence[range]) -> bool:
@@ -106,12 +108,33 @@ def _place(
     if len(row) < slots:
         return Verdict.SLOTS_APART
     if isinstance(order, PlacedQuotes):
-        call.draft.put(key, PlacedOrders([*stored.quotes, order], stored.blocks))
-        return Verdict.ACCEPTED
-    if not _has_parent(call, market, body.slot_start_s, order.block.parent_nonce):
+        added = sum_quotes(market, body.slot_start_s, order.quotes)
+        placed = PlacedOrders([*stored.quotes, order], stored.blocks)
+    elif _has_parent(call, market, body.slot_start_s, order.block.parent_nonce):
+        added = sum_block(market, body.slot_start_s, order.block)
+        placed = PlacedOrders(stored.quotes, [*stored.blocks, order])
+    else:
         return Verdict.PARENT_MISSING
-    call.draft.put(key, PlacedOrders(stored.quotes, [*stored.blocks, order]))
+    if any(read_limit(call.draft, market, call.sender, *slot_side) for slot_side in added):
+        earlier = _sum_placed(call, market, body.slot_start_s)
+        verdict = check_added(call.draft, market, call.sender, added, earlier)
+        if verdict != Verdict.ACCEPTED:
+            return verdict
+    call.draft.put(key, placed)
     return Verdict.ACCEPTED
+
+
+def _sum_placed(call: Call, market: Market, start_s: int) -> Totals:
+    """Return the sums of the sender's orders in the auction to which a slot belongs."""
+    totals = Totals()
+    for at_s in opened_together(call.draft, market, start_s):
+        key = position_key("placed", call.sender, market.market, at_s)
+        stored = call.draft.get(key, PlacedOrders) or NOTHING_PLACED
+        for entry in stored.quotes:
+            totals.update(sum_quotes(market, at_s, entry.quotes))
+        for placed in stored.blocks:
+            totals.update(sum_block(market, at_s, placed.block))
+    return totals
 
 
 def _open_row(draft: Draft, market: Market, start_s: int, slots: int) -> list[SlotState]:

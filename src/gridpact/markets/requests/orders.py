@@ -32,7 +32,7 @@ def place_request(call: Call, body: RequestBody, payload: RequestPayload) -> Ver
     """Request energy in an open slot, replacing the sender's earlier request.
 
     Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
-    METER_MISSING, MECHANISM_WRONG, BEYOND_DEVICES, ENERGY_MISSING.
+    METER_MISSING, MECHANISM_WRONG, BEYOND_DEVICES, ENERGY_MISSING, BEYOND_GRID_LIMIT.
     """
     admitted = admit(call, body.market, body.slot_start_s)
     if isinstance(admitted, Verdict):
@@ -47,7 +47,8 @@ def place_offer(call: Call, body: RequestBody, payload: RequestPayload) -> Verdi
     """Offer energy to the requesting members, replacing the sender's earlier offer.
 
     Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
-    METER_MISSING, MECHANISM_WRONG, BEYOND_DEVICES, ENERGY_MISSING, NOT_CALLED, OWN_REQUEST.
+    METER_MISSING, MECHANISM_WRONG, BEYOND_DEVICES, ENERGY_MISSING, NOT_CALLED, OWN_REQUEST,
+    BEYOND_GRID_LIMIT.
     """
     if body.market not in call.rules.markets:
         return Verdict.UNKNOWN_MARKET
@@ -106,7 +107,7 @@ def _validate(
         return Verdict.BEYOND_DEVICES
     if not payload.energy_wh:
         return Verdict.ENERGY_MISSING
-    return check_total(call, market, call.sender, body.slot_start_s, side, asked_wh)
+    return check_total(call.draft, market, call.sender, body.slot_start_s, side, asked_wh)
 
 
 def _key(call: Call, prefix: str, body: RequestBody) -> str:

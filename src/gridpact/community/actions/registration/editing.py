@@ -54,6 +54,9 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
     _require_bus(office, entry)
     entries = _list_entries(office, members)
     position = ids.index(member_id) if member_id else len(ids)
+    if member_id and entry.site.plant_w == (shown := entries[position].site).plant_w > 0:
+        # The form may show a member's own figure for forecasts, which must not become its limit.
+        entry = entry._replace(site=entry.site._replace(is_plant_stated=shown.is_plant_stated))
     entries[position : position + 1] = [entry._replace(place="id")]
     people = identify_entries(office, known, entries)
     person = people[position]

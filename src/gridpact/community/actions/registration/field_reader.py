@@ -59,7 +59,9 @@ _RULES = {
     "percent": Message("Enter a whole number from 1 to 100."),
     "share": Message("Enter a number from 0 to 100."),
     "price": Message("Enter a realistic price per kWh in cents, such as 12.5."),
-    "plant": Message("Enter a power from 0 to {limit} kW.", limit=PLANT_KW_MAX),
+    **dict.fromkeys(
+        ("plant", "battery"), Message("Enter a power from 0 to {limit} kW.", limit=PLANT_KW_MAX)
+    ),
 }
 # The parser learns from a column's name that prices are in cents.
 _COLUMNS = {key: key for key in LABELS} | {"price": "price ct"}

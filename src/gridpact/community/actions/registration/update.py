@@ -36,7 +36,7 @@ from gridpact.core.text.translation import Message
 from gridpact.ledger.certificates.keys import listed_key, zone_key
 from gridpact.ledger.certificates.transactions import OpenZone, RegisterDevice
 from gridpact.ledger.days.types import ReportDay, SetMembership, SettleDay
-from gridpact.ledger.rules.device_limits import SetUnitLimits, UnitLimits
+from gridpact.ledger.rules.device_limits import Rating, SetRating, SetUnitLimits, UnitLimits
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import RegisterMeter, RegisterParticipant
 from gridpact.operations.carbon import read_buses
@@ -177,6 +177,8 @@ def plan_update(
     for task in tasks:
         if isinstance(task.body, SetUnitLimits) and isinstance(task.payload, UnitLimits):
             plants[task.body.owner] = f"; plant of {task.payload.p_max_w / 1000:g} kW"
+        elif isinstance(task.body, SetRating) and isinstance(task.payload, Rating):
+            plants[task.body.owner] = _describe_rating(task.payload)
     old_buses = read_buses(office.folder) if buses else {}
     moves = {key: f"; bus {bus}" for key, bus in buses.items() if bus != old_buses.get(key)}
     touched = {*plants, *moves, *with_new_terms}
@@ -232,6 +234,12 @@ def identify_entries(
     debited = read_debited_mandates(office.folder)
     people = identify_members(known, entries, office.public_key, is_number_fixed, debited)
     return recover_members(office, {person.id for person in known}, people)
+
+
+def _describe_rating(rating: Rating) -> str:
+    parts = {"plant": rating.plant_w, "battery": rating.battery_w}
+    text = "".join(f"; {name} of {w / 1000:g} kW" for name, w in parts.items() if w is not None)
+    return text or ("; no feed-in, so no offers" if rating.output_w == 0 else "; plant unknown")
 
 
 def _describe_new(member: Member) -> str:

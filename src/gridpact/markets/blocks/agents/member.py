@@ -7,7 +7,7 @@ from datetime import date, datetime
 from itertools import groupby
 from typing import get_args
 
-from gridpact.core.model import FeePayer, Phase, Side, SlotTariff
+from gridpact.core.model import FeePayer, Phase, Side, SlotTariff, Verdict
 from gridpact.core.units import SECONDS_PER_HOUR, W_PER_KW
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key
@@ -23,6 +23,7 @@ from gridpact.markets.blocks.terms import (
     Quote,
     QuotesPayload,
 )
+from gridpact.markets.blocks.totals import Totals, check_added, sum_block, sum_quotes
 from gridpact.markets.requests.suggested_price import band_of
 from gridpact.operations.agents.contract import AgentContext, MarketAgent
 from gridpact.operations.agents.dispatch import Action, Dispatch
@@ -34,6 +35,11 @@ from gridpact.operations.view import LedgerView
 _Context = AgentContext[BlockInstructions]
 _Day = Mapping[int, SlotTariff]
 """The tariffs of a day's slots, by start."""
+_BEYOND_PLANT = (
+    "with the blocks before it, it exceeds the power that the office has registered for the plant "
+    "and battery"
+)
+_BEYOND_GRID = "with the blocks before it, it exceeds a grid limit in its window"
 
 
 def plan_orders(context: _Context) -> Iterator[Step]:
@@ -44,48 +50,72 @@ def plan_orders(context: _Context) -> Iterator[Step]:
         day = dict(slots)
         keys = {at_s: position_key("placed", context.member, market, at_s) for at_s in day}
         placed = {s: own for s, key in keys.items() if (own := context.view.get(key, PlacedOrders))}
-        if not any(orders.quotes for orders in placed.values()):
-            yield from _plan_quotes(context, day)
-        yield from _plan_blocks(context, day, placed)
+        yield from _plan_day(context, day, placed)
 
 
-def _plan_quotes(context: _Context, day: _Day) -> Iterator[Request]:
-    limits, quotes = StandingLimits.from_instructions(context.instructions), []
-    for start_s, net_wh in context.forecast_net_wh(day).items():
-        side = Side.OFFER if net_wh > 0 else Side.BID
-        price = limits.choose_price(side, day[start_s], FeePayer.BUYER)
-        quotes.append(Quote(side, price, abs(net_wh)) if net_wh and price is not None else NO_QUOTE)
-    if any(quote.energy_wh for quote in quotes):
-        body = PlaceOrder(context.market.market, min(day))
-        yield Request(Kind.SLOT_QUOTES, body, QuotesPayload(quotes), "place the day's quotes")
-
-
-def _plan_blocks(
-    context: _Context, day: _Day, placed: Mapping[int, PlacedOrders]
-) -> Iterator[Step]:
-    market, billing_day = context.market.market, day[min(day)].billing_day
-    weekday = get_args(Weekday)[date.fromisoformat(billing_day).weekday()]
-    missing = []
-    for number, block in enumerate(context.instructions.blocks, 1):
-        if block.days and weekday not in block.days:
-            continue
-        if order := _build_order(context, day, block):
-            missing.append(order)
+def _plan_day(context: _Context, day: _Day, placed: Mapping[int, PlacedOrders]) -> Iterator[Step]:
+    """Plan a day's orders. Within the member's limits, its blocks come before its quotes."""
+    market, missing, totals = context.market, [], Totals()
+    for choice in _choose_blocks(context, day, totals):
+        if isinstance(choice, Overdue):
+            yield choice
         else:
-            what = (
-                f"place block {number} on {billing_day}: its window has too few whole slots, or "
-                "its price is not between the grid's prices"
-            )
-            yield Overdue(what, context.now_s, context.member)
+            missing.append(choice)
+    has_quotes = False
     for start_s, orders in placed.items():
         for entry in orders.blocks:
             if (start_s, entry.block) in missing:
                 missing.remove((start_s, entry.block))
             else:
-                cancel = CancelOrder(market, start_s, entry.nonce)
+                cancel = CancelOrder(market.market, start_s, entry.nonce)
                 yield Request(Kind.CANCEL, cancel, what="cancel a block")
+        for quotes in orders.quotes:
+            added = sum_quotes(market, start_s, quotes.quotes)
+            if check_added(context.view, market, context.member, added, totals) == Verdict.ACCEPTED:
+                has_quotes = True
+            else:
+                cancel = CancelOrder(market.market, start_s, quotes.nonce)
+                yield Request(Kind.CANCEL, cancel, what="cancel the day's quotes")
+    if not has_quotes:
+        yield from _plan_quotes(context, day, totals)
     for start_s, payload in missing:
-        yield Request(Kind.BLOCK_ORDER, PlaceOrder(market, start_s), payload, "place a block")
+        body = PlaceOrder(market.market, start_s)
+        yield Request(Kind.BLOCK_ORDER, body, payload, "place a block")
+
+
+def _plan_quotes(context: _Context, day: _Day, blocks: Totals) -> Iterator[Request]:
+    limits, quotes = StandingLimits.from_instructions(context.instructions), []
+    for start_s, net_wh in context.forecast_net_wh(day).items():
+        side = Side.OFFER if net_wh > 0 else Side.BID
+        price = limits.choose_price(side, day[start_s], FeePayer.BUYER)
+        block_wh = blocks[start_s, side]
+        energy_wh = context.cap_wh(start_s, side, abs(net_wh) + block_wh) - block_wh
+        quotes.append(NO_QUOTE if price is None or not energy_wh else Quote(side, price, energy_wh))
+    if any(quote.energy_wh for quote in quotes):
+        body = PlaceOrder(context.market.market, min(day))
+        yield Request(Kind.SLOT_QUOTES, body, QuotesPayload(quotes), "place the day's quotes")
+
+
+def _choose_blocks(
+    context: _Context, day: _Day, totals: Totals
+) -> Iterator[tuple[int, BlockPayload] | Overdue]:
+    """Yield each block of a day, or why it cannot be placed, and add its energy to `totals`."""
+    market, billing_day = context.market, day[min(day)].billing_day
+    weekday = get_args(Weekday)[date.fromisoformat(billing_day).weekday()]
+    for number, block in enumerate(context.instructions.blocks, 1):
+        if block.days and weekday not in block.days:
+            continue
+        reason = "its window has too few whole slots, or its price is not between the grid's prices"
+        if order := _build_order(context, day, block):
+            added = sum_block(market, *order)
+            verdict = check_added(context.view, market, context.member, added, totals)
+            if verdict == Verdict.ACCEPTED:
+                totals.update(added)
+                yield order
+                continue
+            reason = _BEYOND_PLANT if verdict == Verdict.BEYOND_DEVICES else _BEYOND_GRID
+        what = f"place block {number} on {billing_day}: {reason}"
+        yield Overdue(what, context.now_s, context.member)
 
 
 def _build_order(

@@ -35,7 +35,7 @@ class OrderBookPlayers(HomePlayers):
         super().__init__(scenario, profiles, prices, outbox)
         self._shared = scenario.settlement is Settlement.METERED
         self._orders = OrderSender(scenario, profiles, outbox)
-        self._strategies = UserStrategies(scenario, self._population)
+        self._strategies = UserStrategies(scenario, profiles, self._population)
         self._orders.reprice = self._strategies.reprice
         self._trades: list[Trade] = []
         self._ordered_wh: list[int] = []
@@ -112,6 +112,7 @@ class OrderBookPlayers(HomePlayers):
     def outcome(self) -> Outcome:
         """Return the busiest order book, the households' results and the forecast accuracy."""
         warnings = [*self._orders.dry.remarks(self._members, "order")]
+        warnings += self._strategies.list_warnings()
         if self._population.unlearned_days:
             warnings.append(
                 f"{self._population.unlearned_days} of {self._population.days} days were "

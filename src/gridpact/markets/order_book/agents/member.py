@@ -28,18 +28,20 @@ def plan_orders(context: AgentContext[PriceLimits]) -> Iterator[Request]:
             order
             for order in orders
             if context.owns_orders
-            and order.price_micro_per_kwh != limits.choose_price(order.side, tariff, payer)
+            and (
+                order.price_micro_per_kwh != limits.choose_price(order.side, tariff, payer)
+                or order.energy_wh > context.cap_wh(start_s, order.side, order.energy_wh)
+            )
         ]
         yield from (_cancel(market, start_s, order) for order in outdated)
         if len(outdated) == len(orders):
             unordered.append(start_s)
-    for slot in context.forecast(unordered):
-        net_wh = slot.export_wh - slot.import_wh
+    for start_s, net_wh in context.forecast_net_wh(unordered).items():
         side = Side.OFFER if net_wh > 0 else Side.BID
-        price = limits.choose_price(side, context.slots[slot.start_s].tariff, payer)
+        price = limits.choose_price(side, context.slots[start_s].tariff, payer)
         if net_wh and price is not None:
             order = OrderPayload(side, price, abs(net_wh), price, context.now_s * MS_PER_S)
-            yield Request(Kind.ORDER, PlaceOrder(market, slot.start_s), order, "place an order")
+            yield Request(Kind.ORDER, PlaceOrder(market, start_s), order, "place an order")
 
 
 def cancel_orders(context: AgentContext[PriceLimits]) -> Iterator[Request]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, replace
 from datetime import datetime
 from numbers import Integral
@@ -17,12 +18,14 @@ from gridpact.core.user_functions import (
     show_value,
 )
 from gridpact.energy.tables.calendar import parse_zone
+from gridpact.ledger.rules.device_limits import PowerRange
 from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.markets.bilateral.agents.units import list_unit_limits
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from gridpact.core.model import PlacedOrder, Scenario, Slot, SlotPrices
+    from gridpact.core.model import PlacedOrder, Profiles, Scenario, Slot, SlotPrices
     from gridpact.core.model.assets import Battery
     from gridpact.simulation.runner.market_agents import Trade
     from gridpact.simulation.runner.population import Population
@@ -34,7 +37,10 @@ class Quote(NamedTuple):
     price_micro_per_kwh: int
     """The lowest price at which the member sells, or the highest at which it buys."""
     energy_wh: int
-    """Energy to order: positive to sell, negative to buy, and 0 for no order."""
+    """Energy to order: positive to sell, negative to buy, and 0 for no order.
+
+    An offer is cut to what the member's plant and battery can deliver.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +95,7 @@ class QuoteContext:
 class UserStrategies:
     """Calls the strategies of a scenario once per slot, and applies their quotes to the orders."""
 
-    def __init__(self, scenario: Scenario, population: Population) -> None:
+    def __init__(self, scenario: Scenario, profiles: Profiles, population: Population) -> None:
         self._scenario, self._population = scenario, population
         self._zone = parse_zone(scenario.time_zone)
         strategies = dict(scenario.strategies)
@@ -101,6 +107,9 @@ class UserStrategies:
         self._prices: dict[str, int] = {}
         """Quoted price of each member in the current slot."""
         self._last: dict[int, LastResult] = {}
+        self._units = list_unit_limits(scenario, profiles) if strategies else []
+        self._capped: Counter[str] = Counter()
+        """Number of each member's offers that were cut to its plant and battery."""
 
     def choose_orders(
         self, slot: Slot, tariff: SlotPrices, expected_wh: Sequence[int]
@@ -133,8 +142,21 @@ class UserStrategies:
                 last=self._last.get(row),
                 rng=rng,
             )
-            self._prices[member.participant_id], wanted_wh[row] = self._request_quote(row, context)
+            self._prices[member.participant_id], energy_wh = self._request_quote(row, context)
+            # A scenario's rules have no such limit, so apply here what a real market enforces.
+            output_wh = PowerRange(0, self._units[row].p_max_w).cap_wh(energy_wh, slot.length_s)
+            wanted_wh[row] = min(energy_wh, max(output_wh, expected_wh[row]))
+            self._capped[member.participant_id] += wanted_wh[row] < energy_wh
         return wanted_wh
+
+    def list_warnings(self) -> list[str]:
+        """Return a warning for each member whose strategy offered more than it could deliver."""
+        return [
+            f"the strategy of {member} offered more than its plant and battery can deliver in "
+            f"{count} slots; those offers were cut to that power"
+            for member, count in self._capped.items()
+            if count
+        ]
 
     def reprice(self, orders: Iterable[PlacedOrder]) -> list[PlacedOrder]:
         """Apply each strategy's price to its order, as both quote and second-stage limit."""

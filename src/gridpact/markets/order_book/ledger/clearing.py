@@ -31,6 +31,7 @@ from gridpact.ledger.rules.keys import position_group, position_key
 from gridpact.ledger.rules.preferences import standings
 from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
 from gridpact.markets.order_book.ledger.gates import earlier_gates
+from gridpact.markets.order_book.ledger.orders import cut_to_limits
 from gridpact.markets.order_book.ledger.terms import terms_of
 
 if TYPE_CHECKING:
@@ -188,6 +189,8 @@ def _open_orders(
 ) -> tuple[dict[Side, list[PlacedOrder]], dict[str, int], int]:
     """Return a slot's orders by side, each sender's escrow, and the number of new orders.
 
+    Orders are first cut to their senders' limits.
+
     Each side is sorted by (sender, nonce). Orders resting from an earlier gate are not new. In a
     `timed` market, the submission time is replaced by 0 for a resting order and 1 for a new one.
     """
@@ -198,8 +201,11 @@ def _open_orders(
     keys = draft.group(position_group("orders", market.market, start_s))
     for key in sorted(keys, key=owner_of):
         owner = owner_of(key)
-        orders = draft.require(key, SlotOrders).orders
-        escrows[owner] = sum(order.escrow_nano for order in orders)
+        stored = draft.require(key, SlotOrders).orders
+        escrows[owner] = sum(order.escrow_nano for order in stored)
+        orders = cut_to_limits(draft, market, owner, start_s, stored)
+        if orders != stored:  # Settlement compares the readings with the stored orders.
+            draft.put_or_delete(key, SlotOrders(orders) if orders else None)
         last_nonce = earlier_gates(draft, owner, market.market, start_s).last_nonce
         for order in orders:
             is_new = order.nonce > last_nonce

@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from gridpact.core.model import Order, Side, SlotContracts, SlotOrders, SlotTariff, Verdict
 from gridpact.core.units import money_nano
-from gridpact.ledger.kernel import Leg, account_key
+from gridpact.ledger.kernel import Draft, Leg, account_key
 from gridpact.ledger.orderbook.rules import NO_BOOK, book_rules
 from gridpact.ledger.rules.admission import admit, is_metered
+from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import position_key
-from gridpact.ledger.rules.order_limits import read_enforced_limit
+from gridpact.ledger.rules.order_limits import read_limit
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.transactions import CancelOrder, OrderPayload, PlaceOrder
 from gridpact.markets.order_book.ledger.seal_deposits import cancel_seal, seals_of
 from gridpact.markets.order_book.ledger.terms import Terms, terms_of
 
-_ACCEPTED, _BID = Verdict.ACCEPTED, Side.BID
+_ACCEPTED, _BID, _SIDES = Verdict.ACCEPTED, Side.BID, tuple(Side)
 """Aliases that avoid the slow enum attribute lookup for every order."""
 
 
@@ -57,7 +60,7 @@ def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
 
     Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
     LIMIT_WRONG, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS, METER_MISSING, SEALING_WRONG,
-    MECHANISM_WRONG, BEYOND_DEVICES.
+    MECHANISM_WRONG, BEYOND_DEVICES, BEYOND_GRID_LIMIT.
     """
     admitted = admit(call, body.market, body.slot_start_s)
     if isinstance(admitted, Verdict):
@@ -83,7 +86,7 @@ def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
     if rules is NO_BOOK:
         return Verdict.MECHANISM_WRONG
     side, start_s = payload.side, body.slot_start_s
-    if limit := read_enforced_limit(call, market, call.sender, start_s, side):
+    if limit := read_limit(call.draft, market, call.sender, start_s, side):
         total_wh = sum_contracts_wh(call.draft, call.sender, body.market, start_s, side)
         total_wh += sum(order.energy_wh for order in (*orders, payload) if order.side == side)
         if total_wh > limit.energy_wh:
@@ -98,6 +101,31 @@ def sum_contracts_wh(state: StateReader, member: str, market: str, start_s: int,
     """Return the energy that a member has sold or bought at the earlier gates of a slot."""
     stored = state.get(position_key("contracts", member, market, start_s), SlotContracts)
     return sum(c.energy_wh for c in stored.contracts if c.side == side) if stored else 0
+
+
+def cut_to_limits(
+    draft: Draft, market: Market, member: str, start_s: int, orders: list[Order]
+) -> list[Order]:
+    """Return a member's orders within its limits, cutting the latest first.
+
+    An order can exceed them if it was sealed, or if it is older than the limit. Rejecting a sealed
+    order when it is revealed would cost its sender the deposit.
+    """
+    room_wh = {
+        side: limit.energy_wh - sum_contracts_wh(draft, member, market.market, start_s, side)
+        for side in _SIDES
+        if (limit := read_limit(draft, market, member, start_s, side))
+    }
+    if not room_wh:
+        return orders
+    kept = []
+    for order in orders:
+        energy_wh = min(order.energy_wh, room_wh.get(order.side, order.energy_wh))
+        if energy_wh > 0:
+            kept.append(replace(order, energy_wh=energy_wh))
+            if order.side in room_wh:
+                room_wh[order.side] -= energy_wh
+    return kept
 
 
 def list_order_nonces(call: Call, market: str, start_s: int) -> list[int]:

@@ -59,7 +59,7 @@ def describe_value(key: str, text: str, currency: str) -> Value:
     if key == "iban":
         return " ".join(text[start : start + 4] for start in range(0, len(text), 4))
     units = dict.fromkeys(("price", "buy_below", "sell_above"), get_price_unit(currency))
-    units |= {"percent": "%", "share": "%", "plant": "kW"}
+    units |= {"percent": "%", "share": "%", "plant": "kW", "battery": "kW"}
     if key in units:
         return Message("{number} {unit}", number=Decimal(text), unit=units[key])
     return text

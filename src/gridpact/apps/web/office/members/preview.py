@@ -24,7 +24,7 @@ from gridpact.community.views.members import (
 from gridpact.core.text.translation import Message
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice
-from gridpact.ledger.rules.device_limits import SetUnitLimits, UnitLimits
+from gridpact.ledger.rules.device_limits import Rating, SetRating, SetUnitLimits, UnitLimits
 
 _BANK_KEYS = {"iban", "bic", "holder", "signed", "mandate", "last_used", "vat"}
 
@@ -116,10 +116,13 @@ def _plan_sites(office: Office, sites: dict[str, Site], update: Update) -> dict[
             planned[person.id] = planned[person.id]._replace(plant_w=round(kilowatts * W_PER_KW))
     for _, body, payload, _ in update.tasks:
         if isinstance(body, RegisterDevice) and isinstance(payload, DevicePayload):
-            terms = payload.terms
-            planned[body.owner] = Site(terms.capacity_w, terms.technology, planned[body.owner].bus)
+            planned[body.owner] = planned[body.owner]._replace(
+                plant_w=payload.terms.capacity_w, technology=payload.terms.technology
+            )
         elif isinstance(body, SetUnitLimits) and isinstance(payload, UnitLimits):
             planned[body.owner] = planned[body.owner]._replace(plant_w=payload.p_max_w)
+        elif isinstance(body, SetRating) and isinstance(payload, Rating):
+            planned[body.owner] = planned[body.owner].apply_rating(payload)
     return planned
 
 
