@@ -28,6 +28,7 @@ from gridpact.markets.requests.suggested_price import band_of
 from gridpact.operations.agents.contract import AgentContext, MarketAgent
 from gridpact.operations.agents.dispatch import Action, Dispatch
 from gridpact.operations.agents.instructions import convert_cents
+from gridpact.operations.agents.limits import cap_wh
 from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.duty import Overdue, Request, Step
 from gridpact.operations.view import LedgerView
@@ -89,7 +90,7 @@ def _plan_quotes(context: _Context, day: _Day, blocks: Totals) -> Iterator[Reque
         side = Side.OFFER if net_wh > 0 else Side.BID
         price = limits.choose_price(side, day[start_s], FeePayer.BUYER)
         block_wh = blocks[start_s, side]
-        energy_wh = context.cap_wh(start_s, side, abs(net_wh) + block_wh) - block_wh
+        energy_wh = cap_wh(context, start_s, side, abs(net_wh) + block_wh) - block_wh
         quotes.append(NO_QUOTE if price is None or not energy_wh else Quote(side, price, energy_wh))
     if any(quote.energy_wh for quote in quotes):
         body = PlaceOrder(context.market.market, min(day))

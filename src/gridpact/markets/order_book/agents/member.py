@@ -11,6 +11,7 @@ from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload, PlaceOrder
 from gridpact.operations.agents.contract import AgentContext, MarketAgent
 from gridpact.operations.agents.instructions import PriceLimits
+from gridpact.operations.agents.limits import cap_wh
 from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.duty import Request
 
@@ -30,7 +31,7 @@ def plan_orders(context: AgentContext[PriceLimits]) -> Iterator[Request]:
             if context.owns_orders
             and (
                 order.price_micro_per_kwh != limits.choose_price(order.side, tariff, payer)
-                or order.energy_wh > context.cap_wh(start_s, order.side, order.energy_wh)
+                or order.energy_wh > cap_wh(context, start_s, order.side, order.energy_wh)
             )
         ]
         yield from (_cancel(market, start_s, order) for order in outdated)
@@ -39,8 +40,9 @@ def plan_orders(context: AgentContext[PriceLimits]) -> Iterator[Request]:
     for start_s, net_wh in context.forecast_net_wh(unordered).items():
         side = Side.OFFER if net_wh > 0 else Side.BID
         price = limits.choose_price(side, context.slots[start_s].tariff, payer)
-        if net_wh and price is not None:
-            order = OrderPayload(side, price, abs(net_wh), price, context.now_s * MS_PER_S)
+        energy_wh = cap_wh(context, start_s, side, abs(net_wh))
+        if energy_wh and price is not None:
+            order = OrderPayload(side, price, energy_wh, price, context.now_s * MS_PER_S)
             yield Request(Kind.ORDER, PlaceOrder(market, start_s), order, "place an order")
 
 

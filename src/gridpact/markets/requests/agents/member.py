@@ -25,6 +25,7 @@ from gridpact.markets.requests.terms import (
 )
 from gridpact.operations.agents.contract import AgentContext, MarketAgent
 from gridpact.operations.agents.instructions import PriceLimits
+from gridpact.operations.agents.limits import cap_wh
 from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.duty import Context, Request
 
@@ -53,15 +54,19 @@ def plan_requests(context: AgentContext[RequestInstructions]) -> Iterator[Reques
     payer, now_ms = request_rules(context.market).fee_payer, context.now_s * MS_PER_S
     for start_s, net_wh in context.forecast_net_wh(unordered).items():
         call, tariff = calls[start_s], context.slots[start_s].tariff
-        limit = limits.choose_price(Side.OFFER if net_wh > 0 else Side.BID, tariff, payer)
+        side = Side.OFFER if net_wh > 0 else Side.BID
+        limit = limits.choose_price(side, tariff, payer)
+        energy_wh = cap_wh(context, start_s, side, abs(net_wh))
+        if limit is None or not energy_wh:
+            continue
         body = RequestBody(market, start_s)
-        if limit is not None and call is None and net_wh < 0:
-            payload = RequestPayload(-net_wh, limit, now_ms)
+        if call is None and net_wh < 0:
+            payload = RequestPayload(energy_wh, limit, now_ms)
             yield Request(Kind.REQUEST, body, payload, "request energy")
-        elif limit is not None and call is not None and net_wh > 0:
+        elif call is not None and net_wh > 0:
             factor, band = 1 + context.instructions.markup_percent / 100, band_of(tariff, payer)
             price = choose_offer_price(call.suggested_micro_per_kwh, factor, limit, band)
-            payload = RequestPayload(net_wh, price, now_ms)
+            payload = RequestPayload(energy_wh, price, now_ms)
             yield Request(Kind.SUPPLY_OFFER, body, payload, "answer a call for offers")
 
 
