@@ -777,6 +777,7 @@ TABLE: list[tuple[str, list[Row]]] = [
     ("suspend_key", lifecycle_cases.list_suspension_rows(row(Kind.SUSPEND_KEY))),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in election_cases.ROWS.items()),
     *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in grid_cases.ROWS.items()),
+    ("rating", lifecycle_cases.list_rating_rows(row(Kind.RATING), Odd(1))),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in goods_cases.ROWS.items()),
 ]
 BY_KIND = (lifecycle_cases, grid_cases, certificate_cases, path_cases, chain_cases, community_cases)

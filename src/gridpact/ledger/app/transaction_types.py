@@ -86,6 +86,13 @@ CORE_KINDS: dict[int, KindRule] = {
         rank=185,  # after contracts, which were signed under the limits known at the time
         since=device_limits.UNIT_LIMITS_SINCE,
     ),
+    Kind.RATING: KindRule(
+        Role.OPERATOR,
+        device_limits.set_rating,
+        effect=device_limits.apply_rating,
+        rank=186,
+        since=device_limits.RATING_SINCE,
+    ),
     Kind.REPLACE_METER: KindRule(
         Role.OPERATOR,
         meters.replace_meter,
@@ -234,7 +241,7 @@ REGISTER_KINDS = (
 REGISTER_LEAVES = (
     terms_changes.TERMS_LEAVES,
     meters.LEAVES,
-    (device_limits.UNIT_LIMITS_LEAF,),
+    (device_limits.UNIT_LIMITS_LEAF, device_limits.RATING_LEAF),
     (tracing_accuracy.ACCURACY_LEAF,),
     money.LEAVES,
     paths.LEAVES,

@@ -7,14 +7,14 @@ from datetime import tzinfo
 from functools import partial
 from typing import Any, cast
 
-from gridpact.core.model import Phase, Side, SlotState, Verdict
+from gridpact.core.model import Phase, SlotState, Verdict
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.times import zone_of
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.certificates.keys import holding_key
 from gridpact.ledger.kernel.envelope import countersign_digest
-from gridpact.ledger.rules.device_limits import read_power_range
+from gridpact.ledger.rules.device_limits import get_rating, read_plant_w
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.meters import active_meters, service_days
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
@@ -132,10 +132,10 @@ class MemberAgent:
         opened = max((day.day for day in schedule.days if day.count(Phase.OPEN)), default="")
         # A market without an agent may still have certificates to retire.
         if MARKETS[market.mechanism].agent:
-            agent = load_agent(market.mechanism)
+            agent, rating = load_agent(market.mechanism), get_rating(view, context.party)
             yield from self._trading.run(
                 context,
-                (stored, opened, agent.watch and agent.watch(context)),
+                (stored, opened, rating, agent.watch and agent.watch(context)),
                 partial(self._plan_trades, context, stored),
                 agent.polls and agent.watch is None,
             )
@@ -198,7 +198,7 @@ class MemberAgent:
         self._history.update(self._ledger_history.read_changes(context, zone))
         self._history.update(self._local_readings())
         self._history.prune(HISTORY_DAYS)
-        plant_w = read_power_range(context.view, context.party, Side.OFFER).max_w or 0
+        plant_w = read_plant_w(context.view, context.party)
         annual_kwh, plant_kw = instructions.annual_kwh, instructions.plant_kw
         profile = StandardProfile(
             zone,

@@ -172,6 +172,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.GRID_LIMITS: {Role.GRID_COMPANY},
     Kind.CARBON_REPORT: {Role.VALIDATOR},
     Kind.UNIT_LIMITS: {Role.OPERATOR},
+    Kind.RATING: {Role.OPERATOR},
     Kind.METER_SERVICE: {Role.OPERATOR},
     Kind.REPLACE_METER: {Role.OPERATOR},
     Kind.REQUEST_KEY: {Role.OPERATOR, Role.VALIDATOR, Role.MEMBER},
