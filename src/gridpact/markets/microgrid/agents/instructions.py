@@ -63,7 +63,7 @@ class BatteryLimits(_Table, frozen=True, kw_only=True):
     reserve_percent: _Percent = 0
     """State of charge below which the battery is never discharged."""
     midnight_percent: Annotated[int, Meta(ge=0, le=95)] = 20
-    """State of charge to end each day with. It is also assumed for the first bid."""
+    """State of charge to end each day with. Without a report, the first bid assumes it too."""
 
     def __post_init__(self) -> None:
         """Reject a target below the reserve."""

@@ -21,6 +21,7 @@ from gridpact.markets.microgrid.agents.bids import (
     compute_content_change_uwh,
 )
 from gridpact.markets.microgrid.agents.instructions import MicrogridInstructions
+from gridpact.markets.microgrid.agents.measured_content import project_content_uwh
 from gridpact.markets.microgrid.bargaining import tariffs_of_window
 from gridpact.markets.microgrid.rules import BargainRules
 from gridpact.markets.microgrid.settings import NO_STORAGE
@@ -63,7 +64,10 @@ def _build_member_bid(context: _Context, start_s: int) -> MicrogridBid:
     site = context.instructions.build_site(length_s)
     storage = site.storage or NO_STORAGE
     if storage != NO_STORAGE:
-        storage = replace(storage, content_start_uwh=_track_content_uwh(context, storage, start_s))
+        content_uwh = project_content_uwh(context, storage, start_s)
+        if content_uwh is None:
+            content_uwh = _track_content_uwh(context, storage, start_s)
+        storage = replace(storage, content_start_uwh=content_uwh)
     return build_bid(site, storage, *_forecast_wh(context, starts))
 
 
