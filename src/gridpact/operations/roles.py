@@ -19,6 +19,7 @@ from gridpact.operations.elections import confirm_election
 from gridpact.operations.erasures import confirm_erasures
 from gridpact.operations.goods import match_goods
 from gridpact.operations.governance import claim_seat, enact_proposals
+from gridpact.operations.grid.duties import publish_limits, record_paths
 from gridpact.operations.leaders import has_solving_leader
 from gridpact.operations.metering import report_readings
 from gridpact.operations.phases import apply_deferred, move_phases
@@ -46,6 +47,8 @@ def list_duties(folder: Path, market: Market) -> list[RoleDuty]:
         RoleDuty("election", "validators", None, partial(confirm_election, folder)),
         RoleDuty("erasures", "validators", Role.VALIDATOR, partial(confirm_erasures, folder)),
         RoleDuty("tariffs", "price authority", Role.PRICE_AUTHORITY, tariffs),
+        RoleDuty("limits", "grid operator", Role.GRID_COMPANY, partial(publish_limits, folder)),
+        RoleDuty("paths", "grid operator", Role.GRID_COMPANY, record_paths),
         RoleDuty("readings", "metering operator", Role.METERING_OPERATOR, report_readings),
     ]
     listing = MARKETS[market.mechanism]

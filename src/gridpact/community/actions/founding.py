@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from gridpact.community.creation import LIMITS, create_folder, create_ledger, require_empty
 from gridpact.community.office import KEY, MARKET, OFFICE, SETTINGS
 from gridpact.community.settings import CO2_MAX, read_settings
+from gridpact.community.trading.grid_limits import GRID_LIMITS, GRID_LIMITS_TEMPLATE
 from gridpact.community.trading.terms import build_first_terms, change_terms
 from gridpact.community.trading.validators import Consortium, locate_local_validators
 from gridpact.core.errors import EXTRAS, InputError, Problem, closest, install
@@ -69,7 +70,9 @@ class Founding:
     grid_g_per_kwh: float | None = None
     """Emission factor of the grid, or None if no carbon is allocated."""
     grid: str = ""
-    """Reference of the grid model on which carbon is traced."""
+    """Reference of the grid model, for the map, carbon tracing and grid limits."""
+    grid_limits: bool = False
+    """Whether the grid operator limits connections where the grid model would be overloaded."""
     consortium: Consortium = field(default_factory=Consortium)
 
     def list_problems(self) -> Iterator[Problem]:
@@ -102,8 +105,8 @@ class Founding:
         if 0 < (self.grid_g_per_kwh or 0) < 1:  # No grid is so clean, and the factor is permanent.
             text = f"{self.grid_g_per_kwh} looks like kg; give g of CO2 per kWh, such as 200"
             yield Problem("--carbon", text)
-        if self.grid and self.grid_g_per_kwh is None:
-            yield Problem("--grid", "is used only to trace carbon; add --carbon")
+        if self.grid_limits and not self.grid:
+            yield Problem("--grid-limits", "needs a grid model; add --grid")
 
 
 def create_trading_community(
@@ -127,6 +130,8 @@ def create_trading_community(
         aside = stack.enter_context(create_folder(folder, settings, passphrase, profile))
         chosen, office_key = read_settings(aside / SETTINGS), public_key(aside / KEY)
         genesis = build_genesis(aside, founding, chosen, office_key)
+        if founding.grid_limits:
+            (aside / GRID_LIMITS).write_text(GRID_LIMITS_TEMPLATE, "utf-8")
         consortium.write_folders(aside, fellows, genesis)
         create_ledger(aside, genesis, consortium.engine)
         finish(aside)

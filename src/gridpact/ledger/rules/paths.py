@@ -6,7 +6,9 @@ transaction provides the branches and member connections that replicas need to r
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import lru_cache
+from typing import cast
 
 from gridpact.core.codec import Hash, Name, Natural, Text, Wire, decode, encode
 from gridpact.core.model import Phase, Side, SlotContracts, SlotState, Verdict
@@ -15,8 +17,10 @@ from gridpact.core.model.routes import RouteBranch, RouteNetwork
 from gridpact.energy.routing import Ways, queue_hash, route_greedily
 from gridpact.ledger.kernel import Draft, Privacy, account_key, owner_of
 from gridpact.ledger.rules.calendar import end_of_slot_s
+from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
 from gridpact.ledger.rules.keys import Leaf, of_slot, position_group, slot_key
+from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.transactions import Curtail
 
 CACHED_NETWORKS_MAX = 4
@@ -140,23 +144,33 @@ def _validate(draft: Draft, rules: Rules, body: Curtail, payload: PathsPayload) 
         return Verdict.UNKNOWN_SLOT
     if slot.phase != Phase.DELIVERED:
         return Verdict.NOT_DELIVERED
-    routes = draft.get(routes_key(body.market), Routes)
-    if routes is None:
+    if draft.entry(routes_key(body.market)) is None:
         return Verdict.ROUTES_MISSING
     if draft.entry(paths_key(body.market, body.slot_start_s)) is not None:
         return Verdict.PATHS_KNOWN
-    start_s = body.slot_start_s
-    length_s = end_of_slot_s(draft, rules.markets[body.market], start_s) - start_s
-    routing = route_greedily(_route_table(encode(routes)), _trades(draft, body), length_s)
-    matches = not routing.undelivered and queue_hash(routing.queue) == payload.queue_hash
-    return Verdict.ACCEPTED if matches else Verdict.PATHS_WRONG
+    keys = draft.group(position_group("contracts", body.market, body.slot_start_s))
+    expected = compute_paths(draft, rules.markets[body.market], body.slot_start_s, keys)
+    return Verdict.ACCEPTED if expected == payload else Verdict.PATHS_WRONG
 
 
-def _trades(draft: Draft, body: Curtail) -> list[BusTrade]:
+def compute_paths(
+    state: StateReader, market: Market, start_s: int, keys: Iterable[str]
+) -> PathsPayload | None:
+    """Return the path hash of a slot, given the keys of its contracts; None if they do not fit."""
+    routes = state.get(routes_key(market.market), Routes)
+    if routes is None:
+        return None
+    length_s = end_of_slot_s(state, market, start_s) - start_s
+    trades = _list_trades(state, market.market, keys)
+    routing = route_greedily(_route_table(encode(routes)), trades, length_s)
+    return None if routing.undelivered else PathsPayload(queue_hash(routing.queue))
+
+
+def _list_trades(state: StateReader, market: str, keys: Iterable[str]) -> list[BusTrade]:
     """Return each trade net of curtailment, read from the seller's contract."""
 
     def bus(member: str) -> str:
-        connection = draft.get(connection_key(member, body.market), Connection)
+        connection = state.get(connection_key(member, market), Connection)
         return "" if connection is None else str(connection.busbar)
 
     return [
@@ -167,8 +181,8 @@ def _trades(draft: Draft, body: Curtail) -> list[BusTrade]:
             contract.energy_wh - contract.curtailed_wh,
             contract.trade,
         )
-        for key in draft.group(position_group("contracts", body.market, body.slot_start_s))
-        for contract in draft.require(key, SlotContracts).contracts
+        for key in keys
+        for contract in cast("SlotContracts", state.get(key, SlotContracts)).contracts
         if contract.side == Side.OFFER
     ]
 

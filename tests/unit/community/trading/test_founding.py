@@ -81,7 +81,7 @@ def test_keys_are_random(tmp_path):
         ("--market auction --readings post", "files, devices"),
         ("--market auction --certificates gold", "granular, eu-go"),
         ("--market auction --carbon nan", "g of CO2"),
-        ("--market auction --grid pgm:absent.json", "add --carbon"),
+        ("--market auction --grid-limits", "add --grid"),
         ("--market auction --carbon 1 --grid pgm:absent.json", "absent.json"),
     ],
 )

@@ -55,6 +55,7 @@ def init(
     certificates: options.Certificates = None,
     carbon: options.Carbon = None,
     grid: options.Grid = None,
+    grid_limits: options.GridLimits = False,
     rehearsal: options.Rehearsal = None,
     validator: options.Validators = None,
     local_validators: options.LocalValidators = None,

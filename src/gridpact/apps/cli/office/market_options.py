@@ -78,7 +78,15 @@ Grid = Annotated[
     str | None,
     typer.Option(
         metavar="MODEL",
-        help="Trace carbon on a grid model, such as pandapower:FILE or csv:FOLDER.",
+        help="Grid model for the map, carbon and limits, such as pandapower:FILE or csv:FOLDER.",
+        rich_help_panel=_TRADING,
+    ),
+]
+GridLimits = Annotated[
+    bool,
+    typer.Option(
+        "--grid-limits",
+        help="Limit members' export and import where the grid would be overloaded.",
         rich_help_panel=_TRADING,
     ),
 ]
@@ -195,6 +203,7 @@ def read_founding(command: typer.Context, market: str) -> Founding:
         rehearsal_speed=_parse_speed(values.rehearsal),
         grid_g_per_kwh=values.carbon,
         grid=values.grid or "",
+        grid_limits=bool(command.params.get("grid_limits")),
         consortium=Consortium(
             values.engine or default_engine,
             candidates,

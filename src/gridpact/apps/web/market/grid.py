@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -18,6 +18,9 @@ from gridpact.community.views.energy.types import Slot
 from gridpact.core.model.grid import Network
 from gridpact.core.units import SECONDS_PER_HOUR, W_PER_MW
 from gridpact.energy.grid import GridModel, lagging_q_var, load_at_buses
+from gridpact.energy.grid.route_network import route_network
+from gridpact.energy.routing.shortest_paths import NOTHING_FULL, Ways
+from gridpact.ledger.grid.limits import Cause, Congestion
 from gridpact.operations.carbon import POWER_FACTOR_PERMILLE
 
 FRAMES = {"wide": 814 + 492j, "upright": 310 + 560j}
@@ -91,6 +94,20 @@ class Grid:
         if flow is not None and not powers.is_located:
             flow = flow._replace(loading_percent=[], p_from_mw=[], busiest_cable_percent=None)
         return GridSlot(self, public, powers.places, flow)
+
+    def find_branches(self, congestion: Sequence[Congestion]) -> set[int]:
+        """Return the congested branches. For a voltage, these lead from the source to its bus."""
+        indices = {name: index for index, name in enumerate(self._model.branch_ids)}
+        names = {item.element for item in congestion if item.cause != Cause.VOLTAGE}
+        if buses := {item.element for item in congestion if item.cause == Cause.VOLTAGE}:
+            network = self._model.network
+            ways = Ways(route_network(network))
+            busbars = ways.network.busbars
+            sources = [busbars[grid.bus] for grid in network.external_grids if grid.bus in busbars]
+            for bus in buses & busbars.keys():
+                paths = (ways.cheapest(source, busbars[bus], NOTHING_FULL) for source in sources)
+                names |= set(ways.branch_ids(min(filter(None, paths))))
+        return {indices[name] for name in names & indices.keys()}
 
     def _list_homes(self, members: Mapping[str, Slot]) -> Powers:
         loads_w = {

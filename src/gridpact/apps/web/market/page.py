@@ -9,15 +9,17 @@ from typing import NamedTuple, cast
 
 from gridpact.apps.web.charts.plot import Plot
 from gridpact.apps.web.market import charts
+from gridpact.apps.web.market.congestion import CongestedSpan, merge_spans
 from gridpact.apps.web.market.day import MarketDay
 from gridpact.apps.web.market.grid import GridSlot, compute_power_w
+from gridpact.apps.web.market.map.canvas import write_path
 from gridpact.apps.web.market.map.drawing import Drawing, draw_slot, format_loading, format_power
 from gridpact.apps.web.market.reader import MarketState
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.text.formatting import get_price_unit
-from gridpact.core.text.translation import Translator
 from gridpact.core.units import MICRO_PER_CENT
+from gridpact.ledger.grid.limits import Congestion
 
 
 class Figure(NamedTuple):
@@ -35,6 +37,9 @@ class MapCard(NamedTuple):
     drawings: dict[str, Drawing]
     summary: str
     busiest_cable: str
+    congestion: list[CongestedSpan]
+    congested_cables: dict[str, str]
+    """SVG path of the cables that limit connections, by frame."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +109,7 @@ def _compose(state: MarketState, context: RequestContext) -> Page:
     if state.curves is not None:
         plots["curves"] = charts.plot_curves(state.curves, translator, unit)
     figures = [] if day is None else _list_figures(state, day, context)
-    card = None if state.grid is None else _draw_map(state.grid, context.now, translator)
+    card = None if state.grid is None else _draw_map(state.grid, state.congestion, context)
     return Page(cards, figures, plots, card, mean)
 
 
@@ -225,8 +230,8 @@ def _describe_price(day: MarketDay, context: RequestContext) -> Figure:
     return Figure(label, price, unit, note)
 
 
-def _draw_map(state: GridSlot, now: datetime, translator: Translator) -> MapCard:
-    slot, flow = state.slot, state.flow
+def _draw_map(state: GridSlot, congestion: list[Congestion], context: RequestContext) -> MapCard:
+    slot, flow, now, translator = state.slot, state.flow, context.now, context.translator
     drawings = {
         frame: draw_slot(plan, state.places, flow, translator, by_home=state.grid.by_home)
         for frame, plan in state.grid.plans.items()
@@ -252,6 +257,10 @@ def _draw_map(state: GridSlot, now: datetime, translator: Translator) -> MapCard
         elif slot.import_wh:
             parts.append(translator.gettext("Members take {taken}", taken=taken))
     percent = flow.busiest_cable_percent if flow and state.grid.by_home else None
-    return MapCard(
-        drawings, " · ".join(parts), "" if percent is None else format_loading(translator, percent)
-    )
+    busiest = "" if percent is None else format_loading(translator, percent)
+    branches = state.grid.find_branches(congestion)
+    cables = {
+        frame: "".join(write_path(c.points) for c in plan.cables if c.branch in branches)
+        for frame, plan in state.grid.plans.items()
+    }
+    return MapCard(drawings, " · ".join(parts), busiest, merge_spans(congestion, now), cables)

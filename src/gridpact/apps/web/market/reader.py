@@ -12,6 +12,7 @@ from typing import NamedTuple
 from gridpact.apps.web.data.forecast import ForecastHour, forecast
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.market.auction import Auction, Trade, find_clearing_block, read_auction
+from gridpact.apps.web.market.congestion import read_congestion
 from gridpact.apps.web.market.day import (
     Exchange,
     MarketDay,
@@ -29,6 +30,7 @@ from gridpact.core.model import CarbonRules, Clock, Phase, Side, SlotState
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.grid import load_network
 from gridpact.ledger.days.types import midnight_s
+from gridpact.ledger.grid.limits import Congestion
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import CLOCK, metering_key
@@ -84,6 +86,7 @@ class MarketState:
     expected: Sequence[ForecastHour] = ()
     recent_members: int = 0
     """Number of members that took part on the days of `recent`."""
+    congestion: list[Congestion] = field(default_factory=list)
     pages: dict[object, object] = field(default_factory=dict)
     """Charts and maps by language, which expire with this state."""
 
@@ -140,6 +143,7 @@ class MarketReader:
         with folder.read_ledger() as view:
             market = view.genesis.markets[0]
             terms, slots = get_terms(view, market.market, now_s), read_slot_states(view, now_s)
+            congestion = read_congestion(view, now)
         carbon, zone = market.carbon, now.tzinfo or UTC
         if carbon is None and folder.community is not None:
             factor = folder.community.read().office.settings.grid_co2_mg_per_kwh
@@ -157,6 +161,7 @@ class MarketReader:
                 recent_members=self._count_members(homes, min(recent), max(recent))
                 if recent
                 else 0,
+                congestion=congestion,
             )
 
         knows_zone = terms is not None or folder.simulation is not None
@@ -174,6 +179,7 @@ class MarketReader:
             self.read_trades(traded[-1]) if traded else None,
             traded[::-1],
             expected.hours if expected else (),
+            congestion=congestion,
         )
 
     def _count_members(self, homes: Mapping[str, Home], first: date, last: date = date.max) -> int:

@@ -22,6 +22,7 @@ from gridpact.apps.web.member.access import (
 from gridpact.apps.web.member.best_time import find_best_time
 from gridpact.apps.web.member.daily_bills import list_daily_bills
 from gridpact.apps.web.member.energy import EnergyReader
+from gridpact.apps.web.member.grid_limits import summarize_grid_limits
 from gridpact.apps.web.member.invoices import InvoiceRow, list_rows
 from gridpact.apps.web.member.limits import (
     Limits,
@@ -71,6 +72,7 @@ def show_overview(
         view=view,
         best_time=find_best_time(context) if consumes and not has_left else None,
         limits=read_limits(context),
+        grid=summarize_grid_limits(context, view.period.day if view and period == "day" else None),
         meters=list_meters(context.folder.path, person) if person else [],
         invoices=_select_latest(rows),
         is_overdue=any(row.state.tone == "bad" and row.state.transfer_cents for row in rows),

@@ -22,7 +22,7 @@ SHARED = (
     *("operator-versions.json", "operator-cancellations.json", "operator-community-ids.json"),
     *("applications.sqlite", "self-service.sqlite", "circulars.sqlite", "devices.sqlite"),
     *("news.json", "retained-sales.json", "period-totals.json", "legal-details.json"),
-    *("launch-dismissed", "predecessors", "before-migration"),
+    *("grid-limits.toml", "launch-dismissed", "predecessors", "before-migration"),
 )
 """The files and folders that the deputy can read."""
 OFFICE_ONLY = ("accounts.sqlite", "mail-password.json", "mailbox-password.json")

@@ -1,0 +1,1 @@
+"""The grid operator's duties in a market with grid limits."""
