@@ -5,7 +5,9 @@ from __future__ import annotations
 from msgspec.structs import asdict
 
 from gridpact.core.codec import plus
-from gridpact.ledger.allowances.keys import NO_FLOWS, cycle_key
+from gridpact.ledger.allowances.keys import NO_FLOWS, PLAN, cycle_key
+from gridpact.ledger.allowances.plan import CYCLES_KEPT
+from gridpact.ledger.allowances.terms import SCHEME
 from gridpact.ledger.allowances.types import AllowanceHolding, Cycle, CycleState, Scheme
 from gridpact.ledger.kernel import State
 
@@ -27,8 +29,11 @@ def allowance_residuals(state: State) -> list[str]:
 
 def _check_scheme(state: State, scheme: str, last: int) -> list[str]:
     problems = []
-    banked, open_flows = 0, NO_FLOWS
-    for number in range(1, last + 1):
+    first, banked, open_flows = 1, 0, NO_FLOWS
+    if scheme == SCHEME and PLAN in state.entries and last > CYCLES_KEPT:
+        first = last - CYCLES_KEPT + 1
+        banked = _cycle(state, scheme, first).flows.carried
+    for number in range(first, last + 1):
         cycle = _cycle(state, scheme, number)
         name = f"allowances of {scheme}, cycle {number}"
         flows = cycle.flows

@@ -21,6 +21,7 @@ from gridpact.ledger.allowances.keys import (
     NO_FLOWS,
     cycle_key,
     holding_key,
+    is_automatic,
     scheme_key,
     statement_key,
 )
@@ -44,14 +45,13 @@ FUND = system_key("fund")
 
 def close_cycle(call: Call, body: CloseCycle, _: None) -> Verdict:
     """Request a cycle's close. Rejections: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG."""
+    if is_automatic(call.draft, body.scheme):
+        return Verdict.UNKNOWN_GOOD
     return validate_cycle(call.draft, body.scheme, body.cycle, CycleState.VERIFIED)
 
 
 def apply_close_cycle(claimed: Claimed, body: CloseCycle, _: None) -> Verdict:
     """Settle a verified cycle for all members and cancel all open orders.
-
-    Fines are posted before any other write, because they may overflow and a barrier does not roll
-    back a failed effect.
 
     Rejections: those of `close_cycle`, OVERFLOW.
     """
@@ -62,15 +62,38 @@ def apply_close_cycle(claimed: Claimed, body: CloseCycle, _: None) -> Verdict:
     rules = draft.require(scheme_key(scheme), Scheme).rules
     cycle = draft.require(cycle_key(scheme, body.cycle), Cycle)
     price_micro = fine_micro(rules, cycle.traded, cycle.turnover_nano)
-    before = {
+    outcomes = {
+        owner: close_flows(holding.flows, holding.duty.due, rules, price_micro)
+        for owner, holding in read_holdings(draft, scheme).items()
+    }
+    shares = share_fines(outcomes) if rules.shared else {}
+    settle_cycle(claimed, scheme, body.cycle, outcomes, shares)
+    return Verdict.ACCEPTED
+
+
+def read_holdings(draft: Draft, scheme: str) -> dict[str, AllowanceHolding]:
+    """Return the holdings of a scheme by owner."""
+    return {
         owner_of(key): draft.require(key, AllowanceHolding)
         for key in draft.group(f"allowances/{scheme}")
     }
-    outcomes = {
-        owner: close_flows(holding.flows, holding.duty.due, rules, price_micro)
-        for owner, holding in before.items()
-    }
-    shares = _shares_of_fines(outcomes) if rules.shared else {}
+
+
+def settle_cycle(
+    claimed: Claimed,
+    scheme: str,
+    number: int,
+    outcomes: Mapping[str, CycleOutcome],
+    shares: Mapping[str, int],
+) -> None:
+    """Post members' fines and their shares of them, and write the statements and the totals.
+
+    Fines are posted before any other write, because they may overflow and a barrier does not roll
+    back a failed effect.
+    """
+    draft = claimed.draft
+    rules = draft.require(scheme_key(scheme), Scheme).rules
+    cycle, before = draft.require(cycle_key(scheme, number), Cycle), read_holdings(draft, scheme)
     _post_fines(draft, outcomes, shares)
     empty_book(claimed.rules, draft, ALLOWANCE_GOODS, scheme)
     scores = carbon_scores(before, rules.unit_ug)
@@ -89,26 +112,25 @@ def apply_close_cycle(claimed: Claimed, body: CloseCycle, _: None) -> Verdict:
             rest_ug=rest_ug,
             score_micro=scores.get(owner),
         )
-        draft.put(statement_key(owner, scheme, body.cycle), statement)
+        draft.put(statement_key(owner, scheme, number), statement)
         _carry_over(draft, owner, scheme, outcome)
         total = plus(total, **asdict(outcome.flows))
     draft.put(
-        cycle_key(scheme, body.cycle),
+        cycle_key(scheme, number),
         msgspec.structs.replace(
             cycle,
             state=CycleState.CLOSED,
             flows=total,
             due=sum(holding.duty.due for holding in before.values()),
             missing=sum(outcome.missing for outcome in outcomes.values()),
-            fine_micro=price_micro,
+            fine_micro=fine_micro(rules, cycle.traded, cycle.turnover_nano),
             fines_nano=sum(outcome.fine_nano for outcome in outcomes.values()),
             shared_nano=sum(shares.values()),
         ),
     )
-    return Verdict.ACCEPTED
 
 
-def _shares_of_fines(outcomes: Mapping[str, CycleOutcome]) -> dict[str, int]:
+def share_fines(outcomes: Mapping[str, CycleOutcome]) -> dict[str, int]:
     """Distribute the fines in proportion to lapsed allowances; empty if none lapse."""
     lapsed = {
         owner: outcome.flows.lapsed for owner, outcome in outcomes.items() if outcome.flows.lapsed

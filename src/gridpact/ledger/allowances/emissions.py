@@ -16,7 +16,13 @@ from gridpact.core.model import CarbonStatement, Phase, SlotState, SlotTariff, V
 from gridpact.core.model.certificates import DailyUse
 from gridpact.core.units import SECONDS_PER_DAY, ceil_divide
 from gridpact.ledger.allowances.calculation import due_units
-from gridpact.ledger.allowances.keys import cycle_key, emissions_key, holding_key, scheme_key
+from gridpact.ledger.allowances.keys import (
+    cycle_key,
+    emissions_key,
+    holding_key,
+    is_automatic,
+    scheme_key,
+)
 from gridpact.ledger.allowances.types import (
     AllowanceHolding,
     Cycle,
@@ -86,6 +92,8 @@ def validate_cycle(draft: Draft, scheme: str, number: int, state: CycleState) ->
 
 def verify_cycle(call: Call, body: VerifyCycle, _: None) -> Verdict:
     """Request verification. Rejections: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG."""
+    if is_automatic(call.draft, body.scheme):
+        return Verdict.UNKNOWN_GOOD
     return validate_cycle(call.draft, body.scheme, body.cycle, CycleState.OPEN)
 
 

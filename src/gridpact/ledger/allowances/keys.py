@@ -5,6 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from gridpact.core.codec import plus
+from gridpact.ledger.allowances.terms import SCHEME, AllowanceCorrections, AllowancePlan
 from gridpact.ledger.allowances.types import (
     AllocationPayload,
     AllowanceHolding,
@@ -21,6 +22,7 @@ from gridpact.ledger.rules.keys import Leaf, of_kind, of_slot
 
 REGISTER = "allowances"
 """Name of this registry on the order book."""
+PLAN, CORRECTIONS = "allowance-plan", "allowance-corrections"
 NO_FLOWS = Flows(0, 0, 0, 0, 0, 0, 0, 0, 0)
 NO_DUTY = Duty(0, 0, 0, 0, 0, 0)
 NOTHING_HELD = AllowanceHolding(NO_FLOWS, 0, 0, NO_DUTY)
@@ -56,6 +58,16 @@ def emissions_key(owner: str, scheme: str) -> str:
     return f"emissions/{owner}/{scheme}"
 
 
+def corrections_key(owner: str) -> str:
+    """Return the key of the corrections that concern a member's allowances in a real market."""
+    return f"{CORRECTIONS}/{owner}"
+
+
+def is_automatic(draft: Draft, scheme: str) -> bool:
+    """Return whether a scheme is a real market's, in which no authority has a say."""
+    return scheme == SCHEME and draft.entry(PLAN) is not None
+
+
 def is_bound(holding: AllowanceHolding) -> bool:
     """Return whether a holding blocks account closure; untouched banked allowances do not."""
     flows = holding.flows
@@ -87,6 +99,8 @@ ALLOWANCE_LEAVES = (
     Leaf("allowance-statement", AllowanceStatement, Privacy.OWNED, of_slot),
     Leaf("allocation", AllocationPayload, Privacy.OWNED, of_slot),
     Leaf("emissions", EmissionsPayload, Privacy.OWNED, of_slot),
+    Leaf(PLAN, AllowancePlan, Privacy.PUBLIC),
+    Leaf(CORRECTIONS, AllowanceCorrections, Privacy.OWNED, of_kind),
 )
 
 

@@ -17,6 +17,7 @@ from gridpact.ledger.allowances.keys import (
     cycle_key,
     holding_key,
     holding_of,
+    is_automatic,
     scheme_key,
     statement_key,
 )
@@ -56,6 +57,8 @@ def apply_set_rules(claimed: Claimed, body: SetAllowanceRules, _: None) -> Verdi
 def set_rules(call: Call | Claimed, body: SetAllowanceRules, _: None) -> Verdict:
     """Request a new scheme or a change of policy. Rejections: CYCLE_STATE_WRONG, SCHEME_WRONG."""
     rules, draft = call.rules, call.draft
+    if is_automatic(draft, body.scheme):
+        return Verdict.SCHEME_WRONG
     stored = draft.get(scheme_key(body.scheme), Scheme)
     if stored is not None and _has_active_cycle(draft, body.scheme, stored):
         return Verdict.CYCLE_STATE_WRONG
@@ -100,7 +103,7 @@ def apply_allocate(
 def _validate_next_cycle(draft: Draft, scheme: str, number: int) -> Verdict:
     """Check that this is the scheme's next cycle and that the previous one has closed."""
     stored = draft.get(scheme_key(scheme), Scheme)
-    if stored is None:
+    if stored is None or is_automatic(draft, scheme):
         return Verdict.UNKNOWN_GOOD
     if number != stored.cycle + 1:
         return Verdict.UNKNOWN_CYCLE

@@ -1,0 +1,111 @@
+"""The effect of corrected readings and memberships on a real market's allowances.
+
+Until a cycle closes, it counts the corrected days. Afterwards members can no longer trade, so a
+correction can lower a fine, but never raise it above the amount that was first charged.
+"""
+
+from __future__ import annotations
+
+from typing import cast
+
+from msgspec.structs import replace
+
+from gridpact.core.model import CarbonRules, CarbonStatement
+from gridpact.core.units import floor_divide
+from gridpact.ledger.allowances.counting import (
+    Counter,
+    compute_fine_nano,
+    get_corrections,
+    read_corrected_imports,
+    update_holdings,
+)
+from gridpact.ledger.allowances.fines import FINES, REFUNDS, bill_fine
+from gridpact.ledger.allowances.keys import CORRECTIONS, corrections_key, statement_key
+from gridpact.ledger.allowances.plan import CYCLES_KEPT, NumberedCycle, get_plan, list_cycles
+from gridpact.ledger.allowances.terms import (
+    SCHEME,
+    UNIT_UG,
+    AllowanceCorrections,
+    AllowanceTerms,
+    CorrectedDay,
+    Refund,
+)
+from gridpact.ledger.allowances.types import AllowanceStatement, CycleState
+from gridpact.ledger.archive.types import has_day_ended
+from gridpact.ledger.days.goods import find_booking_day
+from gridpact.ledger.days.types import MemberDay, member_day_key
+from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of
+from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.postings import FUND
+
+
+def follow_billed_day(claimed: Claimed, market: str, day: str) -> None:
+    """Compare the imports by which a day was just billed with those that the scheme has counted."""
+    draft = claimed.draft
+    if (terms := get_plan(draft).find_terms(day)) is None:
+        return
+    counter = Counter(draft, cast("CarbonRules", claimed.rules.markets[market].carbon), terms)
+    cycles = (c for c in list_cycles(draft) if c.cycle.first_day <= day <= c.cycle.last_day)
+    current, changed = next(cycles, None), []
+    for key in draft.group(f"carbon/{day}"):
+        member, traced_wh = owner_of(key), draft.require(key, CarbonStatement).load_wh
+        billed = draft.get(member_day_key(member, market, day), MemberDay)
+        import_wh = sum(p.taken_wh for p in billed.points) if billed and billed.points else None
+        before = read_corrected_imports(draft, member)
+        if import_wh == before.get(day, traced_wh):
+            continue
+        changed.append(member)
+        after = {name: wh for name, wh in before.items() if name != day}
+        if import_wh != traced_wh:
+            after[day] = import_wh
+        days = [CorrectedDay(name, after[name]) for name in sorted(after)]
+        _store(draft, member, replace(get_corrections(draft, member), days=days))
+        if current is not None and current.cycle.state == CycleState.CLOSED:
+            old, new = (counter.count_day(member, day, imports) for imports in (before, after))
+            change_ug = new.emitted_ug - old.emitted_ug - (new.allocated - old.allocated) * UNIT_UG
+            _correct_fine(claimed, member, current.number, terms, change_ug)
+    if changed and current is not None and current.cycle.state != CycleState.CLOSED:
+        update_holdings(draft, counter, current, changed)
+
+
+def drop_old_corrections(draft: Draft, market: str, closed: NumberedCycle) -> None:
+    """Remove the corrections that can no longer change a count or a fine."""
+    for key in draft.group(CORRECTIONS):
+        stored = draft.require(key, AllowanceCorrections)
+        days = [
+            item
+            for item in stored.days
+            if item.day > closed.cycle.last_day or not has_day_ended(draft, market, item.day)
+        ]
+        refunds = [item for item in stored.refunds if item.cycle > closed.number - CYCLES_KEPT]
+        _store(draft, owner_of(key), AllowanceCorrections(days, refunds))
+
+
+def _correct_fine(
+    claimed: Claimed, member: str, number: int, terms: AllowanceTerms, change_ug: int
+) -> None:
+    """Refund the part of a fine that corrections have removed, or take such a refund back."""
+    draft = claimed.draft
+    statement = draft.get(statement_key(member, SCHEME, number), AllowanceStatement)
+    if statement is None or not statement.fine_nano:
+        return
+    stored = get_corrections(draft, member)
+    refunds = {item.cycle: item for item in stored.refunds}
+    before = refunds.pop(number, Refund(number, 0, 0))
+    change_ug, refunded_nano = before.change_ug + change_ug, before.refunded_nano
+    # Without a day to bill it on, the amount waits for the member's next correction.
+    if booking := find_booking_day(claimed.rules, draft):
+        missing = max(0, statement.missing + min(0, floor_divide(change_ug, UNIT_UG)))
+        refunded_nano = statement.fine_nano - compute_fine_nano(terms, missing)
+        if amount_nano := refunded_nano - before.refunded_nano:
+            draft.post(Leg(account_key(member), amount_nano, 0), Leg(FUND, -amount_nano, 0))
+            part = REFUNDS if amount_nano > 0 else FINES
+            bill_fine(draft, member, booking, part, terms, amount_nano)
+    if change_ug or refunded_nano:
+        refunds[number] = Refund(number, change_ug, refunded_nano)
+    _store(draft, member, replace(stored, refunds=[refunds[cycle] for cycle in sorted(refunds)]))
+
+
+def _store(draft: Draft, member: str, corrections: AllowanceCorrections) -> None:
+    is_needed = corrections.days or corrections.refunds
+    draft.put_or_delete(corrections_key(member), corrections if is_needed else None)
