@@ -161,7 +161,9 @@ def _close(claimed: Claimed, terms: AllowanceTerms, current: NumberedCycle) -> N
     for member, outcome in outcomes.items():
         bill_fine(draft, member, booking, FINES, terms, -outcome.fine_nano)
         if share_nano := shares.get(member):
-            bill_amount(draft, member, booking, SHARES, Side.OFFER, outcome.flows.lapsed, share_nano)
+            bill_amount(
+                draft, member, booking, SHARES, Side.OFFER, outcome.flows.lapsed, share_nano
+            )
     drop_old_corrections(draft, booking.market, current)
 
 

@@ -31,4 +31,6 @@ def bill_fine(
     """Note a fine (negative) or a refund, with the allowances for which it pays at the full rate."""
     if nano:
         units = floor_divide(abs(nano), terms.fine_micro * NANO_PER_MICRO)
-        bill_amount(draft, member, booking, part, Side.OFFER if nano > 0 else Side.BID, units, abs(nano))
+        bill_amount(
+            draft, member, booking, part, Side.OFFER if nano > 0 else Side.BID, units, abs(nano)
+        )
