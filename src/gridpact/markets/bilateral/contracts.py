@@ -16,6 +16,7 @@ from gridpact.ledger.rules.admission import is_gate_open
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, slots_of_range
 from gridpact.ledger.rules.keys import party_key, position_key, slot_key
+from gridpact.ledger.rules.order_limits import check_total
 from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.markets.bilateral.admission import check_slot, is_member
 from gridpact.markets.bilateral.defaults import (
@@ -136,7 +137,7 @@ def put_in_force(claimed: Claimed, body: ContractBody, terms: ContractTerms) -> 
     """Put a contract in force: escrow both parties' worst case and charge the handling fee.
 
     Rejections: UNKNOWN_PARTY, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS of either side, CONTRACT_KNOWN,
-    BEYOND_DEVICES of either side.
+    BEYOND_DEVICES or BEYOND_GRID_LIMIT of either side.
     """
     draft = claimed.draft
     market = claimed.rules.markets[body.market]
@@ -193,7 +194,8 @@ def _check_slot_limits(
         rejections.add(Verdict.CONTRACT_KNOWN)
     total_wh = new.energy_wh + sum_deals_wh(stored, new.side)
     if fit_total_wh(claimed, market, owner, start_s, new.side, total_wh) != total_wh:
-        rejections.add(Verdict.BEYOND_DEVICES)
+        verdict = check_total(claimed.draft, market, owner, start_s, new.side, total_wh)
+        rejections.add(Verdict.BEYOND_DEVICES if verdict == Verdict.ACCEPTED else verdict)
     return rejections
 
 

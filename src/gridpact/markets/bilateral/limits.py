@@ -7,6 +7,7 @@ from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.device_limits import UNIT_LIMITS_SINCE, PowerRange, read_power_range
 from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.order_limits import cap_total_wh
 from gridpact.ledger.rules.terms import StateReader
 
 
@@ -32,4 +33,4 @@ def fit_total_wh(
     """Reduce a member's total contracted energy in a slot to the maximum that its limits allow."""
     power = read_contract_range(call.draft, call.rules.genesis, member, side)
     length_s = end_of_slot_s(call.draft, market, start_s) - start_s
-    return power.fit_wh(total_wh, length_s)
+    return power.fit_wh(cap_total_wh(call.draft, market, member, start_s, side, total_wh), length_s)

@@ -45,6 +45,7 @@ from gridpact.ledger.rules.transactions import (
     ProposeClearing,
     SteppedBidPayload,
 )
+from gridpact.markets.microgrid.bid_limits import check_bid
 from gridpact.markets.microgrid.demand_steps import (
     lower_steps,
     mean_loss_micro_per_kwh,
@@ -110,7 +111,8 @@ def place_bid(call: Call, body: PlaceBid, payload: BidPayload) -> Verdict:
     same state whichever transaction kind carried it.
 
     Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, TOO_MANY_ORDERS,
-    INSUFFICIENT_FUNDS, METER_MISSING, MECHANISM_WRONG, WINDOW_WRONG, BID_WRONG.
+    INSUFFICIENT_FUNDS, METER_MISSING, MECHANISM_WRONG, WINDOW_WRONG, BID_WRONG, BEYOND_DEVICES,
+    BEYOND_GRID_LIMIT.
     """
     return _place(call, body, payload.bid)
 
@@ -131,6 +133,9 @@ def _place(call: Call, body: PlaceBid, bid: MicrogridBid) -> Verdict:
         return Verdict.METER_MISSING
     if isinstance(result, Verdict):
         return result
+    verdict = check_bid(call.draft, market, call.sender, body.slot_start_s, bid)
+    if verdict != Verdict.ACCEPTED:
+        return verdict
     call.draft.post(Leg(account_key(call.sender), -escrow, escrow))
     call.draft.put(key, SlotBid(call.envelope.nonce, without_steps(bid), escrow))
     if steps := lower_steps(bid):

@@ -12,7 +12,7 @@ from gridpact.community.actions.registration.editing import plan_refresh
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.core.model import Verdict
-from gridpact.ledger.rules.device_limits import UnitLimits, unit_limits_key
+from gridpact.ledger.rules.device_limits import Rating, rating_key
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.transactions import Kind
@@ -122,7 +122,7 @@ def test_a_wrong_rule_creates_nothing(tmp_path, market, rule, message):
 
 def test_the_member_table_sets_what_a_member_may_sell(tmp_path):
     def read_limit_w():
-        return read_value(folder, unit_limits_key("m2"), UnitLimits).p_max_w
+        return read_value(folder, rating_key("m2"), Rating).output_w
 
     folder, without_power = init(tmp_path, "bilateral"), TABLE.replace(";5\n", ";\n")
     assert "Sun GmbH cannot sell by contract" in admit(folder, without_power)

@@ -43,6 +43,7 @@ from gridpact.markets.bilateral.rules import price_band
 from gridpact.markets.bilateral.terms import ContractBody, Deal, SlotDeals
 from gridpact.operations.agents.contract import AgentContext, MarketAgent
 from gridpact.operations.agents.instructions import Cents, PriceLimits, convert_cents
+from gridpact.operations.agents.limits import cap_wh
 from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
 from gridpact.operations.view import LedgerView
@@ -184,7 +185,8 @@ def _list_uncontracted_wh(context: _Context, plan: DayPlan, side: Side) -> list[
         contracted_wh = sum(deal.energy_wh for deal in _list_deals(context, start_s, side))
         # The last slot of a day on which the clocks change may have another length.
         length_s = end_of_slot_s(context.view, context.market, start_s) - start_s
-        total_wh = power.fit_wh(sign * net_wh * percent // 100, length_s)
+        wanted_wh = cap_wh(context, start_s, side, sign * net_wh * percent // 100)
+        total_wh = power.fit_wh(wanted_wh, length_s)
         uncontracted_wh.append(max(0, total_wh - contracted_wh))
     return uncontracted_wh
 

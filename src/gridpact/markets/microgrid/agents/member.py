@@ -16,11 +16,14 @@ from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.timetable import list_plans
 from gridpact.ledger.rules.transactions import PlaceBid
 from gridpact.markets.microgrid.agents.bids import (
-    build_bid,
     build_bid_transaction,
     compute_content_change_uwh,
 )
 from gridpact.markets.microgrid.agents.instructions import MicrogridInstructions
+from gridpact.markets.microgrid.agents.limited_bids import (
+    build_limited_bid,
+    report_unregistered_battery,
+)
 from gridpact.markets.microgrid.agents.measured_content import project_content_uwh
 from gridpact.markets.microgrid.bargaining import tariffs_of_window
 from gridpact.markets.microgrid.rules import BargainRules
@@ -40,6 +43,7 @@ _QUADRATIC_MAX = 2**20
 def plan_bid(context: _Context) -> Iterator[Step]:
     """Bid for the next slot, once the clearing of the previous one has fixed the storage level."""
     view, market, member = context.view, context.market, context.member
+    yield from report_unregistered_battery(context)
     start_s = next(iter(context.slots), None)
     if start_s is None or context.slots[start_s].phase != Phase.OPEN:
         return
@@ -68,7 +72,7 @@ def _build_member_bid(context: _Context, start_s: int) -> MicrogridBid:
         if content_uwh is None:
             content_uwh = _track_content_uwh(context, storage, start_s)
         storage = replace(storage, content_start_uwh=content_uwh)
-    return build_bid(site, storage, *_forecast_wh(context, starts))
+    return build_limited_bid(context, start_s, site, storage, _forecast_wh(context, starts))
 
 
 def _find_problem(context: _Context, bid: MicrogridBid) -> str:
