@@ -1,4 +1,4 @@
-"""A master chain and the community chains that it anchors, each a network of validators."""
+"""A parent chain and the community chains that it anchors, each a network of validators."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ CHAINS_MAX = 16
 
 @dataclass(frozen=True, slots=True)
 class Communities:
-    """The master network and the community networks in one folder."""
+    """The parent network and the community networks in one folder."""
 
     folder: Path
     master: Devnet
@@ -32,18 +32,18 @@ class Communities:
 
     @property
     def networks(self) -> dict[str, Devnet]:
-        """All networks by name, with the master first."""
+        """All networks by name, with the parent first."""
         return {MASTER: self.master, **self.slaves}
 
 
 def make_communities(
     folder: Path, engine: str, validators: int, chains: int, scenario: Scenario | None = None
 ) -> Communities:
-    """Create the validator folders of a master chain and its communities.
+    """Create the validator folders of a parent chain and its communities.
 
     Args:
         folder: must be empty or absent.
-        engine: consensus engine of the communities; the master uses `MASTER_ENGINE`.
+        engine: consensus engine of the communities; the parent uses `MASTER_ENGINE`.
         scenario: scenario to trade; without one the networks are set up for `gridpact load`.
 
     Raises:
@@ -73,11 +73,11 @@ def find_communities(folder: Path) -> Communities | None:
 
 
 async def begin_anchoring(communities: Communities, engine: EnginePort) -> Anchorers:
-    """Register the running communities that the master chain does not know yet.
+    """Register the running communities that the parent chain does not know yet.
 
     Args:
         communities: each is anchored by a substation of the same name.
-        engine: connection to the master chain.
+        engine: connection to the parent chain.
     """
     driver, stations = ChainDriver.on(engine, SimulatedKeys(SEED)), list(communities.slaves)
     await driver.resume(stations)

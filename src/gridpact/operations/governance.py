@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from gridpact.core.model import Party
+from gridpact.ledger.anchoring.communities import find_community_obstacle, find_community_proposal
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.governance.policy import find_policy_proposal
 from gridpact.ledger.governance.policy_checks import find_policy_obstacle
@@ -45,6 +46,8 @@ def check_proposal(view: LedgerView, proposal: ChangeProposal) -> Obstacle | Non
     """Return the reason why the ledger would not enact an approved proposal now, or None."""
     if attached := find_policy_proposal(view, proposal.number):
         return find_policy_obstacle(view.genesis, view, attached.changes)
+    if child := find_community_proposal(view, proposal.number):
+        return find_community_obstacle(view.genesis, view, child.changes)
     return check_changes(view, proposal.request.changes)
 
 

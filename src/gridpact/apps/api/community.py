@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Generic
 
 from gridpact.community import clock
 from gridpact.community.actions import execution
+from gridpact.community.actions.anchoring import anchor_if_due
 from gridpact.community.actions.bookings import Question, list_unmatched
 from gridpact.community.actions.office_key import check_key
 from gridpact.community.actions.types import Action, Plan, Preview, Result, Session
@@ -114,6 +115,7 @@ class Community:
             execution.require_released(action, self.folder, current.findings)
             outcome = execution.apply_plan(action, current, session, request)
             execution.require_released(action, self.folder, outcome.findings)
+        anchor_if_due(self.folder)
         return Receipt(str(outcome.summary), [*current.findings, *outcome.findings], outcome.result)
 
     def list_members(self) -> list[Person]:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Sequence
 from contextlib import ExitStack, asynccontextmanager
 from dataclasses import replace
-from functools import lru_cache
+from functools import lru_cache, partial
+from pathlib import Path
 
 from litestar import Litestar
 from litestar.concurrency import sync_to_thread
@@ -13,6 +14,7 @@ from litestar.concurrency import sync_to_thread
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.health import health_route
 from gridpact.apps.web.site import Part, Site
+from gridpact.community.actions.anchoring import follow_ledger
 from gridpact.community.actions.office_key import unseal_duty_key
 from gridpact.community.agents import office_agents
 from gridpact.node.duty_key import has_duties
@@ -29,6 +31,7 @@ def add_duties(site: Site) -> Site:
     folder, community = site.folder.path, site.folder.community
     if community is not None:
         community.jobs.follow_key()
+        site = replace(site, parts=[Part([], partial(_run_anchoring, folder)), *site.parts])
     if not has_duties(folder):
         return site
     if community is not None and community.jobs.can_write:
@@ -48,6 +51,12 @@ def add_duties(site: Site) -> Site:
     # A validator's duties run in `gridpact node`, and each key is used by one process only.
     running = [] if (folder / NODE).is_file() else [Part([], run_duties)]
     return replace(site, parts=[*running, *site.parts, health_route(service)])
+
+
+@asynccontextmanager
+async def _run_anchoring(folder: Path, _: Litestar) -> AsyncIterator[None]:
+    with follow_ledger(folder):
+        yield
 
 
 def build_roster(community: Community) -> Roster:

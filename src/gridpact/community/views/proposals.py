@@ -1,5 +1,10 @@
 """The validators' proposals as commands and pages read them."""
 
+from gridpact.community.governance.child_requests import (
+    build_expulsion,
+    read_request,
+    write_request,
+)
 from gridpact.community.governance.drafts import REASON_MAX, ROLES, ProposalDraft
 from gridpact.community.governance.fee_checks import (
     check_fees,
@@ -18,11 +23,14 @@ __all__ = [
     "PolicySummary",
     "ProposalDraft",
     "ProposalSummary",
+    "build_expulsion",
     "check_fees",
     "find_fee_proposal",
     "find_own_seat",
     "list_awaiting_vote",
     "list_unagreed_fees",
+    "read_request",
     "summarize_policy",
     "summarize_proposals",
+    "write_request",
 ]

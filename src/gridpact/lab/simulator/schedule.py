@@ -28,7 +28,7 @@ ONE_PROFILE = (PBFT_NAME, IMPROVED_NAME, AGENTS_NAME, DPOS_NAME, "chains", "seat
 """Protocols without a `paper` profile, because no paper specifies them in detail."""
 PROTOCOLS = ("raft", "weighted-raft", "flexible-raft", *BEARS_LIARS, DPOS_NAME)
 CHAINS_NAME = "chains"
-"""Name of the two-level simulation, a PBFT master chain with child chains; see `levels`."""
+"""Name of the two-level simulation, a PBFT parent chain with child chains; see `levels`."""
 SEATS_NAME = "seats"
 """Name of the simulation of PBFT with validators that join and leave; see `seats`."""
 KEYS_NAME = "keys"

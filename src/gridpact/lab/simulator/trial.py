@@ -195,7 +195,7 @@ def run_plan(
     Args:
         keep: indices of the actions to keep; None means all.
         stop_ms: end of the fault period in simulated milliseconds; None uses the plan's.
-        kind: trial class, for a single group or for a master chain with child chains.
+        kind: trial class, for a single group or for a parent chain with child chains.
     """
     actions = [
         action for number, action in enumerate(plan.actions) if keep is None or number in keep

@@ -1,1 +1,1 @@
-"""Anchoring of child chains, whose block hashes are recorded on a master chain."""
+"""Anchoring of child chains, whose block hashes are recorded on a parent chain."""

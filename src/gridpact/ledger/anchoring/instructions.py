@@ -1,4 +1,4 @@
-"""Index instructions, by which a child chain packages its data for a master chain's trace.
+"""Index instructions, by which a child chain packages its data for a parent chain's trace.
 
 Each functional node records the hash of its data. When all have done so, a security node records
 the hash of the encrypted package that leaves the chain. Finally the substation records the hash of
@@ -26,14 +26,14 @@ NODES_MAX = 64
 
 
 class InstructNodes(Wire, frozen=True):
-    """Forwards a master chain's trace request from a substation to its nodes."""
+    """Forwards a parent chain's trace request from a substation to its nodes."""
 
     master: Hash
-    """Genesis hash of the master chain."""
+    """Genesis hash of the parent chain."""
     grid_company: Name
-    """Party that requested the job on the master chain."""
+    """Party that requested the job on the parent chain."""
     job: Natural
-    """Nonce of the trace request on the master chain."""
+    """Nonce of the trace request on the parent chain."""
     nodes: Annotated[list[Name], Meta(min_length=1, max_length=NODES_MAX)]
     """Functional nodes, which package loads, power and lines of their own part."""
     security: Name

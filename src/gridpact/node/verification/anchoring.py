@@ -1,4 +1,4 @@
-"""Anchoring a child chain in its master chain: new anchors, rewrite detection and proofs."""
+"""Anchoring a child chain in its parent chain: new anchors, rewrite detection and proofs."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.core.codec import decode, encode
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict
+from gridpact.ledger.anchoring.communities import block_anchor_key, is_parent_chain
 from gridpact.ledger.anchoring.transactions import anchor_key, chain_key
 from gridpact.ledger.anchoring.types import (
     Anchor,
@@ -22,6 +23,7 @@ from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel.blocks import read_record, record_hash
 from gridpact.ledger.kernel.envelope import Envelope, open_payload
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.verification.anchor_history import find_divergence, find_history
 from gridpact.node.verification.commit_proofs import prove_decision
 from gridpact.node.verification.prover import prove_state
 
@@ -35,7 +37,7 @@ BLOCKS_MAX = 1_000
 
 
 def anchored_chain(state: Mapping[str, Entry], chain: bytes) -> SlaveChain | None:
-    """Return a child chain's entry in the master chain's state, or None."""
+    """Return a child chain's entry in the parent chain's state, or None."""
     entry = state.get(chain_key(chain))
     return entry.value if entry is not None and isinstance(entry.value, SlaveChain) else None
 
@@ -43,11 +45,11 @@ def anchored_chain(state: Mapping[str, Entry], chain: bytes) -> SlaveChain | Non
 def next_anchors(
     child: LedgerStore, anchored: SlaveChain
 ) -> list[tuple[AnchorBlocks, AnchorPayload]]:
-    """Return anchors for all provable blocks that the master chain lacks.
+    """Return anchors for all provable blocks that the parent chain lacks.
 
     Args:
         child: the child chain's ledger.
-        anchored: its entry in the master chain's state.
+        anchored: its entry in the parent chain's state.
 
     Raises:
         InputError: the ledger lacks the next block or differs from the anchored blocks.
@@ -83,14 +85,14 @@ def next_anchors(
 
 
 def compare_anchors(child: LedgerStore, master: LedgerStore) -> tuple[int, str]:
-    """Compare a child chain's ledger with its anchors on the master chain.
+    """Compare a child chain's ledger with its anchors on the parent chain.
 
     Returns:
         The height of the last anchored block, and a description of the first block that differs;
         the description is empty if none does.
 
     Raises:
-        InputError: the chain is not registered on the master chain.
+        InputError: the chain is not registered on the parent chain.
     """
     state, chain = dict(master.entries()), genesis_hash(child.genesis)
     anchored = _require_chain(state, chain, master)
@@ -116,7 +118,7 @@ def fork_shown(
 
     Args:
         child: a ledger of the child chain.
-        state: the master chain's state.
+        state: the parent chain's state.
 
     Raises:
         InputError: the ledger agrees with its anchors, or its engine has no commit proofs.
@@ -131,11 +133,13 @@ def fork_shown(
 
 
 def prove_anchored(child: LedgerStore, master: LedgerStore, claim: ProofFile) -> AnchoredFile:
-    """Extend a proof against a child chain's block hash to one against the master's last block.
+    """Extend a proof against a child chain's block hash to one against the parent's last block.
 
     Raises:
         InputError: the proof's block is not anchored, or was rewritten after anchoring.
     """
+    if is_parent_chain(master.genesis):
+        return _prove_over_block_anchor(child, master, claim)
     state, chain = dict(master.entries()), genesis_hash(child.genesis)
     anchored = _require_chain(state, chain, master)
     claim_height = read_record(claim.record).height
@@ -154,6 +158,26 @@ def prove_anchored(child: LedgerStore, master: LedgerStore, claim: ProofFile) ->
     records = [encode(child.record(number)) for number in range(claim_height + 1, height + 1)]
     proof = prove_state(master, anchor_key(chain, height))
     return AnchoredFile("gridpact-anchored", 1, claim, records, proof)
+
+
+def _prove_over_block_anchor(
+    child: LedgerStore, parent: LedgerStore, claim: ProofFile
+) -> AnchoredFile:
+    """Extend a proof to a parent chain that admits communities and anchors single blocks."""
+    chain, claim_height = genesis_hash(child.genesis), read_record(claim.record).height
+    history = find_history(parent, chain)
+    ledger = history.find_ledger(chain) if history else None
+    if ledger and (divergence := find_divergence(child, ledger)):
+        raise InputError([Problem("--anchored", divergence.describe())])
+    anchors = ledger.anchors if ledger else []
+    anchor = next((anchor for anchor in anchors if anchor.height >= claim_height), None)
+    if anchor is None:
+        text = f"block {claim_height} is not anchored yet; run `gridpact anchor` first"
+        raise InputError([Problem("--anchored", text)])
+    heights = range(claim_height + 1, anchor.height + 1)
+    proof = prove_state(parent, block_anchor_key(chain, anchor.height, anchor.branch))
+    later = [encode(child.record(height)) for height in heights]
+    return AnchoredFile("gridpact-anchored", 1, claim, later, proof)
 
 
 def _require_chain(state: Mapping[str, Entry], chain: bytes, master: LedgerStore) -> SlaveChain:

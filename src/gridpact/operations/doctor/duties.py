@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
+from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.replica.folders import LEDGER
 from gridpact.operations.doctor.findings import Finding
@@ -21,7 +22,7 @@ def check_duties(folder: Path, *, is_running: bool) -> Iterator[Finding]:
         runners, seats = list_market_runners(view), get_seats(view.genesis, view)
     if len(runners) > 1:
         yield Finding("standby", "ok", f"The market can be run by {', '.join(runners)}.")
-    elif len(seats.active) > 1:
+    elif len(seats.active) > 1 and not is_parent_chain(view.genesis):
         message = "There is no standby: the market stops if one node fails."
         remedy = f"Appoint one with `gridpact proposal new FOLDER {STANDBY_OPTIONS}`."
         yield Finding("standby", "warning", message, remedy)

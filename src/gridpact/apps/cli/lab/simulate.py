@@ -28,7 +28,7 @@ def simulate(
         str,
         typer.Argument(
             help="Protocol to test: raft, weighted-raft, flexible-raft, pbft, improved-pbft, "
-            "sdbft, score-dpos, ea-dpos, dpos, chains (a master chain with 8 child chains), "
+            "sdbft, score-dpos, ea-dpos, dpos, chains (a parent chain with 8 child chains), "
             "seats (pbft with validators that join and leave) or keys (and rotate their keys)."
         ),
     ],

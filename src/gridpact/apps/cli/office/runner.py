@@ -50,6 +50,9 @@ class Runner:
     ) -> None:
         from gridpact.community.actions.types import Session
 
+        # Registered before the lock is taken, so that it runs after the lock is released.
+        self._has_applied = False
+        command.call_on_close(self._anchor_changes)
         office = self.office = open_office(folder, command, may_lack_members=may_lack_members)
         self.session = Session(
             office,
@@ -60,6 +63,12 @@ class Runner:
         )
         self.findings: list[Finding] = []
         self._name, self._quiet, self._strict = command.info_name or "", quiet, strict
+
+    def _anchor_changes(self) -> None:
+        if self._has_applied and self.office.settings.parent:
+            from gridpact.community.actions.anchoring import anchor_if_due
+
+            anchor_if_due(self.office.folder)
 
     def plan(self, action: Action[Preview, Result]) -> Plan[Preview]:
         """Plan an action."""
@@ -99,6 +108,7 @@ class Runner:
         if plan.needs_key:
             _ = self.session.key
         request = execution.Request("command", execution.get_system_user())
+        self._has_applied = True
         with progress_bar(str(action.title).lower(), quiet=self._quiet) as self.session.progress:
             outcome = execution.apply_plan(action, plan, self.session, request)
         if can_ask or self._strict:

@@ -67,11 +67,13 @@ def audit(
         typer.Option(help="Snapshot taken after an earlier audit. Only later blocks are checked."),
     ] = None,
     anchored: Annotated[
-        Path | None,
+        str,
         typer.Option(
-            help="Ledger of the master chain. Also compares the blocks with their anchors."
+            metavar="PARENT",
+            help="Address of the parent chain, or the folder of one of its validators. Also "
+            "compares the blocks with their anchors.",
         ),
-    ] = None,
+    ] = "",
     as_json: Json = False,
 ) -> None:
     """Re-execute a ledger from its first block, and compare the results with the stored data.
@@ -91,14 +93,16 @@ def audit(
     snapshot = None
     if since is not None:
         snapshot = open_snapshot(file_bytes(since, LARGEST_SNAPSHOT_BYTES), str(since))
+    anchors = None
+    if anchored:
+        from gridpact.apps.cli.proofs.parent_source import audit_anchors
+
+        anchors = audit_anchors(folder, anchored)
     with progress_bar("auditing", quiet=as_json) as progress:
         report = audit_ledger(folder, expected_root=expected, since=snapshot, progress=progress)
-    anchored_height = None
-    if anchored is not None:
-        anchored_height, difference = _compare_anchors(folder, anchored)
-        # List it first, because it names the block where the ledger left the anchored chain.
-        if difference:
-            report.violations.insert(0, difference)
+    anchored_height, anchor_notes = (anchors.height, anchors.notes) if anchors else (None, [])
+    # These come first, because they name the block where the ledger left the anchored chain.
+    report.violations[:0] = anchors.violations if anchors else []
     carbon_audit = None
     if scenario and report.ok:
         with progress_bar("tracing", quiet=as_json):
@@ -107,7 +111,9 @@ def audit(
         report.violations += carbon_audit.violations
     unusual, currency = _find_unusual_bookings(folder) if report.ok else ([], "")
     if as_json:
-        encoded = {"unusual_bookings": [asdict(booking) for booking in unusual]}
+        encoded: dict[str, object] = {"unusual_bookings": [asdict(item) for item in unusual]}
+        if anchors:
+            encoded["anchor_notes"] = anchor_notes
         print_json(_encode_report(report, carbon_audit, anchored_height) | encoded)
     else:
         for violation in report.violations[:VIOLATIONS_SHOWN]:
@@ -135,6 +141,8 @@ def audit(
             typer.echo(f"written by   gridpact {', '.join(wrote)}")
         if anchored_height is not None and report.ok:
             typer.echo(f"anchored     up to block {anchored_height} of {report.height}")
+        for note in anchor_notes:
+            typer.echo(f"note         {note}")
         if carbon_audit is not None:
             typer.echo(_describe_retracing(carbon_audit))
         for booking in unusual:
@@ -171,14 +179,6 @@ def _encode_report(
         "predecessors": [asdict(predecessor) for predecessor in report.predecessors],
         "violations": report.violations,
     }
-
-
-def _compare_anchors(folder: Path, master: Path) -> tuple[int, str]:
-    """Compare a ledger with its anchors on the master chain; see `compare_anchors`."""
-    from gridpact.node.verification.anchoring import compare_anchors
-
-    with open_ledger(folder) as slave, open_ledger(master) as other:
-        return compare_anchors(slave, other)
 
 
 def _retrace_carbon(folder: Path, scenario: str) -> CarbonAudit:
@@ -262,8 +262,8 @@ def prove(
     anchored: Annotated[
         Path | None,
         typer.Option(
-            help="Ledger of the master chain that anchors the block. The proof then verifies "
-            "against a block hash of the master chain."
+            help="Ledger of the parent chain that anchors the block. The proof then verifies "
+            "against a block hash of the parent chain."
         ),
     ] = None,
 ) -> None:
@@ -322,12 +322,12 @@ def write_proof(proof: ProofFile, last: tuple[int, bytes] | None, output: Path) 
     typer.echo(f"wrote {output}\ncheck it with: gridpact verify {output} --root {root}{at_tip}")
 
 
-def _write_anchored(store: LedgerStore, proof: ProofFile, master: Path, output: Path) -> None:
+def _write_anchored(store: LedgerStore, proof: ProofFile, parent: Path, output: Path) -> None:
     from gridpact.ledger.app.anchor_proofs import anchored_bytes
     from gridpact.ledger.kernel.blocks import read_record, record_hash
     from gridpact.node.verification.anchoring import prove_anchored
 
-    with open_ledger(master) as other:
+    with open_ledger(parent) as other:
         file = prove_anchored(store, other, proof)
     write_atomically(output, anchored_bytes(file))
     root = record_hash(read_record(file.anchor.record)).hex()

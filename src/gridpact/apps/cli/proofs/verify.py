@@ -15,11 +15,11 @@ from gridpact.core.errors import InputError, Problem, hash_from
 LARGEST_PROOF_BYTES = 2**26
 
 
-def _make_root_optional(context: typer.Context, validators: Path | None) -> Path | None:
-    """Make `--root` optional if `--validators` is given."""
-    if validators is not None:
+def _make_root_optional(context: typer.Context, source: object) -> object:
+    """Make `--root` optional if another source of trust is given."""
+    if source is not None:
         context.default_map = {**(context.default_map or {}), "root": ""}
-    return validators
+    return source
 
 
 DECISION = b'"gridpact-decision"'
@@ -45,7 +45,7 @@ def verify(
         typer.Option(
             help="Block hash (64 hexadecimal digits) from a source that you trust. `prove` prints "
             "it, and `audit` prints that of the last block. For a PDF, give the check code on "
-            "another member's document. Omit it with --validators."
+            "another member's document. Omit it with --parent or --validators."
         ),
     ],
     validators: Annotated[
@@ -58,43 +58,78 @@ def verify(
             "seats is enough.",
         ),
     ] = None,
+    parent: Annotated[
+        str | None,
+        typer.Option(
+            is_eager=True,
+            callback=_make_root_optional,
+            help="Address of a validator of the community's parent chain, or its folder. The "
+            "proof's block must be anchored there. Only the ledger's id is sent.",
+        ),
+    ] = None,
     as_json: Json = False,
 ) -> None:
-    """Verify a proof offline and print its contents.
+    """Verify a proof without its ledger, and print its contents.
 
     The exit code is 1 if the proof is invalid.
 
-    Example: `gridpact verify bill.proof --root 5f1c...`
+    Example: `gridpact verify bill.proof --root 5f1c...`,
+    `gridpact verify 2026-0017.pdf --parent https://anchors.example.org`
     """
     from gridpact.ledger.kernel.proofs import ProofError
 
-    if bool(root) == (validators is not None):
-        text = "give either --root or, for a proof from `prove --decision`, --validators"
+    if [bool(root), bool(parent), validators is not None].count(True) != 1:
+        text = "give either --root, --parent or, for a proof from `prove --decision`, --validators"
         raise InputError([Problem("verify", text)])
     data = file_bytes(proof, LARGEST_PROOF_BYTES)
-    if root and DECISION in data[: len(DECISION) * 4]:
+    if validators is None and DECISION in data[: len(DECISION) * 4]:
         text = f"{proof} is a commit proof; verify it with --validators instead of --root"
         raise InputError([Problem("verify", text)])
     try:
         if validators is not None:
             _verify_decision(data, validators, as_json=as_json)
             return
-        xml, sources = b"", list[bytes]()
+        xml, sources, anchor = b"", list[bytes](), None
         if data.startswith(PAGE):
             files = _read_attachments(proof)
             if contracts := [files[name] for name in files if name.endswith(".contract.json")]:
                 from gridpact.apps.cli.proofs.contract_text import print_verified_contract
 
+                if parent:
+                    text = "contracts are not anchored; give the contract's check code with --root"
+                    raise InputError([Problem("--parent", text)])
                 print_verified_contract(contracts[0], root, as_json=as_json)
                 return
             data, root, xml, sources = _extract_from_pdf(proof, files, root)
-        _verify_entry(data, hash_from(root, "--root"), xml, sources, as_json=as_json)
+        if parent:
+            root, anchor = _find_anchor(data, parent)
+        _verify_entry(data, hash_from(root, "--root"), xml, sources, anchor, as_json=as_json)
     except ProofError as error:
         if as_json:
             print_json({"ok": False, "reason": str(error)})
         else:
             typer.echo(f"proof REFUSED: {error}", err=True)
         sys.exit(EXIT_FAILED_CHECK)
+
+
+def _find_anchor(data: bytes, parent: str) -> tuple[str, dict[str, object]]:
+    """Return the hash of a proof's block as the parent chain has it, and the anchor's facts."""
+    from gridpact.apps.cli.proofs.parent_source import load_history
+    from gridpact.core.codec import CodecError
+    from gridpact.ledger.kernel.blocks import read_record
+    from gridpact.ledger.kernel.proofs import ProofError, read_proof
+    from gridpact.node.verification.anchor_history import require_anchor
+
+    if ANCHORED in data[: len(ANCHORED) * 4]:
+        text = "this proof contains its anchor; give the parent's block hash with --root"
+        raise InputError([Problem("--parent", text)])
+    try:
+        record = read_record(read_proof(data).record)
+    except CodecError as error:
+        raise ProofError(f"the block record cannot be read: {error}") from error
+    history, anchor = require_anchor(load_history(parent, [record.genesis], "--parent"), record)
+    facts: dict[str, object] = {"community": history.community, "time": anchor.time}
+    return anchor.record.hex(), facts | {"time_s": anchor.time_s, "parent": history.parent.hex()}
 
 
 def _read_attachments(path: Path) -> dict[str, bytes]:
@@ -131,6 +166,8 @@ def _extract_from_pdf(
                 )
             ]
         )
+    if not code:  # The parent chain supplies the block hash.
+        return proofs[0], code, xml, sources
     try:
         block_hash = record_hash(read_record(read_proof(proofs[0]).record)).hex()
     except CodecError as error:
@@ -144,13 +181,20 @@ def _extract_from_pdf(
 
 
 def _verify_entry(
-    data: bytes, root: bytes, xml: bytes, sources: list[bytes], *, as_json: bool
+    data: bytes,
+    root: bytes,
+    xml: bytes,
+    sources: list[bytes],
+    anchor: dict[str, object] | None,
+    *,
+    as_json: bool,
 ) -> None:
     """Verify and describe a proved entry or transaction; raise ProofError if it is invalid.
 
     Args:
         xml: invoice XML of the document that contained the proof, if any.
         sources: proofs of other bills in that document.
+        anchor: the facts of the anchor from which `root` was taken, if any.
     """
     from gridpact.apps.cli.proofs.statement_text import plain, print_statement
     from gridpact.community.views.proof_comparison import compare_with_proof
@@ -184,6 +228,8 @@ def _verify_entry(
         facts["verdict"] = Verdict(proved.receipt.verdict).name
     if as_json:
         facts |= {"ok": True, "height": proved.record.height}
+        if anchor:
+            facts["anchor"] = anchor
         if currency:
             facts["currency"] = currency
         if statement is not None:
@@ -193,6 +239,10 @@ def _verify_entry(
         print_json(facts)
         return
     typer.echo(f"proof ok: under record {root.hex()} (block {height})")
+    if anchor:
+        typer.echo(
+            "anchored by {community} on {time}, on the parent chain {parent}".format(**anchor)
+        )
     if "chain" in facts:
         typer.echo(
             f"which anchors block {facts['anchored_height']} of the chain {facts['chain']}, "

@@ -1,4 +1,4 @@
-"""`anchor`, `report-fork`: keep the hashes of a ledger's blocks on a master chain."""
+"""`anchor`, `report-fork`: keep the hashes of a ledger's blocks on a parent chain."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import print_json, progress_bar
+from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, progress_bar
 from gridpact.apps.cli.proofs.audit import ledger_folder, open_ledger, signing_with
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import NANO_PER_CURRENCY
@@ -18,20 +18,20 @@ DEPOSIT_MAX = 1_000_000_000
 
 def anchor(
     ledger: Annotated[
-        Path, typer.Argument(help="Ledger of the child chain, or the folder of a run.")
+        Path, typer.Argument(help="Folder of a community or a run, or the ledger of a child chain.")
     ],
     to: Annotated[
-        Path,
+        Path | None,
         typer.Option(
-            help="Ledger of the master chain, or the folder of one of its validators. With --seed, "
-            "a simulated master chain is created if the path does not exist."
+            help="For a simulation: ledger of the parent chain, or the folder of one of its "
+            "validators. With --seed, one is created if the path does not exist."
         ),
-    ],
+    ] = None,
     party: Annotated[
-        str, typer.Option(help="Id of the anchoring substation on the master chain.")
+        str, typer.Option(help="Id of the anchoring substation on the parent chain.")
     ] = "substation",
     seed: Annotated[
-        int | None, typer.Option(help="Seed from which a simulated master chain's keys derive.")
+        int | None, typer.Option(help="Seed from which a simulated parent chain's keys derive.")
     ] = None,
     key: Annotated[
         Path | None, typer.Option(help="The substation's key file, instead of --seed.")
@@ -39,7 +39,7 @@ def anchor(
     validators: Annotated[
         Path | None,
         typer.Option(
-            help="Folder of any validator of the child chain, so that the master chain verifies "
+            help="Folder of any validator of the child chain, so that the parent chain verifies "
             "its commits. Needed only when the chain is registered."
         ),
     ] = None,
@@ -49,27 +49,40 @@ def anchor(
     ] = 0,
     as_json: Json = False,
 ) -> None:
-    """Record a ledger's block hashes on a master chain, so that any rewrite is detectable.
+    """Record a ledger's block hashes on a parent chain, so that any rewrite is detectable.
 
-    The first call registers the chain. Later calls anchor the blocks added since.
+    A community that has set `parent` anchors by itself; this command does it now, and exits with 1
+    if that fails. All options except `--json` are for simulations, whose first call registers the
+    chain.
 
-    Example: `gridpact anchor out/demo --to out/master --seed 1`
+    Example: `gridpact anchor sonnfeld`, `gridpact anchor out/demo --to out/parent --seed 1`
     """
+    if to is None:
+        if seed is not None or key or validators or deposit or party != "substation":
+            raise InputError([Problem("--to", "is needed with the options of a simulation")])
+        _anchor_community(ledger, as_json=as_json)
+        return
+    from gridpact.ledger.anchoring.communities import is_parent_chain
     from gridpact.simulation.outsourcing.parent_chain import Anchorer, anchor_ledger, create_master
 
     if not 0 <= deposit <= DEPOSIT_MAX:
         raise InputError([Problem("--deposit", f"{deposit} is not in 0..{DEPOSIT_MAX}")])
     signing = signing_with(seed, key)
-    master, child = ledger_folder(to), ledger_folder(ledger)
+    parent, child = ledger_folder(to), ledger_folder(ledger)
     with open_ledger(child):
-        pass  # fail on an unreadable ledger before creating a master chain
-    if seed is not None and not master.exists():
-        create_master(master, seed)
+        pass  # fail on an unreadable ledger before creating a parent chain
+    if (parent / "genesis.json").is_file():
+        with open_ledger(parent) as store:
+            if is_parent_chain(store.genesis):
+                text = "admits communities by proposal; see `gridpact manual child-chains`"
+                raise InputError([Problem(str(to), text)])
+    if seed is not None and not parent.exists():
+        create_master(parent, seed)
     with progress_bar("anchoring", quiet=as_json):
         anchoring = anchor_ledger(
-            child, master, Anchorer(party, signing, deposit * NANO_PER_CURRENCY), validators
+            child, parent, Anchorer(party, signing, deposit * NANO_PER_CURRENCY), validators
         )
-    with open_ledger(master) as store:
+    with open_ledger(parent) as store:
         master_height, record = store.last_filled() or (0, b"")
     if as_json:
         print_json(
@@ -85,7 +98,7 @@ def anchor(
         )
     elif anchoring.waits:
         typer.echo(
-            "the registration takes effect in the master chain's next phase; run this "
+            "the registration takes effect in the parent chain's next phase; run this "
             "command again then"
         )
     else:
@@ -96,10 +109,36 @@ def anchor(
             f"anchored up to block {anchoring.height}, {anchoring.sent} of them just now, "
             f"{proved}\n"
             f"chain {anchoring.chain.hex()}\n"
-            f"master record {record.hex()} (block {master_height})\n"
+            f"parent record {record.hex()} (block {master_height})\n"
             "publish that hash: `gridpact verify --root` needs it for proofs that "
             "`prove --anchored` writes now"
         )
+
+
+def _anchor_community(folder: Path, *, as_json: bool) -> None:
+    from gridpact.community.actions.anchoring import anchor_now
+    from gridpact.community.views.anchoring import describe_anchors
+
+    status = anchor_now(folder)
+    findings = describe_anchors(folder, status)
+    # A running market may have made another block meanwhile.
+    is_done = status.state in {"current", "behind"} and not status.contact.error
+    if as_json:
+        print_json(
+            {
+                "ok": is_done,
+                "state": status.state,
+                "height": status.latest.height if status.latest else 0,
+                "lag_blocks": status.lag_blocks,
+                "unanchored_documents": status.unanchored_documents,
+                "findings": [finding.to_json() for finding in findings],
+            }
+        )
+    else:
+        for finding in findings:
+            typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
+    if not is_done:
+        raise typer.Exit(EXIT_FAILED_CHECK)
 
 
 def report_fork(
@@ -108,23 +147,23 @@ def report_fork(
     ],
     to: Annotated[
         Path,
-        typer.Option(help="Ledger of the master chain, or the folder of one of its validators."),
+        typer.Option(help="Ledger of the parent chain, or the folder of one of its validators."),
     ],
     party: Annotated[
-        str, typer.Option(help="Id of the reporter: any party that has a role on the master chain.")
+        str, typer.Option(help="Id of the reporter: any party that has a role on the parent chain.")
     ],
     seed: Annotated[
-        int | None, typer.Option(help="Seed from which a simulated master chain's keys derive.")
+        int | None, typer.Option(help="Seed from which a simulated parent chain's keys derive.")
     ] = None,
     key: Annotated[
         Path | None, typer.Option(help="The reporter's key file, instead of --seed.")
     ] = None,
 ) -> None:
-    """Report to the master chain that a child chain committed two blocks at the same height.
+    """Report to the parent chain that a child chain committed two blocks at the same height.
 
-    The master chain then stops anchoring that chain, and its substation forfeits the deposit.
+    The parent chain then stops anchoring that chain, and its substation forfeits the deposit.
 
-    Example: `gridpact report-fork out/other --to out/master --party operator --seed 1`
+    Example: `gridpact report-fork out/other --to out/parent --party operator --seed 1`
     """
     from gridpact.simulation.outsourcing.parent_chain import Anchorer
     from gridpact.simulation.outsourcing.parent_chain import report_fork as report

@@ -1,4 +1,4 @@
-"""`devnet --chains`: communities with a ledger each, and the master chain that anchors them."""
+"""`devnet --chains`: communities with a ledger each, and the parent chain that anchors them."""
 
 from __future__ import annotations
 
@@ -192,7 +192,7 @@ async def _watch(
     engines = {name: await network.connect() for name, network in communities.slaves.items()}
     anchorers = await begin_anchoring(communities, master)
     if not console.is_terminal:
-        console.print(f"{len(engines)} communities and their master chain are up")
+        console.print(f"{len(engines)} communities and their parent chain are up")
     trading, last_progress = None, ""
     if scenario is not None:
         console.print("trading begins; a day takes minutes")

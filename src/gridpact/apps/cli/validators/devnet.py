@@ -48,7 +48,7 @@ def devnet(
     chains: Annotated[
         int,
         typer.Option(
-            help="Number of communities, each with a child chain anchored on a master chain."
+            help="Number of communities, each with a child chain anchored on a parent chain."
         ),
     ] = 0,
     trade: Annotated[

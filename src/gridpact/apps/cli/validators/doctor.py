@@ -7,12 +7,15 @@ import shutil
 import textwrap
 from collections import Counter
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json
+
+if TYPE_CHECKING:
+    from gridpact.operations.doctor.findings import Finding
 
 WIDTH_MAX = 100
 _COLOURS = {"ok": "green", "warning": "yellow", "error": "red"}
@@ -40,6 +43,8 @@ def doctor(
     if acknowledge is not None:
         acknowledge_bookings(folder, acknowledge)
     areas = diagnose(folder)
+    if anchors := _check_anchors(folder):
+        areas["parent chain"] = anchors
     levels = Counter(finding.level for findings in areas.values() for finding in findings)
     if as_json:
         rows = [{"area": area, **item._asdict()} for area, items in areas.items() for item in items]
@@ -55,6 +60,28 @@ def doctor(
         typer.echo(f"\nErrors: {levels['error']}. Warnings: {levels['warning']}.")
     if levels["error"]:
         raise typer.Exit(EXIT_FAILED_CHECK)
+
+
+def _check_anchors(folder: Path) -> list[Finding]:
+    """Report how far an office's anchors lag, as of its latest contact with the parent chain."""
+    from gridpact.core.errors import GridpactError
+    from gridpact.operations.doctor.findings import Finding
+
+    if not (folder / "community.toml").is_file():  # A validator may lack the office's packages.
+        return []
+    from gridpact.community.office import SETTINGS
+    from gridpact.community.settings import read_settings
+    from gridpact.community.views.anchoring import check_anchors
+
+    try:
+        findings = check_anchors(folder, read_settings(folder / SETTINGS))
+    except GridpactError:  # The checks of the ledger, and every office command, name the cause.
+        return []
+    levels: dict[str, Literal["ok", "error"]] = {"note": "ok", "anchors_diverged": "error"}
+    return [
+        Finding(item.code, levels.get(item.code) or levels.get(item.level, "warning"), str(item))
+        for item in findings
+    ]
 
 
 def _wrap(text: str) -> str:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from gridpact.apps.cli.office.commands import ask, open_key, unlock_office_key
 from gridpact.apps.cli.output import progress_bar
+from gridpact.community.actions.anchoring import anchor_if_due, follow_ledger
 from gridpact.community.actions.backups.copier import follow_records
 from gridpact.community.actions.node_key import NodeKey
 from gridpact.community.actions.office_key import NEXT, unseal_duty_key
@@ -66,11 +67,12 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
         unseal_duty_key(folder, key)
     node_key = NodeKey(folder, key)  # Any validator may become the office while it runs.
     service = NodeService(folder, *([node_key.list_agents] if is_validator or has_office else []))
-    if is_validator:
-        with service.in_background(), follow_records(folder, node_key.refresh):
-            asyncio.run(serve_home(folder, service.list_overdue, metrics))
-    else:
-        asyncio.run(run_until_signal(service.run_forever()))
+    with follow_ledger(folder):
+        if is_validator:
+            with service.in_background(), follow_records(folder, node_key.refresh):
+                asyncio.run(serve_home(folder, service.list_overdue, metrics))
+        else:
+            asyncio.run(run_until_signal(service.run_forever()))
 
 
 def _open_node_key(folder: Path) -> SigningKey:
@@ -99,6 +101,7 @@ def advance_rehearsal(folder: Path, until: datetime, passphrase_file: Path | Non
     until_s = int(until.replace(tzinfo=zone).timestamp())
     with progress_bar("advancing"):
         asyncio.run(run_until_signal(service.run_until(until_s)))
+    anchor_if_due(folder)
 
     def format_time(time_s: int) -> str:
         return f"{datetime.fromtimestamp(time_s, zone):%Y-%m-%d %H:%M}"

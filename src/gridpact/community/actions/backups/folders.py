@@ -21,6 +21,7 @@ from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.community.periods.mail import SENT, Sent
 from gridpact.community.periods.run_log import stop_runs
 from gridpact.community.restore import MARK, mark_as_backup
+from gridpact.community.views.anchoring import ANCHORING
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, write_durably, written_aside
 from gridpact.core.text.translation import Message
@@ -56,6 +57,7 @@ _NODE_FILES = (
     FAILURES,
     "retired-*",
     f"{COPY}/*",
+    f"{ANCHORING}/*",
 )
 """Patterns of a node's runtime files, which a backup excludes.
 

@@ -1,4 +1,4 @@
-"""Two-level simulation: child chains and the master chain that anchors their blocks."""
+"""Two-level simulation: child chains and the parent chain that anchors their blocks."""
 
 from gridpact.lab.simulator.levels.mutants import BROKEN_LEVELS
 from gridpact.lab.simulator.levels.parent_chain import LevelsTrial

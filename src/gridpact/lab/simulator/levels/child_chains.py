@@ -1,4 +1,4 @@
-"""Simulated child chains. They receive nothing from the master chain, so they run before it."""
+"""Simulated child chains. They receive nothing from the parent chain, so they run before it."""
 
 from __future__ import annotations
 
@@ -111,7 +111,7 @@ class SlaveRun:
 
     def __init__(self, number: int) -> None:
         engine = BEARS_LIARS[number % len(BEARS_LIARS)]
-        # The master knows only the initial members.
+        # The parent knows only the initial members.
         kinds = [kind for kind in KINDS if kind != "members"]
         plan = plan_of(engine, Profile.HARDENED, number, kinds)
         self.genesis = genesis_of(f"community-{number}")
@@ -195,7 +195,7 @@ class SlaveRun:
 
 
 slave_run = lru_cache(KEPT)(SlaveRun)
-"""Cached runs; each is reused by the master chains of several seeds."""
+"""Cached runs; each is reused by the parent chains of several seeds."""
 
 
 def genesis_of(chain: str) -> Genesis:

@@ -72,10 +72,10 @@ class BrokenLevels:
 
 
 BROKEN_LEVELS = {
-    "the master takes any parent": BrokenLevels(AnyParent, "blocks are anchored once", 3),
-    "the master believes substations": BrokenLevels(Believing, "what is anchored was decided", 3),
+    "the parent takes any parent": BrokenLevels(AnyParent, "blocks are anchored once", 3),
+    "the parent believes substations": BrokenLevels(Believing, "what is anchored was decided", 3),
     "a substation skips after a restart": BrokenLevels(Skipping, LIVENESS, 3),
-    "it skips, and the master takes it": BrokenLevels(SkippingToAny, "no gap between anchors", 6),
+    "it skips, and the parent takes it": BrokenLevels(SkippingToAny, "no gap between anchors", 6),
     "records between anchors are lost": BrokenLevels(Forgetting, "rewritten blocks are named", 3),
 }
 """Two-level mutants, keyed by a description of the bug."""

@@ -1,6 +1,6 @@
-"""A master chain under faults, with one substation per child chain that anchors its blocks.
+"""A parent chain under faults, with one substation per child chain that anchors its blocks.
 
-The master's validators run PBFT and execute anchors with the ledger's real rule. Substations choose
+The parent's validators run PBFT and execute anchors with the ledger's real rule. Substations choose
 anchors with the production code. Nonces are not enforced here: anchors arrive late, duplicated and
 out of order, so the rule itself must reject the invalid ones.
 """
@@ -55,7 +55,7 @@ Rule = Callable[[Call, AnchorBlocks, AnchorPayload], Verdict]
 
 
 class MasterLedger(LedgerStore):
-    """In-memory ledger of a validator of the master chain.
+    """In-memory ledger of a validator of the parent chain.
 
     Args:
         slaves: all child chains, keyed by genesis hash.
@@ -142,7 +142,7 @@ class MasterLedger(LedgerStore):
 
 
 class LevelsTrial(Trial):
-    """A run of a master chain whose clients are the substations of child chains."""
+    """A run of a parent chain whose clients are the substations of child chains."""
 
     rule: Rule = staticmethod(anchor_blocks)
     ledger_kind = MasterLedger
@@ -157,7 +157,7 @@ class LevelsTrial(Trial):
         self.world.executed = self._follow
         self._slaves: dict[bytes, SlaveRun] = {}
         self._ledgers: list[MasterLedger] = []
-        """Ledgers of the master's validators."""
+        """Ledgers of the parent's validators."""
         delays_us = [int(plan.unit_us * 0.05 * 60 ** (step / 20)) for step in range(20)]
         self._link = Link(delays_us, ordered=False)
         self._link.lost = self._link.duplicated = 0.2
@@ -179,7 +179,7 @@ class LevelsTrial(Trial):
     # Substations are stateless: after a restart they read their position from both chains.
 
     def _anchor(self, slave: SlaveRun) -> None:
-        """Send anchors for a child chain's blocks that the master chain has not anchored yet."""
+        """Send anchors for a child chain's blocks that the parent chain has not anchored yet."""
         world, random = self.world, self.world.random
         pause_us = int(self.plan.unit_us * 0.3 * 12 ** random.random())
         world.at(world.now_us + pause_us, self._anchor, slave)
@@ -240,7 +240,7 @@ class LevelsTrial(Trial):
         self.clients.acknowledged = sum(self._ledgers[0].heights.values())
 
     def _missing(self) -> list[str]:
-        """Describe each chain that is not fully anchored on some master validator."""
+        """Describe each chain that is not fully anchored on some parent validator."""
         lagging = {}
         for host, ledger in zip(self.world.hosts, self._ledgers, strict=True):
             ledger.follow(self.watch.payloads[: host.count])

@@ -1,1 +1,1 @@
-"""Master and slave chains: [SUN23]."""
+"""Parent and child chains: [SUN23]."""

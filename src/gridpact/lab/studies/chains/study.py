@@ -1,8 +1,8 @@
-"""Study of master and slave chains: the cost per community as the number of communities grows.
+"""Study of parent and child chains: the cost per community as the number of communities grows.
 
 Each community submits the orders of one slot. On a single shared chain, each community's validator
 commits and executes the orders of all communities. With separate chains, four validators do so for
-one community, and the master chain records one anchor per community. Messages and commit latency
+one community, and the parent chain records one anchor per community. Messages and commit latency
 are simulated; execution time is measured.
 
 Source: [SUN23], 3.1 and 3.2, which gives no numbers.
@@ -45,7 +45,7 @@ ORDERS = 100
 """Orders per community and slot."""
 MEMBERS = 50
 OWN_VALIDATORS = 4
-"""Validators per slave or master chain: the minimum that tolerates one Byzantine fault."""
+"""Validators per child or parent chain: the minimum that tolerates one Byzantine fault."""
 QUORUM = 3
 OWN_RUNS = 3
 """Repetitions of one community's slot. The fastest counts, as other programs disturbed it least."""
@@ -88,7 +88,7 @@ class Round:
     own: Work
     """Work of one community's own chain."""
     master: Work
-    """Work of the master chain for the anchors of all communities."""
+    """Work of the parent chain for the anchors of all communities."""
 
     @property
     def one_per_s(self) -> float:
@@ -97,12 +97,12 @@ class Round:
 
     @property
     def own_per_s(self) -> float:
-        """Total throughput of separate chains, which run in parallel with the master chain."""
+        """Total throughput of separate chains, which run in parallel with the parent chain."""
         return 1000 * self.communities * ORDERS / max(self.own.took_ms, self.master.took_ms)
 
 
 def _protocol_claims(costs: Sequence[Cost]) -> list[Claim]:
-    """Check the paper's reasons for PBFT on slave chains and DPoS on the master chain."""
+    """Check the paper's reasons for PBFT on child chains and DPoS on the parent chain."""
     pbft, improved, dpos, agents = costs
     return [
         Claim(
@@ -114,7 +114,7 @@ def _protocol_claims(costs: Sequence[Cost]) -> list[Claim]:
             "tolerance",
         ),
         Claim(
-            "master chain: DPoS produces a block within a second",
+            "parent chain: DPoS produces a block within a second",
             "yes",
             f"all validators have a block after {dpos.everywhere_ms:.0f} ms with DPoS and "
             f"{agents.everywhere_ms:.0f} ms with EA-DPoS",
@@ -130,7 +130,7 @@ def _accuracy_claims(standings: Sequence[Standing]) -> list[Claim]:
     wrong, correct = map(describe_standing, standings)
     ours = f"with wrong results {wrong}; with correct ones {correct}"
     gap = "the definition of accuracy and its weight are ours"
-    return [Claim("master chain: nodes are ranked by their carbon accuracy", "yes", ours, gap)]
+    return [Claim("parent chain: nodes are ranked by their carbon accuracy", "yes", ours, gap)]
 
 
 def _claims(rounds: Sequence[Round], collected: Sequence[CollectionResult]) -> list[Claim]:
@@ -197,7 +197,7 @@ def _work_table(rounds: Sequence[Round]) -> Table:
             ("one chain: orders/s", *(short(slot.one_per_s) for slot in rounds)),
         ],
         f"Each community sends {ORDERS} orders. Messages and kB are totals over all validators of "
-        "a chain, and CPU time is per validator. A community's own chain and the master chain "
+        "a chain, and CPU time is per validator. A community's own chain and the parent chain "
         f"have {OWN_VALIDATORS} validators. The single shared chain has one validator per "
         "community.",
     )
@@ -230,7 +230,7 @@ def _orders_plot(rounds: Sequence[Round]) -> Plot:
     return draw_lines(
         "orders",
         "Orders per second of all communities",
-        "Each chain runs on its own machines; the master chain is far from saturated.",
+        "Each chain runs on its own machines; the parent chain is far from saturated.",
         ("communities", "orders per second"),
         [
             Line("separate chains", counts, [slot.own_per_s for slot in rounds], "a"),
@@ -266,7 +266,7 @@ def study_of(
     return Study(
         "chains",
         "One chain, or one for each community",
-        "Measurements of the reasons for which Sun et al. (2023), section 3.1, use a master "
+        "Measurements of the reasons for which Sun et al. (2023), section 3.1, use a parent "
         "chain with slave chains and collect parameters over UDP.",
         [_work_table(rounds), _orders_plot(rounds), _collecting_table(collected)],
         {
@@ -283,7 +283,7 @@ def study_of(
 
 
 def simulate_slot(communities: int) -> Round:
-    """Measure one slot's work on a shared chain, a community's own chain and the master chain."""
+    """Measure one slot's work on a shared chain, a community's own chain and the parent chain."""
     return Round(
         communities,
         one=_work(max(OWN_VALIDATORS, communities), lambda at: _orders(at, communities * ORDERS)),
@@ -346,7 +346,7 @@ async def _orders(folder: Path, count: int) -> PreparedLedger:
 
 
 async def _anchors(folder: Path, communities: int) -> PreparedLedger:
-    """Prepare a master chain and one anchor transaction per community."""
+    """Prepare a parent chain and one anchor transaction per community."""
     keys = SimulatedKeys(SEED)
     engine = await EmbeddedEngine.create(folder, genesis_of_trace(keys))
     driver = ChainDriver.on(engine, keys)

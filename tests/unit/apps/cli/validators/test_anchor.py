@@ -54,7 +54,7 @@ def test_an_honest_ledger_is_what_its_master_holds(anchored: Path) -> None:
 
 def test_what_anchor_prints_is_the_record_that_proofs_need(anchored: Path) -> None:
     told = call("anchor", "slave", "--to", "master", "--seed", 1, cwd=anchored)
-    assert f"master record {prove(anchored, '--state', 'clock')} (block " in told.out
+    assert f"parent record {prove(anchored, '--state', 'clock')} (block " in told.out
 
 
 def test_the_first_rewritten_block_is_named(anchored: Path) -> None:

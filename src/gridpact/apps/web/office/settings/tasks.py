@@ -16,10 +16,11 @@ from gridpact.community.actions.backups.schedule import (
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.settings import Settings, get_status_on
+from gridpact.community.views.anchoring import check_anchors
 from gridpact.community.views.proposals import find_fee_proposal, list_unagreed_fees
 from gridpact.community.views.restore import read_restore
 from gridpact.community.views.snapshot import Snapshot
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 
 BACKUPS = "/office/settings/backups"
 DAILY_AGE_MAX, MANUAL_AGE_MAX = timedelta(days=2), timedelta(days=7)
@@ -63,11 +64,21 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     # Backups are dated by the wall clock, even in a rehearsal.
     wall_time = datetime.fromtimestamp(time.time(), now.tzinfo) if office.is_rehearsal else now
     tasks += _check_backups(snapshot, wall_time)
+    tasks += _check_anchors(snapshot)
     if (free := shutil.disk_usage(office.folder).free) < FREE_BYTES_MIN:
         title = Message("The server's disk is almost full")
         detail = Message("{size} MB are free. Delete or move other files.", size=free // 10**6)
         tasks.append(Task(title, detail, Message("Review backups"), BACKUPS, "alert", "bad"))
     return tasks
+
+
+def _check_anchors(snapshot: Snapshot) -> Iterator[Task]:
+    findings = check_anchors(snapshot.office.folder, snapshot.office.settings)
+    # New documents alone are no task, because the server anchors them within seconds.
+    if any(item.level == "warning" and item.code != "documents_unanchored" for item in findings):
+        title, detail = Message("Anchoring is behind"), (item.message for item in findings)
+        path = "/manual/how-to/child-chains.md"
+        yield Task(title, join_messages(" ", *detail), Message("Read the manual"), path, "network")
 
 
 def _check_backups(snapshot: Snapshot, now: datetime) -> Iterator[Task]:

@@ -1,0 +1,81 @@
+"""A parent chain as `verify` and `audit` name it: a server's address, or a validator's folder."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from gridpact.apps.cli.proofs.audit import open_ledger
+from gridpact.core.addresses import is_server_address
+from gridpact.core.errors import InputError, Problem
+from gridpact.ledger.anchoring.communities import is_parent_chain
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.node.client.parent import ParentClient
+from gridpact.node.verification.anchor_history import (
+    AnchorHistory,
+    find_divergence,
+    find_history,
+    open_ledgers,
+)
+from gridpact.node.verification.anchoring import compare_anchors
+
+
+@dataclass(slots=True)
+class AnchorAudit:
+    """The comparison of a ledger and its predecessors with their anchors."""
+
+    height: int = 0
+    """Height of the ledger's highest anchor."""
+    violations: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    """History that the comparison does not cover, with the consent of the parent's validators."""
+
+
+def load_history(source: str, chains: list[bytes], option: str) -> AnchorHistory | None:
+    """Return the history of the community that owns the first admitted one of some ledgers."""
+    if "://" not in source:
+        with open_ledger(Path(source)) as store, store.one_moment():
+            return next(filter(None, (find_history(store, chain) for chain in chains)), None)
+    if not is_server_address(source):
+        text = f"{source!r} is not a server's address; give one such as https://anchors.example.org"
+        raise InputError([Problem(option, text)])
+    return ParentClient(source).fetch_history(chains)
+
+
+def audit_anchors(ledger: Path, source: str) -> AnchorAudit:
+    """Compare a ledger with its anchors; raise InputError if the parent chain does not know it."""
+    if "://" not in source:
+        with open_ledger(ledger) as child, open_ledger(Path(source)) as parent:
+            if not is_parent_chain(parent.genesis):  # It anchors ranges of blocks.
+                height, difference = compare_anchors(child, parent)
+                return AnchorAudit(height, [difference] if difference else [])
+    chains = [genesis_hash(store.genesis) for store in open_ledgers(ledger)]
+    # The anchors are read first, so that none is newer than the ledger of a running node.
+    history = load_history(source, chains, "--anchored")
+    if history is None:
+        text = (
+            f"has not admitted the ledger {chains[0].hex()}. Either the community has another "
+            "parent chain, or this is not the ledger that it anchors"
+        )
+        raise InputError([Problem(source, text)])
+    audit = AnchorAudit()
+    for chain, store in zip(chains, open_ledgers(ledger), strict=False):
+        label = f"ledger {chain.hex()[:16]}"
+        if (anchored := history.find_ledger(chain)) is None:
+            audit.notes.append(f"{label} is not admitted yet, so none of its blocks is anchored")
+            continue
+        if chain == chains[0] and anchored.anchors:
+            audit.height = anchored.anchors[-1].height
+        if divergence := find_divergence(store, anchored):
+            audit.violations.append(f"{label}: {divergence.describe()}")
+        audit.notes += [
+            f"{label} was restored: the parent's validators discarded the anchors after block "
+            f"{height}"
+            for height in anchored.restores
+        ]
+    audit.notes += [
+        f"{history.community} also has the ledger {other.chain.hex()[:16]}, which is not here"
+        for other in history.ledgers
+        if other.chain not in chains
+    ]
+    return audit

@@ -1,0 +1,143 @@
+"""`parent`: found a parent chain, ask it to admit a community, and list its communities."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.office.market_options import Engine, Host, LocalValidators, Port
+from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.output import print_json
+from gridpact.core.errors import InputError, Problem
+
+parent = typer.Typer(
+    name="parent",
+    no_args_is_help=True,
+    help="Found a parent chain, on which communities anchor their blocks, or apply to one.",
+)
+
+
+@parent.command()
+def init(
+    folder: Annotated[Path, typer.Argument(help="Folder to create for your validator.")],
+    validator: Annotated[
+        list[Path] | None,
+        typer.Option(metavar="FILE", help="A fellow validator's file from `community candidate`."),
+    ] = None,
+    local_validators: LocalValidators = None,
+    engine: Engine = None,
+    host: Host = "127.0.0.1",
+    port: Port = 7101,
+) -> None:
+    """Found a parent chain. Without fellow validators, this computer keeps it alone.
+
+    Example: `gridpact parent init region --local-validators 4`
+    """
+    from gridpact.community.actions.parent_chain import create_parent_chain
+    from gridpact.community.views.market import Consortium, locate_local_validators
+    from gridpact.ledger.app.genesis_files import genesis_hash
+    from gridpact.node.candidacy import read_candidate
+
+    candidates = [read_candidate(path) for path in validator or ()]
+    default = candidates[0].engine if candidates else "pbft" if local_validators else "embedded"
+    consortium = Consortium(engine or default, candidates, (local_validators or 1) - 1, host, port)
+    genesis = create_parent_chain(folder, consortium)
+    typer.echo(f"parent chain {genesis_hash(genesis).hex()}")
+    for fellow in candidates:
+        fingerprint = fellow.to_admission().compute_fingerprint()
+        typer.echo(f"  {fellow.name} at {fellow.host}:{fellow.port}, fingerprint {fingerprint}")
+    if candidates:
+        typer.echo(f"send {folder / 'genesis.json'} to the fellow validators")
+        typer.echo("each runs `gridpact community join FOLDER --genesis genesis.json`")
+    homes = [folder] if genesis.seats else []
+    if local_validators:
+        fellows = locate_local_validators(folder if folder.name else folder.resolve())
+        homes += [fellows / seat.name for seat in genesis.seats[1:]]
+    typer.echo("start it, with the web app whose address communities set as `parent`:")
+    for command, home in (*(("node", home) for home in homes), ("serve", folder)):
+        typer.echo("  " + shlex.join(["gridpact", command, str(home)]))
+
+
+@parent.command()
+def request(
+    folder: Annotated[Path, typer.Argument(help="Folder of a community that has set `parent`.")],
+    output: Annotated[
+        Path, typer.Option("--output", "-o", help="Public file for the parent's validators.")
+    ],
+    name: Annotated[
+        str, typer.Option(help="The community's name on the parent chain; needed the first time.")
+    ] = "",
+    discard_anchors: Annotated[
+        bool,
+        typer.Option(
+            "--discard-anchors", help="Ask to discard the anchors that a restored ledger has lost."
+        ),
+    ] = False,
+    new_key: Annotated[
+        bool, typer.Option("--new-key", help="Replace the key that signs the anchors.")
+    ] = False,
+) -> None:
+    """Write the request with which a parent chain admits a community.
+
+    A new request is needed after a restore, a takeover or a move.
+
+    Example: `gridpact parent request sonnfeld --name sonnfeld -o sonnfeld.request`
+    """
+    from gridpact.community.actions.anchoring import build_request
+    from gridpact.community.views.proposals import write_request
+
+    change = build_request(folder, name, discards=discard_anchors, replaces_key=new_key)
+    write_request(output, change)
+    typer.echo(f"{output}: send it to a validator of the parent chain")
+    typer.echo("it runs `gridpact proposal new FOLDER --admit-community FILE`")
+    fingerprint = change.compute_fingerprint()
+    typer.echo(f"fingerprint, which the validators compare before they approve: {fingerprint}")
+
+
+@parent.command("list")
+def list_(
+    folder: Annotated[Path, typer.Argument(help="Folder of a validator of the parent chain.")],
+    as_json: Json = False,
+) -> None:
+    """List a parent chain's communities, with their ledgers and latest anchors.
+
+    Example: `gridpact parent list region`
+    """
+    from gridpact.apps.cli.proofs.audit import ledger_folder
+    from gridpact.ledger.anchoring.communities import COMMUNITY, is_parent_chain
+    from gridpact.node.candidacy import require_started
+    from gridpact.node.verification.anchor_history import read_history
+    from gridpact.operations.view import read_ledger
+
+    require_started(folder)
+    with read_ledger(ledger_folder(folder)) as view:
+        if not is_parent_chain(view.genesis):
+            raise InputError([Problem(str(folder), "is not a folder of `gridpact parent init`")])
+        histories = [read_history(view.store, name) for name in view.list_names(f"{COMMUNITY}/")]
+    pairs = [(history, ledger) for history in histories for ledger in history.ledgers]
+    if as_json:
+        rows = [
+            {
+                "community": history.community,
+                "active": history.is_active,
+                "chain": ledger.chain.hex(),
+                "anchors": len(ledger.anchors),
+                "height": ledger.anchors[-1].height if ledger.anchors else 0,
+                "time_s": ledger.anchors[-1].time_s if ledger.anchors else None,
+                "restores": ledger.restores,
+            }
+            for history, ledger in pairs
+        ]
+        print_json({"ledgers": rows})
+        return
+    if not pairs:
+        typer.echo("no communities; `gridpact proposal new --admit-community FILE` admits one")
+    for history, ledger in pairs:
+        facts = [f"block {last.height} anchored on {last.time}" for last in ledger.anchors[-1:]]
+        facts = facts or ["no anchor"]
+        facts += [f"restored to block {height}" for height in ledger.restores]
+        facts += [] if history.is_active else ["expelled"]
+        typer.echo(f"{history.community}, ledger {ledger.chain.hex()[:16]}: {'; '.join(facts)}")
