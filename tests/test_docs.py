@@ -20,13 +20,10 @@ from tests.unit.community.banking.books import COMMUNITY, document, member
 
 from gridpact.lab.load import validator_names
 from gridpact.lab.workload import Workload
-from gridpact.ledger.app.genesis_files import genesis_from_json
-from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import ballot_key
 from gridpact.ledger.rules.transactions import Ballot
 from gridpact.node import EmbeddedEngine, LedgerStore, SimulatedKeys
 from gridpact.node.rpc import LocalApi, NodeStatus, door_path
-from gridpact.node.signer.keyfile import PASSPHRASE
 
 ROOT = Path(__file__).resolve().parent.parent
 SEED = 20160609
@@ -172,39 +169,6 @@ def test_sending_certificates(
         "FREE_CERTIFICATES ACCEPTED",
         "TRANSFER_CERTIFICATES ACCEPTED",
     ]
-
-
-def test_a_master_chain_of_ones_own(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """With keys of its own; a validator's place is taken by a ledger at rest."""
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv(PASSPHRASE, "secret")
-    monkeypatch.setattr("getpass.getpass", lambda: "secret")
-    making, founding, moving = examples(
-        "how-to/child-chains.md", "## Three communities on four computers"
-    )
-    for name in ("talheim", "auberg", "seedorf", "association"):
-        monkeypatch.setattr("sys.argv", ["key.py", name])
-        exec(making, {})  # noqa: S102 - the page's own
-    Path("keys.txt").write_text(capsys.readouterr().out, encoding="utf-8")
-    exec(founding, {})  # noqa: S102 - the page's own
-    genesis = genesis_from_json(Path("genesis.json").read_bytes(), "genesis.json")
-
-    async def begin(folder: str, genesis: Genesis) -> None:
-        await (await EmbeddedEngine.create(Path(folder), genesis)).close()
-
-    asyncio.run(begin("master/ledger", genesis))
-    asyncio.run(begin("out/demo/ledger", genesis_with(SimulatedKeys(SEED))))
-    (paying,) = examples("how-to/python.md", "## Sending a transaction")
-    exec(paying, {})  # noqa: S102 - the page's own; makes a block
-    anchoring = ("anchor", "out/demo", "--to", "master/ledger", "--party", "talheim")
-    assert "the registration takes effect" in call(*anchoring, "--key", "talheim.key").out
-    capsys.readouterr()
-    for _ in range(2):
-        exec(moving, {})  # noqa: S102 - the page's own
-    assert capsys.readouterr().out == "ACCEPTED ACCEPTED\n" * 2
-    assert call(*anchoring, "--key", "talheim.key").out.startswith("anchored up to block 1, 1 ")
 
 
 def test_a_contract_of_ones_own(

@@ -32,6 +32,7 @@ from gridpact.community.tariffs.prices import (
 )
 from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX, TimePrice, TimePriceKey
 from gridpact.community.tariffs.validation import ENERGY_PRICES, check_dates, check_tariffs
+from gridpact.core.addresses import is_server_address
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, check_language
 from gridpact.core.units import MICRO_PER_CENT, floor_divide
@@ -206,6 +207,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     eda: Eda = Eda()
     close_automatically: bool = False
     """Whether the server approves the monthly run of a period that has no findings."""
+    parent: str = ""
+    """Address of a parent chain's web app, on which the community anchors its blocks."""
 
     @property
     def has_contracts(self) -> bool:
@@ -392,6 +395,7 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
         *_check_profile(settings),
         *_check_mailbox(settings),
         *_check_eda(settings.eda),
+        *_check_parent(settings.parent),
         *tariff_errors,
     ):
         problems.append(Problem(f"{path.name}, {key}" if key else path.name, message))
@@ -468,6 +472,16 @@ def _check_eda(eda: Eda) -> Iterator[tuple[str, Message]]:
                 sample=sample,
             )
             yield f"eda.{key}", message
+
+
+def _check_parent(address: str) -> Iterator[tuple[str, Message]]:
+    if address and not is_server_address(address):
+        message = Message(
+            "{value} does not have the form of {sample}; correct it",
+            value=repr(address),
+            sample="https://anchors.example.org",
+        )
+        yield "parent", message
 
 
 def _locate_profile(name: object, folder: Path) -> Path:

@@ -24,6 +24,7 @@ from tests.support.governance_cases import GOVERNANCE_BODIES, GOVERNANCE_VALUES
 from tests.support.grid_cases import GRID_BODIES, GRID_VALUES
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES, LIFECYCLE_VALUES
 from tests.support.limit_cases import LIMIT_BODIES, LIMIT_VALUES
+from tests.support.parent_cases import PARENT_BODIES, PARENT_VALUES
 from tests.support.path_cases import PATH_BODIES, ROUTES, SENT
 from tests.support.seat_key_cases import SEAT_KEY_BODIES, SEAT_KEY_VALUES
 from tests.support.succession_cases import SUCCESSION_BODIES, SUCCESSION_VALUES
@@ -437,6 +438,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     **COMMUNITY_BODIES,
     **LIFECYCLE_BODIES,
     **GOVERNANCE_BODIES,
+    **PARENT_BODIES,
     **SEAT_KEY_BODIES,
     **ELECTION_BODIES,
     **ERASURE_BODIES,
@@ -747,6 +749,7 @@ for stored in (
     *GRID_VALUES,
     *LIFECYCLE_VALUES,
     *GOVERNANCE_VALUES,
+    *PARENT_VALUES,
     *SEAT_KEY_VALUES,
     *GOODS_VALUES,
     *ELECTION_VALUES,

@@ -42,6 +42,7 @@ PANELS = {
         "forget": "gridpact.apps.cli.proofs.personal_data:forget",
         "snapshot": "gridpact.apps.cli.proofs.personal_data:snapshot",
         "restore": "gridpact.apps.cli.proofs.personal_data:restore",
+        "parent": "gridpact.apps.cli.validators.parent:parent",
         "anchor": "gridpact.apps.cli.validators.anchor:anchor",
         "report-fork": "gridpact.apps.cli.validators.anchor:report_fork",
         "doctor": "gridpact.apps.cli.validators.doctor:doctor",

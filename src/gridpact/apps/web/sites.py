@@ -6,6 +6,7 @@ import time
 from functools import partial
 from pathlib import Path
 
+from gridpact.apps.web.api.anchors import build_anchor_parts
 from gridpact.apps.web.api.routes import build_api_parts
 from gridpact.apps.web.applications import APPLYING
 from gridpact.apps.web.auth import SIGNING_IN
@@ -100,6 +101,7 @@ def build_site(
             *build_member_parts(folder),
             *build_office_parts(folder, board),
             *build_api_parts(folder),
+            *build_anchor_parts(folder),
             *build_demo_parts(folder),
             *([] if folder.community is None else [LAST_STEPS, SELF_SERVICE, LEGAL]),
             APPLYING,

@@ -10,6 +10,7 @@ from gridpact.community.governance.summaries import ProposalSummary, summarize_p
 from gridpact.community.office import MARKET, SETTINGS, send_with_shared_keys
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict
+from gridpact.ledger.anchoring.communities import ProposeCommunity, find_community_proposal
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.days.member_keys import RequestKey, key_requests
 from gridpact.ledger.governance.handlers import OPEN_MAX
@@ -34,6 +35,11 @@ if TYPE_CHECKING:
 
 COMMIT_S = 60
 """Seconds that a command waits for its transaction to be committed."""
+_KINDS = {
+    Propose: Kind.PROPOSE,
+    ProposePolicy: Kind.PROPOSE_POLICY,
+    ProposeCommunity: Kind.PROPOSE_COMMUNITY,
+}
 _EXPLANATIONS = {
     Verdict.TOO_MANY_PROPOSALS: f"this validator has {OPEN_MAX} open proposals; reject one first",
     Verdict.PROPOSAL_CLOSED: "voting on it has just ended; see `gridpact proposal list`",
@@ -60,8 +66,7 @@ def submit_proposal(folder: Path, key: SigningKey, draft: ProposalDraft) -> Prop
             if is_same and other.is_open(now_s):
                 text = f"proposal {other.number} has the same changes; approve that one"
                 raise InputError([Problem("proposal", text)])
-    kind = Kind.PROPOSE if isinstance(request, Propose) else Kind.PROPOSE_POLICY
-    _send(folder, author, kind, request)
+    _send(folder, author, _KINDS[type(request)], request)
     with read_ledger(folder / LEDGER) as view:
         proposals = list_proposals(view)
         number = max(item.number for item in proposals if _get_request(view, item) == request)
@@ -96,13 +101,18 @@ def enact_due_proposals(folder: Path, key: SigningKey) -> None:
         pass
 
 
-def _get_request(view: StoreView, proposal: ChangeProposal) -> Propose | ProposePolicy:
+def _get_request(
+    view: StoreView, proposal: ChangeProposal
+) -> Propose | ProposePolicy | ProposeCommunity:
     """Return the body of the transaction that opened a proposal."""
     request = proposal.request
     if attached := find_policy_proposal(view, proposal.number):
         return ProposePolicy(
             attached.changes, request.effective_s, request.expires_s, request.reason
         )
+    if child := find_community_proposal(view, proposal.number):
+        times = request.effective_s, request.expires_s
+        return ProposeCommunity(child.changes, *times, request.reason)
     return request
 
 

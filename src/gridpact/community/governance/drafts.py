@@ -21,6 +21,11 @@ from gridpact.core.model import Role
 from gridpact.core.text.translation import Message, verbatim
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.tables.calendar import parse_zone
+from gridpact.ledger.anchoring.communities import (
+    CommunityChange,
+    ProposeCommunity,
+    find_community_obstacle,
+)
 from gridpact.ledger.governance.handlers import LIFETIME_MAX_S
 from gridpact.ledger.governance.policy import ProposePolicy, get_deputy
 from gridpact.ledger.governance.types import NO_CHANGES, Changes, KeyChange, Propose, RoleChange
@@ -72,13 +77,15 @@ class ProposalDraft:
     hands_over: bool = False
     """Whether the office gets the deputy's key."""
     policy: PolicyDraft = _NO_POLICY
+    communities: Sequence[CommunityChange] = ()
+    """The request or the expulsion of a parent chain's community; at most one."""
     start: datetime | None = None
     """The first day of new terms, or the time before which other changes do not take effect."""
     expiry: datetime | None = None
     reason: str = ""
     max_price_cents: float = _PRICE_MAX_CENTS
 
-    def build(self, view: StoreView) -> Propose | ProposePolicy:
+    def build(self, view: StoreView) -> Propose | ProposePolicy | ProposeCommunity:
         """Return the body of the transaction that opens this proposal.
 
         Raises:
@@ -88,8 +95,13 @@ class ProposalDraft:
         if len(self.reason) > REASON_MAX or not self.reason.isprintable():
             text = f"give one line of at most {REASON_MAX} characters"
             raise InputError([Problem("--reason", text)])
-        request: Propose | ProposePolicy
-        if self.policy != _NO_POLICY:
+        request: Propose | ProposePolicy | ProposeCommunity
+        if self.communities:
+            change, times = self.communities[0], self._choose_times(view, NO_CHANGES)
+            if obstacle := find_community_obstacle(view.genesis, view, change):
+                raise InputError([Problem("proposal", obstacle.text)])
+            request = ProposeCommunity(change, *times, self.reason)
+        elif self.policy != _NO_POLICY:
             times = self._choose_times(view, NO_CHANGES)
             request = ProposePolicy(self.policy.build(view), *times, self.reason)
         else:
@@ -152,7 +164,10 @@ class ProposalDraft:
         others = (self.grant, self.revoke, self.keys, self.admit, self.remove, self.rules)
         has_others = any(others) or self.hands_over
         text = "cannot be combined with other changes; make a separate proposal for those"
-        if self.policy != _NO_POLICY and (has_others or self.terms):
+        is_combined = has_others or self.terms or self.policy != _NO_POLICY or self.communities[1:]
+        if self.communities and is_combined:
+            problems.append(Problem("--admit-community and --expel", text))
+        elif self.policy != _NO_POLICY and (has_others or self.terms):
             problems.append(Problem("--fees, --limit and --deputy", text))
         elif self.terms and has_others:
             problems.append(Problem("--term", text))

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Literal
 
 from msgspec.structs import asdict
 
+from gridpact.community.governance.child_requests import describe_community_change
 from gridpact.community.governance.drafts import ROLES, find_zone
 from gridpact.community.governance.policy_texts import describe_policy_changes, make_printable
 from gridpact.community.office import OFFICE
@@ -17,6 +18,7 @@ from gridpact.community.trading.terms import format_terms
 from gridpact.consensus.engines import VALIDATORS
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import midnight_s
+from gridpact.ledger.anchoring.communities import find_community_proposal
 from gridpact.ledger.governance.policy import find_policy_proposal, get_deputy, list_takeovers
 from gridpact.ledger.governance.types import (
     ChangeProposal,
@@ -162,6 +164,8 @@ def _describe(view: StoreView, proposal: ChangeProposal) -> Iterator[Message]:
     changes = proposal.request.changes
     if attached := find_policy_proposal(view, proposal.number):
         yield from describe_policy_changes(attached, view.genesis.currency)
+    if child := find_community_proposal(view, proposal.number):
+        yield from describe_community_change(child)
     for admission in changes.admit:
         seat = admission.seat
         yield Message(

@@ -509,6 +509,12 @@ class Verdict(IntEnum):
     APPROVER_WRONG = 323
     """Only an active validator that has never run the office may approve a booking."""
 
+    # 375 and 376: the communities of a parent chain.
+    COMMUNITY_WRONG = 375
+    """This is no parent chain, or the change does not fit the community's present admission."""
+    TOO_MANY_ANCHORS = 376
+    """The community has reached its daily number of anchors."""
+
     # 340: members' keys.
     KEY_SUSPENDED = 340
     """The office has suspended the sender's key."""

@@ -8,6 +8,7 @@ from gridpact.ledger.allowances.keys import ALLOWANCE_LEAVES
 from gridpact.ledger.allowances.scoring import score_cycles
 from gridpact.ledger.allowances.transactions import ALLOWANCE_KINDS
 from gridpact.ledger.allowances.transfers import ALLOWANCE_GOODS
+from gridpact.ledger.anchoring.communities import COMMUNITY_KINDS, COMMUNITY_LEAVES
 from gridpact.ledger.anchoring.instructions import INSTRUCTION_KINDS, INSTRUCTION_LEAVES
 from gridpact.ledger.anchoring.transactions import ANCHORING_KINDS, ANCHORING_LEAVES
 from gridpact.ledger.app.markets import MECHANISMS
@@ -224,6 +225,7 @@ REGISTER_KINDS = (
     ALLOWANCE_KINDS,
     book_kinds(GOODS),
     ANCHORING_KINDS,
+    COMMUNITY_KINDS,
     INSTRUCTION_KINDS,
     DAY_KINDS,
     ARCHIVE_KINDS,
@@ -250,6 +252,7 @@ REGISTER_LEAVES = (
     ALLOWANCE_LEAVES,
     BOOK_LEAVES,
     ANCHORING_LEAVES,
+    COMMUNITY_LEAVES,
     INSTRUCTION_LEAVES,
     DAY_LEAVES,
     ARCHIVE_LEAVES,

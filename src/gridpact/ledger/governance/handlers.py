@@ -11,6 +11,15 @@ from msgspec.structs import replace
 from gridpact.core.codec import Wire
 from gridpact.core.model import Clock, Party, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.anchoring.communities import (
+    COMMUNITIES_SINCE,
+    CommunityChange,
+    ProposeCommunity,
+    attach_community,
+    enter_community,
+    find_community_obstacle,
+    find_community_proposal,
+)
 from gridpact.ledger.governance.policy import (
     POLICY,
     POLICY_PROPOSALS,
@@ -115,6 +124,21 @@ def propose_policy(call: Call, body: ProposePolicy, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
+def propose_community(call: Call, body: ProposeCommunity, _: None) -> Verdict:
+    """Open a proposal on a parent chain's community, which is voted on and enacted like any other.
+
+    Rejections: NOT_A_VALIDATOR, PROPOSAL_WRONG, TOO_MANY_PROPOSALS, and those of
+    `find_community_obstacle`.
+    """
+    request = Propose(NO_CHANGES, body.effective_s, body.expires_s, body.reason)
+    if (verdict := _check_request(call, request)) != Verdict.ACCEPTED:
+        return verdict
+    if obstacle := find_community_obstacle(call.rules.genesis, call.draft, body.changes):
+        return obstacle.verdict
+    attach_community(call.draft, _add_proposal(call, request), body.changes)
+    return Verdict.ACCEPTED
+
+
 def declare_fees(call: Call, body: DeclareFees, _: None) -> Verdict:
     """Record a new community's first fees without a vote.
 
@@ -198,8 +222,8 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
     """Apply a proposal that the current validators have approved.
 
     Rejections: NOT_A_VALIDATOR, PROPOSAL_CLOSED, PROPOSAL_WRONG, TOO_EARLY, APPROVALS_MISSING,
-    and those of `find_obstacle` or `find_policy_obstacle`, since the state may have changed after
-    the proposal was made.
+    and those of `find_obstacle`, `find_policy_obstacle` or `find_community_obstacle`, since the
+    state may have changed after the proposal was made.
     """
     draft, changes = call.draft, body.changes
     seats = get_seats(call.rules.genesis, draft)
@@ -216,6 +240,8 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
         return Verdict.APPROVALS_MISSING
     if attached := find_policy_proposal(draft, body.number):
         return _enact_policy(call, proposal, attached.changes)
+    if child := find_community_proposal(draft, body.number):
+        return _enact_community(call, proposal, child.changes)
     if obstacle := find_obstacle(call.rules, draft, read_parties(draft), changes):
         return obstacle.verdict
     for terms in changes.terms:
@@ -251,6 +277,20 @@ def _enact_policy(call: Call, proposal: ChangeProposal, changes: PolicyChanges) 
     rivals = {item.number for item in list_policy_proposals(draft) if item.changes.values.fees}
     for other in list_proposals(draft) if changes.values.fees else ():
         if other.is_open(call.time_s) and other.number in rivals:
+            _store(draft, replace(other, outcome=Outcome.SUPERSEDED))
+    return Verdict.ACCEPTED
+
+
+def _enact_community(call: Call, proposal: ChangeProposal, change: CommunityChange) -> Verdict:
+    draft = call.draft
+    if obstacle := find_community_obstacle(call.rules.genesis, draft, change):
+        return obstacle.verdict
+    enter_community(draft, change)
+    _store(draft, replace(proposal, outcome=Outcome.ENACTED))
+    # A rival that was drafted earlier would bring back an old key, or undo an expulsion.
+    for other in list_proposals(draft):
+        rival = find_community_proposal(draft, other.number)
+        if rival and rival.changes.name == change.name and other.is_open(call.time_s):
             _store(draft, replace(other, outcome=Outcome.SUPERSEDED))
     return Verdict.ACCEPTED
 
@@ -318,6 +358,7 @@ GOVERNANCE_KINDS: dict[int, KindRule] = {
     Kind.ENACT: KindRule(_ANYBODY, enact, since=GOVERNANCE_SINCE),
     Kind.TAKE_SEAT: KindRule(_ANYBODY, take_seat, since=GOVERNANCE_SINCE),
     Kind.PROPOSE_POLICY: KindRule(_ANYBODY, propose_policy, since=SEPARATION_SINCE),
+    Kind.PROPOSE_COMMUNITY: KindRule(_ANYBODY, propose_community, since=COMMUNITIES_SINCE),
     Kind.DECLARE_FEES: KindRule(Role.OPERATOR, declare_fees, since=SEPARATION_SINCE),
 }
 GOVERNANCE_LEAVES = (

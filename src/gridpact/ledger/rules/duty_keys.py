@@ -179,6 +179,7 @@ DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     # Votes and approvals, of which one changes nothing.
     Kind.PROPOSE: None,
     Kind.PROPOSE_POLICY: None,
+    Kind.PROPOSE_COMMUNITY: None,
     Kind.VOTE: None,
     Kind.ENACT: None,
     Kind.REQUEST_KEY: None,

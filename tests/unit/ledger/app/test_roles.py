@@ -37,6 +37,7 @@ from tests.support.ledger_harness import (
 )
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.limit_cases import LIMIT_BODIES
+from tests.support.parent_cases import PARENT_BODIES
 from tests.support.path_cases import PATH_BODIES
 from tests.support.request_harness import request, supply
 from tests.support.seat_key_cases import SEAT_KEY_BODIES
@@ -184,6 +185,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     # These need a seat instead of a role.
     **{kind: set(Role) for kind in GOVERNANCE_BODIES | SEAT_KEY_BODIES},
     Kind.CONFIRM_ELECTION: set(Role),
+    **{kind: set(Role) for kind in PARENT_BODIES},  # a seat, or an admission
     Kind.DECLARE_FEES: {Role.OPERATOR},
     Kind.REQUEST_APPROVAL: {Role.OPERATOR},
     Kind.DECIDE_APPROVAL: {Role.OPERATOR, Role.VALIDATOR},
@@ -198,6 +200,7 @@ WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | C
 WRITTEN |= GRID_BODIES
 WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES | ERASURE_BODIES | SUCCESSION_BODIES
 WRITTEN |= SUPPLY_BODIES | LIMIT_BODIES | SEAT_KEY_BODIES | ELECTION_BODIES
+WRITTEN |= PARENT_BODIES
 WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     Kind.REGISTER_PARTICIPANT: lambda bench, sender: bench.register(f"of-{sender}", sender=sender),
     Kind.REGISTER_METER: lambda bench, sender: bench.meter("ann", f"m-{sender}", sender=sender),

@@ -69,6 +69,7 @@ DENIED = {
     Verdict.APPROVALS_MISSING,
     Verdict.APPROVER_WRONG,
     Verdict.NOT_MOVABLE,
+    Verdict.ANCHORER_FOREIGN,
     Verdict.UNKNOWN_KIND,
     Verdict.DUTY_KEY_FORBIDDEN,
 }

@@ -24,6 +24,7 @@ def status(folder: Folder) -> None:
     Example: `gridpact community status sonnfeld`
     """
     from gridpact.community.modes.lookup import get_mode
+    from gridpact.community.views.anchoring import check_anchors
     from gridpact.community.views.checks import check_statements
     from gridpact.community.views.eda import check_points
     from gridpact.community.views.erasure import describe_erasures
@@ -80,6 +81,8 @@ def status(folder: Folder) -> None:
         typer.echo(f"! {finding}")
     for line in (*describe_copy(folder), *describe_held(folder, list_held(folder))):
         typer.echo(line)
+    for finding in check_anchors(folder, office.settings):
+        typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
     if own := [person.member.name for person in members if holds_own_key(office, person)]:
         typer.echo(f"members with a key of their own: {', '.join(own)}")
     for finding in check_statements(office):

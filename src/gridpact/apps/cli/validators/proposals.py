@@ -65,6 +65,13 @@ def new(
     hand_over: Annotated[
         bool, typer.Option("--hand-over", help="Hand the office to the deputy.")
     ] = False,
+    admit_community: Annotated[
+        list[Path] | None,
+        typer.Option(metavar="FILE", help="On a parent chain: a file of `parent request`."),
+    ] = None,
+    expel: Annotated[
+        Texts, typer.Option(metavar="NAME", help="On a parent chain: a community to expel.")
+    ] = None,
     start: Annotated[
         datetime | None,
         typer.Option(
@@ -96,7 +103,12 @@ def new(
     """
     from gridpact.apps.cli.office.market_options import parse_assignments
     from gridpact.community.actions.voting import submit_proposal
-    from gridpact.community.views.proposals import PolicyDraft, ProposalDraft
+    from gridpact.community.views.proposals import (
+        PolicyDraft,
+        ProposalDraft,
+        build_expulsion,
+        read_request,
+    )
     from gridpact.node.candidacy import read_candidate
 
     deputies = _split_pairs("--deputy", None if deputy is None else [deputy], "coop=3f9a...")
@@ -116,6 +128,7 @@ def new(
         rules=rules,
         hands_over=hand_over,
         policy=policy,
+        communities=[*map(read_request, admit_community or ()), *map(build_expulsion, expel or ())],
         start=start,
         expiry=expires,
         reason=reason,
