@@ -22,6 +22,7 @@ from gridpact.apps.cli.meter_investment import check_options, describe_earnings,
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, program
 from gridpact.apps.cli.schedule import print_schedule
+from gridpact.apps.cli.votes import Back, Ballot, print_vote, read_ballot
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
@@ -252,6 +253,22 @@ def instruct(
     print_instructions(account.mechanism, account.instructions, as_json=as_json)
     if orders is not None and orders.as_instructions():
         typer.echo(f"The price limits in {file} take precedence over these.", err=True)
+
+
+@meter.command()
+def vote(file: Settings, back: Back = None, ballot: Ballot = None, as_json: Json = False) -> None:
+    """Show or change your ballot, and the validator for which your score counts.
+
+    Example: `gridpact meter vote meter.toml --back stadtwerke`
+    """
+    from gridpact.apps.meter.settings import read_meter
+
+    client = _connect(read_meter(file), file)
+    if back is not None:
+        client.back_validator(back)
+    if (names := read_ballot(ballot)) is not None:
+        client.cast_ballot(names)
+    print_vote(*client.fetch_vote(), as_json=as_json)
 
 
 @meter.command()

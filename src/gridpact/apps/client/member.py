@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import date, datetime
 from os import PathLike
 from pathlib import Path
 from typing import Any, TypeVar
+
+import msgspec
 
 from gridpact.apps.client.contracts import (
     CONTRACTS_PATH,
@@ -17,16 +19,32 @@ from gridpact.apps.client.contracts import (
     send_step,
 )
 from gridpact.apps.client.key_files import MemberKeyFile, rotate_key
-from gridpact.apps.client.messages import ACCOUNT_PATH, Account, Order, SideName
+from gridpact.apps.client.messages import (
+    ACCOUNT_PATH,
+    STATE_PATH,
+    Account,
+    MemberState,
+    Order,
+    SideName,
+)
 from gridpact.apps.client.rejections import advise_on_order
 from gridpact.apps.client.server import Server
 from gridpact.apps.client.signer import Signer
-from gridpact.core.codec import Wire
+from gridpact.core.codec import Name, Wire, decode
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Side, Verdict
 from gridpact.core.units import MS_PER_S, QUANTITY_MAX
+from gridpact.ledger.rules.elections import Backing, BackValidator, backing_key
+from gridpact.ledger.rules.keys import ballot_key
 from gridpact.ledger.rules.standing_instructions import SetInstructions
-from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload, PlaceOrder
+from gridpact.ledger.rules.transactions import (
+    Ballot,
+    CancelOrder,
+    CastBallot,
+    Kind,
+    OrderPayload,
+    PlaceOrder,
+)
 from gridpact.ledger.supply.types import (
     OPEN_END,
     ContractStep,
@@ -83,6 +101,27 @@ class MemberClient:
             await _send(server, signer, Kind.STANDING_INSTRUCTIONS, SetInstructions(), stored)
 
         self._call(send)
+
+    def fetch_vote(self) -> tuple[str, list[str]]:
+        """Fetch the validator that the member backs, or an empty name, and its ballot."""
+        state = self._call(lambda server, signer: signer.fetch(server, STATE_PATH, MemberState))
+        backing, ballot = (
+            state.entries.get(key(self._member)) for key in (backing_key, ballot_key)
+        )
+        return (
+            decode(Backing, backing).validator if backing else "",
+            decode(Ballot, ballot).validators if ballot else [],
+        )
+
+    def back_validator(self, validator: str) -> None:
+        """Choose the validator for which the member's score counts; an empty name withdraws it."""
+        backing = Backing(_check_validators([validator])[0] if validator else "")
+        self._call(lambda *to: _send(*to, Kind.BACK_VALIDATOR, BackValidator(), backing))
+
+    def cast_ballot(self, validators: Sequence[str]) -> None:
+        """Name the validators to elect; an empty ballot withdraws the previous one."""
+        ballot = Ballot(_check_validators(validators))
+        self._call(lambda *to: _send(*to, Kind.BALLOT, CastBallot(), ballot))
 
     def place_order(
         self, start: datetime, side: SideName, energy_wh: int, price_micro_per_kwh: int
@@ -243,6 +282,15 @@ class MemberClient:
 
 def _is_quantity(value: object, minimum: int) -> bool:
     return type(value) is int and minimum <= value <= QUANTITY_MAX
+
+
+def _check_validators(names: Sequence[str]) -> list[str]:
+    """Return the names, or raise InputError for one that no transaction could carry."""
+    try:
+        return msgspec.convert(names, list[Name])
+    except msgspec.ValidationError as error:
+        text = f"{names!r} is not a list of validators' names; the Network page has them"
+        raise InputError([Problem("validators", text)]) from error
 
 
 async def _send(

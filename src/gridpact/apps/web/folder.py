@@ -19,6 +19,7 @@ from gridpact.community.settings import CONTRACTS
 from gridpact.community.views.energy.service import History
 from gridpact.consensus.engines import ENGINES
 from gridpact.energy.tables.calendar import parse_zone
+from gridpact.ledger.rules.elections import FIXED
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.node.devnet import find_engine
 from gridpact.operations.overdue import read_market_time_s
@@ -68,6 +69,14 @@ class MarketFolder:
             return False
         with self.read_ledger() as view:
             return len(view.genesis.validators) > 1 or ENGINES[find_engine(view.store)].network
+
+    @cached_property
+    def has_elections(self) -> bool:
+        """Whether members of a community vote on its validators, which only its founding sets."""
+        if self.community is None or self.node is None:
+            return False
+        with self.read_ledger() as view:
+            return view.genesis.voting != FIXED
 
     @cached_property
     def mode(self) -> type[Mode]:

@@ -158,6 +158,8 @@ class Consortium:
     """Port at which the candidates reach the office's node on `host`."""
     voting: str = "fixed"
     """How the votes on blocks are assigned; a key of `VOTING_POLICIES`."""
+    has_fixed_ports: bool = False
+    """Whether a trial's validators take two ports each from `port` on, instead of free ones."""
     _keys: list[ValidatorKeys] = field(init=False, repr=False, default_factory=list)
     """Keys of the validators on this machine, the office's first."""
     _seeds: dict[str, bytes] = field(init=False, repr=False, default_factory=dict)
@@ -171,7 +173,10 @@ class Consortium:
         if self.engine == EMBEDDED:
             self._seeds[OPERATOR] = random(SEED_BYTES)
             return
-        ports = free_ports(self.host, 2 * len(names)) if self.local_fellows else [self.port, 0]
+        ports, count = [self.port, 0], 2 * len(names)
+        if self.local_fellows:
+            fixed = range(self.port, self.port + count)
+            ports = list(fixed if self.has_fixed_ports else free_ports(self.host, count))
         for name, port, node_port in zip(names, ports[::2], ports[1::2], strict=True):
             self._keys.append(ValidatorKeys.generate(name, self.engine, self.host, port, node_port))
         if problems := list(_check_founders(self.list_founders(), self.engine)):
@@ -180,6 +185,8 @@ class Consortium:
     def _check(self) -> Iterator[Problem]:
         if self.candidates and self.local_fellows:
             yield Problem("--validator", "cannot be combined with --local-validators")
+        if self.local_fellows and self.port > (highest := 65_534 - 2 * self.local_fellows):
+            yield Problem("--port", f"each validator takes two ports; give at most {highest}")
         if not (self.candidates or self.local_fellows):
             if self.engine != EMBEDDED:
                 yield Problem("--engine", "needs --validator or --local-validators")

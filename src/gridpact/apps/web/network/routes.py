@@ -16,8 +16,10 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
 from gridpact.community.views.approvals import list_waiting_approvals
+from gridpact.community.views.elections import read_election
 from gridpact.community.views.proposals import summarize_proposals
 from gridpact.consensus.engines import ENGINES
+from gridpact.ledger.rules.elections import FIXED
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.duty_key import has_duties
 from gridpact.node.rpc.messages import PeerStatus
@@ -58,7 +60,9 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         runners, exposure = list_market_runners(view), find_exposure(view)
         requests = list_waiting_approvals(view) if is_auditor else []
         joining, erasures = get_seats(view.genesis, view).joining, _list_erasures(view, zone)
-    is_replicated = ENGINES[validators.engine].network
+        election, is_fixed = read_election(view), view.genesis.voting == FIXED
+    engine = ENGINES[validators.engine]
+    is_replicated = engine.network
     return render(
         request,
         "network/index.html",
@@ -66,6 +70,9 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         blocks=blocks,
         latest_filled=latest_filled,
         validators=validators,
+        election=election,
+        shows_figures=is_auditor or not (election and election.has_small_group),
+        ignores_scores=is_fixed and engine.named_after_scores,
         peers=peers,
         conditions=conditions if is_auditor else [],
         has_error=any(condition.level == "error" for condition in conditions),

@@ -8,14 +8,15 @@ from typing import Literal, NamedTuple
 
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.state_machine import Finality
-from gridpact.ledger.rules.keys import VOTING, VotingWeights
+from gridpact.ledger.rules.elections import get_weights
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.devnet import find_engine
 from gridpact.node.rpc.messages import PeerStatus
 from gridpact.operations.view import StoreView
 
 
 class ValidatorState(NamedTuple):
-    """A voting validator."""
+    """An active validator."""
 
     name: str
     weight: int
@@ -33,6 +34,8 @@ class ValidatorSet:
     """The online validators first."""
     quorum: tuple[int, int] | None
     """Fraction of the weight that a block must exceed; None if a committee or one node commits."""
+    unelected: list[ValidatorState]
+    """The active validators that follow the chain without a vote."""
 
     @property
     def total_weight(self) -> int:
@@ -56,9 +59,8 @@ def read_validators(
     view: StoreView, peers: PeerStatus | None, non_voters: Collection[str] = ()
 ) -> ValidatorSet:
     """Combine the ledger's voting weights with a node's connections; None if it is not running."""
-    voting = view.get(VOTING, VotingWeights)
-    weights = dict(voting.weights) if voting else {}
-    weights = weights or {member.party: member.weight for member in view.genesis.validators}
+    weights = dict.fromkeys(get_seats(view.genesis, view).list_active(), 0)
+    weights |= get_weights(view.genesis, view)[1]
     members = [ValidatorState(name, weights[name], "unknown", False, False) for name in weights]
     if peers is not None:
         online = {peers.name, *peers.connected}.difference(non_voters)
@@ -74,7 +76,9 @@ def read_validators(
         ]
     members.sort(key=lambda member: (member.state != "online", member.name))
     engine = find_engine(view.store)
-    return ValidatorSet(engine, members, _find_quorum(engine))
+    voters = [member for member in members if member.weight]
+    unelected = [member for member in members if not member.weight]
+    return ValidatorSet(engine, voters, _find_quorum(engine), unelected)
 
 
 def _find_quorum(engine: str) -> tuple[int, int] | None:

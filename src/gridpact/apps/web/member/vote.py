@@ -1,0 +1,91 @@
+"""The page on which a member backs a validator and casts its ballot."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from litestar import Response, get, post
+from litestar.exceptions import NotFoundException
+
+from gridpact.apps.web.actions import perform
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.member.access import MEMBERS_ONLY, find_last_day, require_person
+from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.actions.elections import CastVote, find_obstacle
+from gridpact.community.views.elections import ElectionReport, Vote, read_election, read_vote
+from gridpact.community.views.members import holds_own_key
+from gridpact.core.errors import GridpactError
+from gridpact.core.log import get_logger
+from gridpact.core.text.translation import Message
+
+PATH = "/me/vote"
+_log = get_logger(__name__)
+
+
+@get(PATH, guards=MEMBERS_ONLY, sync_to_thread=True)
+def show_vote(request: WebRequest) -> Response[str]:
+    """Show the member's choices and the latest election."""
+    return _render_page(request, None)
+
+
+@post(PATH, guards=MEMBERS_ONLY, sync_to_thread=True)
+def save_vote(request: WebRequest) -> Response[Any]:
+    """Sign the member's choices with the key that the office holds for it."""
+    context, form = get_context(request), get_form(request)
+    election, _ = _read_election(context)
+    backed = ballot = None
+    if election.has_backing:
+        backed = form.read_choice("backed", ["", *election.candidates])
+    if election.has_ballots:
+        ballot = form.selections.get("ballot", [])
+        if not set(ballot) <= set(election.candidates):
+            form.problems.append(Message("The validators have changed. Check your ballot."))
+    if obstacle := _find_obstacle(context):
+        form.problems.append(obstacle)
+    if form.is_valid:
+        try:
+            outcome = perform(request, CastVote(context.member, backed, ballot))
+            return redirect(request, PATH, outcome.summary)
+        except GridpactError as error:
+            # The reason can name the server's files, so only the log gets it.
+            _log.error("cannot store a member's vote", member=context.member, reason=str(error))
+            form.problems.append(Message("The market did not accept the change. Try again later."))
+    return _render_page(request, form)
+
+
+def _read_election(context: RequestContext) -> tuple[ElectionReport, Vote]:
+    with context.folder.read_ledger() as view:
+        if (election := read_election(view)) is None:
+            raise NotFoundException
+        return election, read_vote(view, context.member)
+
+
+def _find_obstacle(context: RequestContext) -> Message | None:
+    person, office = require_person(context), context.community.read().office
+    if find_last_day(person) < context.today:
+        return Message("Your membership has ended, so your vote no longer counts.")
+    if holds_own_key(office, person):
+        return Message(
+            "You hold your own key, so this server cannot sign for you. Vote on your device, with "
+            "the command gridpact meter vote."
+        )
+    if not context.community.jobs.can_write or find_obstacle(office, person):
+        return Message(
+            "These settings cannot be changed here at the moment. Please ask the office."
+        )
+    return None
+
+
+def _render_page(request: WebRequest, rejected: Form | None) -> Response[str]:
+    context = get_context(request)
+    election, vote = _read_election(context)
+    return render(
+        request,
+        "member/vote.html",
+        status=422 if rejected else 200,
+        election=election,
+        shows_figures=not election.has_small_group,
+        obstacle=_find_obstacle(context),
+        form=rejected or Form({"backed": vote.backed}, selections={"ballot": vote.ballot}),
+    )

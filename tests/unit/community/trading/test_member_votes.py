@@ -1,0 +1,143 @@
+"""Founding with `--voting`, members' votes by command and page, and the validators' duty."""
+
+import json
+import shutil
+from functools import partial
+from unittest.mock import patch
+
+import pytest
+from tests.support.electing_community import FELLOWS, MEMBERS, back_validators, report
+from tests.support.node_runs import advance, at, wait_until
+from tests.support.running_community import set_up_meter
+from tests.support.served_site import serving
+from tests.support.trading_community import admit, init, run
+from tests.unit.apps.cli.small_run import call
+from tests.unit.apps.web.member.member_client import browse, read_form
+
+from gridpact.apps.web.sites import open_site
+from gridpact.community.actions.founding import Founding
+from gridpact.community.agents import office_agents
+from gridpact.community.office import KEY, LEDGER, Office
+from gridpact.community.trading.validators import locate_local_validators
+from gridpact.node.duty_key import open_duty_author
+from gridpact.node.rpc import door_path
+from gridpact.node.rpc.messages import NodeState
+from gridpact.node.rpc.server import is_listening
+from gridpact.node.signer.keyfile import unlock
+from gridpact.operations import elections
+from gridpact.operations.duty import Assignment
+from gridpact.operations.service import NodeService
+
+
+@pytest.fixture(scope="module")
+def counted(tmp_path_factory):
+    """The first election, which nobody has confirmed. The embedded engine keeps the ledger."""
+    with patch.object(Founding, "list_problems", lambda _: ()):  # It rejects the stepped clock.
+        options = "--local-validators", 5, "--voting", "delegates", "--term", "wait=2h"
+        folder = init(tmp_path_factory.mktemp("votes"), "auction", *options)
+    (folder / "node.json").unlink()
+    admit(folder, MEMBERS)
+    back_validators(folder)
+    advance(folder, at(1, 12), office_agents(folder, unlock(folder / KEY)))
+    advance(folder, at(2, 1))
+    report(folder, 1)
+    advance(folder, at(2, 3))
+    return folder.parent
+
+
+@pytest.fixture
+def folder(counted, tmp_path):
+    return shutil.copytree(counted, tmp_path / "copy") / "c"
+
+
+def read_json(command, folder, *arguments):
+    return json.loads(run("community", command, folder, *arguments, "--json"))
+
+
+def run_fellows(folder, monkeypatch, states):
+    """Run the fellows' duty, each beside a validator that reports this state."""
+    office, homes = Office.open(folder), locate_local_validators(folder)
+    monkeypatch.setattr(elections, "request_node_state", lambda home: states.get(home.name))
+    duties = [
+        Assignment(
+            name,
+            open_duty_author(homes / name, office.entries),
+            office.market,
+            partial(elections.confirm_election, homes / name),
+        )
+        for name in FELLOWS
+    ]
+    advance(folder, office.now_s() + 1, lambda _: duties)
+
+
+def test_validators_that_cannot_vote_do_not_confirm(folder, monkeypatch):
+    last = read_json("election", folder)["results"][-1]
+    assert (last["validator"], last["conduct"], last["weight"]) == ("operator", 0, 0)
+    states = dict.fromkeys(FELLOWS[:2], NodeState(0))
+    for third in (None, NodeState(0, is_well=False), NodeState(0, non_voters=(FELLOWS[2],))):
+        run_fellows(folder, monkeypatch, states | {FELLOWS[2]: third})
+        assert read_json("election", folder)["state"] == "waiting"
+    assert run("community", "election", folder).count("not confirmed yet") == 2
+    run_fellows(folder, monkeypatch, states | {FELLOWS[2]: NodeState(0)})
+    assert read_json("election", folder)["weights"] == dict.fromkeys(FELLOWS, 1)
+    assert "audit ok" in run("audit", folder / LEDGER)
+
+
+def test_a_member_votes_on_its_page_and_by_command(folder):
+    with browse(folder, "m1") as client:
+        assert 'href="/me/vote"' in client.get("/me").text
+        assert read_form(client.get("/me/vote"), "vote")["backed"] == ["validator-2"]
+        page = client.post("/me/vote", data={"backed": "operator", "ballot": FELLOWS[:2]})
+        assert read_form(page, "vote")["ballot"] == FELLOWS[:2]
+        for wrong in ({"backed": "m2"}, {"backed": "", "ballot": "nobody"}):
+            assert client.post("/me/vote", data=wrong).status_code == 422
+        page = client.get("/network").text
+        assert 'data-state="waiting"' in page
+        assert "data-figures" not in page, "each validator has one backer"
+    with browse(folder, "m1", can_write=False) as client:
+        assert client.post("/me/vote", data={"backed": ""}).status_code == 422
+    wrong = call("community", "vote", folder, "m1", "--back", "", "--ballot", "nobody")
+    assert wrong.code == 2
+    assert read_json("vote", folder, "Ada Moser") == {"backs": "operator", "ballot": FELLOWS[:2]}
+    assert read_json("vote", folder, "m1", "--ballot", "") == {"backs": "operator", "ballot": []}
+    assert "operator" not in run("community", "history", folder)
+    run("export", "m1", folder / LEDGER, "-o", path := folder.parent / "ada.json")
+    assert json.loads(path.read_text("utf-8"))["backing"][0]["value"] == {"validator": "operator"}
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ("auction --voting scores", "needs several validators"),
+        ("auction --voting elected --local-validators 5", "is not one of"),
+        ("auction --voting ballots --local-validators 4", "no choice"),
+        ("auction --voting delegates --local-validators 5 --engine raft", "cannot leave"),
+        ("auction --voting scores --local-validators 4 --engine ea-dpos", "its own voters"),
+        ("blocks --voting scores --local-validators 2", "no contracts"),
+    ],
+)
+def test_voting_that_could_not_work_founds_nothing(tmp_path, options, message):
+    arguments = f"community init c --name C --unsealed --market {options}".split()
+    done = call(*arguments, cwd=tmp_path)
+    assert (done.code, list(tmp_path.iterdir())) == (2, [])
+    assert message in " ".join(done.err.split())
+
+
+@pytest.mark.parametrize("engine", ["score-dpos", "weighted-raft"])
+def test_an_engine_that_is_named_after_scores_says_that_it_uses_none(tmp_path, engine):
+    arguments = f"c --name C --unsealed --market auction --local-validators 3 --engine {engine}"
+    assert "uses no scores" in call("community", "init", *arguments.split(), cwd=tmp_path).out
+    assert call("community", "election", tmp_path / "c").code == 2
+
+
+def test_a_member_with_its_own_key_votes_from_its_device(folder):
+    with NodeService(folder).in_background(), serving(open_site(folder)) as server:
+        wait_until(lambda: is_listening(door_path(folder)))
+        port = server.address.rpartition(":")[2]
+        settings = set_up_meter(folder, "m3", port, has_own_key=True) / "meter.toml"
+        out = run("meter", "vote", settings, "--back", "operator", "--ballot", "operator", "--json")
+        assert json.loads(out) == {"backs": "operator", "ballot": ["operator"]}
+        for wrong in ("nobody", "No Body"):
+            assert call("meter", "vote", settings, "--back", wrong).code == 2
+    assert call("community", "vote", folder, "m3", "--back", "").code == 2
+    assert read_json("vote", folder, "m3")["backs"] == "operator"
