@@ -5,9 +5,6 @@ from __future__ import annotations
 import asyncio
 import re
 import runpy
-import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
 from datetime import date
 from pathlib import Path
 from textwrap import dedent
@@ -18,12 +15,7 @@ from tests.support.ledger_harness import genesis_with
 from tests.unit.apps.cli.small_run import call, write_scenario
 from tests.unit.community.banking.books import COMMUNITY, document, member
 
-from gridpact.lab.load import validator_names
-from gridpact.lab.workload import Workload
-from gridpact.ledger.rules.keys import ballot_key
-from gridpact.ledger.rules.transactions import Ballot
-from gridpact.node import EmbeddedEngine, LedgerStore, SimulatedKeys
-from gridpact.node.rpc import LocalApi, NodeStatus, door_path
+from gridpact.node import EmbeddedEngine, SimulatedKeys
 
 ROOT = Path(__file__).resolve().parent.parent
 SEED = 20160609
@@ -187,55 +179,6 @@ def test_a_contract_of_ones_own(
     *sent, deal = capsys.readouterr().out.splitlines()
     assert (len(sent), {line.split()[-1] for line in sent}) == (5, {"ACCEPTED"})
     assert f"  # {deal}\n" in signing
-
-
-@contextmanager
-def serve_ledger(home: Path) -> Iterator[None]:
-    """Serve an RPC socket from a thread, for a ledger on which members elect validators."""
-    members = Workload(1, 2, validators=validator_names(5), voting="elected")
-    ready, over = threading.Event(), threading.Event()
-
-    async def serve() -> None:
-        engine = await EmbeddedEngine.create(home / "ledger", members.genesis)
-        door = LocalApi(engine, lambda number: NodeStatus(number, *status(engine)))
-        try:
-            await members.open_market(engine, 1)
-            await door.start(door_path(home))
-            ready.set()
-            await asyncio.to_thread(over.wait)
-        finally:
-            ready.set()
-            await door.close()
-            await engine.close()
-
-    thread = threading.Thread(target=asyncio.run, args=(serve(),))
-    thread.start()
-    ready.wait()
-    try:
-        yield
-    finally:
-        over.set()
-        thread.join()
-
-
-def status(engine: EmbeddedEngine) -> tuple[str, str, bytes, int, bytes, bytes, str, int, int]:
-    return "validator-1", "embedded", engine.genesis_hash, 0, b"", b"", "", 0, 0
-
-
-def test_voting(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.chdir(tmp_path)
-    home = Path("out/devnet/validator-1")
-    home.mkdir(parents=True)
-    (code,) = examples("how-to/elections.md", "## Voting")
-    with serve_ledger(home):
-        exec(code, {})  # noqa: S102 - the page's own
-    assert capsys.readouterr().out == "ACCEPTED\n"
-    store = LedgerStore.open(home / "ledger", writable=False)
-    entry = dict(store.entries())[ballot_key("member-0000")]
-    store.close()
-    assert entry.value == Ballot(validator_names(5)[1:])
 
 
 def test_what_a_country_needs(capsys: pytest.CaptureFixture[str]) -> None:

@@ -46,6 +46,7 @@ from gridpact.community.actions.backups.schedule import Schedule, save_schedule
 from gridpact.community.actions.bookings import book as book_statements
 from gridpact.community.actions.contracts import SignContractStep
 from gridpact.community.actions.eda import SendEdaRequest
+from gridpact.community.actions.elections import CastVote
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
 from gridpact.community.actions.office_copy import ReleaseFiles, ReplaceCopy
 from gridpact.community.actions.settings_file import edit_settings, read_settings_text
@@ -629,6 +630,7 @@ def test_all_front_ends_give_equal_findings_and_records(
     others = set().union(*(kinds for name, kinds in OF_ONE_MODE.items() if name != mode))
     others |= front_end_steps.RUN_ACTIONS  # The next test requires exactly these.
     others |= {ReleaseFiles, ReplaceCopy}  # These need partners; see test_partner_copy.py.
+    others |= {CastVote}  # This needs five validators; see test_member_votes.py.
     earlier, results = len(select_requests(original)), []
     for channel in ("python", "command", "web"):
         folder, mail_server.taken = copytree(original, tmp_path / channel / "c"), []

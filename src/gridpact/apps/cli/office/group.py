@@ -20,6 +20,7 @@ from gridpact.apps.cli.office.commands import FileForm, SharingKey
 from gridpact.apps.cli.office.contract import contract
 from gridpact.apps.cli.office.corrections import correct, lock, row
 from gridpact.apps.cli.office.eda import eda
+from gridpact.apps.cli.office.elections import election, vote
 from gridpact.apps.cli.office.entry import entry
 from gridpact.apps.cli.office.history import history
 from gridpact.apps.cli.office.inbox import formats, inbox
@@ -110,6 +111,8 @@ community.command()(meter)
 community.command()(candidate)
 community.command()(join)
 community.command()(approve)
+community.command()(vote)
+community.command()(election)
 community.command()(move)
 
 

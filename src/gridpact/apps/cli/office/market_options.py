@@ -145,7 +145,8 @@ Port = Annotated[
     typer.Option(
         min=1,
         max=65_535,
-        help="Port on which this node accepts the other validators.",
+        help="Port on which this node accepts the other validators. With --local-validators, "
+        "the first of two ports for each; by default they take free ones.",
         rich_help_panel=_VALIDATORS,
     ),
 ]
@@ -171,6 +172,8 @@ def check_options(command: typer.Context, market: str) -> Iterator[Problem]:
             yield Problem("--key", "applies only to sharing; leave it out")
         elif getattr(option, "rich_help_panel", None) in {_TRADING, _VALIDATORS} and not has_terms:
             yield Problem(option.opts[0], "applies only if members trade; add --market auction")
+        elif option.name == "port" and (values["local_validators"] or 1) > 1:
+            continue
         elif option.name in {"host", "port"} and not values["validator"]:
             yield Problem(option.opts[0], "applies only with --validator; leave it out")
         elif option.name == "readings":
@@ -211,6 +214,7 @@ def read_founding(command: typer.Context, market: str) -> Founding:
             values.host,
             values.port,
             values.voting,
+            has_fixed_ports="port" in list_given(command),
         ),
     )
 

@@ -21,6 +21,7 @@ from gridpact.apps.web.member import (
     sales,
     schedule,
     statements,
+    vote,
 )
 from gridpact.apps.web.member.access import NoMemberError, explain_missing_member
 from gridpact.apps.web.member.energy_table import send_energy
@@ -73,6 +74,8 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers += [invoices.list_invoices, invoices.show_invoice, invoices.send_document]
         handlers += [statements.show_statements, statements.download_own_statement]
         handlers += [meters.show_meters, meters.name_meters, overview.edit_supplier_prices]
+        if folder.has_market:
+            handlers += [vote.show_vote, vote.save_vote]
     else:
         handlers += [daily_bills.show_daily_bills, daily_bills.send_proof]
     return [Part([_build_router(tuple(handlers))])]
