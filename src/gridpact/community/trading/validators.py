@@ -23,7 +23,7 @@ from gridpact.core.registry import MARKETS, Feature
 from gridpact.ledger.app.genesis_files import genesis_to_json
 from gridpact.ledger.rules.composite_scoring import DELEGATED
 from gridpact.ledger.rules.elections import BY_SCORE, ELECTED, ELECTIONS, FIXED, SCORED
-from gridpact.ledger.rules.genesis import PAPER_SCORING, GenesisParty, list_seat_problems
+from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, GenesisParty, list_seat_problems
 from gridpact.ledger.rules.tallies import ELECTED_MIN, compute_elected_min
 from gridpact.node.candidacy import (
     CANDIDATE,
@@ -53,8 +53,6 @@ OPERATOR = "operator"
 """Duty party and validator name of the office's own node."""
 VOTING_POLICIES = {"fixed": FIXED, "scores": BY_SCORE, "ballots": ELECTED, "delegates": DELEGATED}
 """The policies of the genesis file by the words of `--voting`."""
-TOLERANCE_PERMILLE = 250
-"""Share of a day's contracts that a member may miss without losing credit, as in `bilateral`."""
 
 
 def create_candidate(
@@ -235,8 +233,7 @@ class Consortium:
             )
             raise InputError([Problem("--voting", text)])
         if policy in SCORED and market.scores is None:
-            scores = msgspec.structs.replace(PAPER_SCORING, tolerance_permille=TOLERANCE_PERMILLE)
-            market = msgspec.structs.replace(market, scores=scores)
+            market = msgspec.structs.replace(market, scores=HOUSEHOLD_SCORING)
         return msgspec.structs.replace(genesis, voting=policy, markets=[market])
 
     def describe_voting(self) -> Iterator[str]:

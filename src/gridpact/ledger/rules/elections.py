@@ -179,7 +179,7 @@ def confirm_election(call: Call, body: ConfirmElection, _: None) -> Verdict:
     """
     draft, genesis = call.draft, call.rules.genesis
     if call.sender not in get_seats(genesis, draft).list_active():
-        return Verdict.NOT_A_VALIDATOR
+        return Verdict.NOT_A_VALIDATOR if call.roles else Verdict.ROLE_MISSING
     election = draft.get(ELECTION, Election)
     if election is None or election.number != body.number:
         return Verdict.NOT_ELECTED

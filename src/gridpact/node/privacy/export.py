@@ -17,7 +17,7 @@ from gridpact.core.model.certificates import UseLine
 from gridpact.ledger.allowances.keys import ALLOWANCE_LEAVES
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
-from gridpact.ledger.goods.trading import BOOK_LEAVES
+from gridpact.ledger.goods.books import BOOK_LEAVES
 from gridpact.ledger.kernel import Document, Entry, owner_of
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.envelope import SALT_BYTES, open_payload
@@ -111,6 +111,10 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
                 **({"backing": backing} if (backing := open_namespaces("backing")) else {}),
                 **({"supply": supply} if (supply := open_namespaces(*OF_SUPPLY)) else {}),
                 **({"unit_limits": units} if (units := open_namespaces("unit-limits")) else {}),
+                **(
+                    {"grid": grid} if (grid := open_namespaces("grid-limits", "connection")) else {}
+                ),
+                **({"rating": rating} if (rating := open_namespaces("rating")) else {}),
                 "annual_totals": {
                     year: {f"{kind.name.lower()}_nano": amount for kind, amount in totals.items()}
                     for year, totals in store.annual_totals(participant).items()

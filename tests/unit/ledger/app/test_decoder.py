@@ -23,6 +23,7 @@ from tests.support.community_cases import COMMUNITY_BODIES
 from tests.support.election_cases import ELECTION_BODIES
 from tests.support.erasure_cases import ERASURE_BODIES
 from tests.support.governance_cases import GOVERNANCE_BODIES
+from tests.support.grid_cases import GRID_BODIES
 from tests.support.ledger_harness import MARKET, SLOT, TARIFF, Bench, genesis_with
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.limit_cases import LIMIT_BODIES
@@ -216,6 +217,7 @@ def bodies() -> dict[Kind, Wire]:
         *(bench.write("ann", kind, *written) for kind, written in CERTIFICATE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in ALLOWANCE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in PATH_BODIES.items()),
+        *(bench.write("ann", kind, *written) for kind, written in GRID_BODIES.items()),
         bench.write("ann", Kind.BARRIER, Barrier(1)),
         *(bench.write("ann", kind, *written) for kind, written in COMMUNITY_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in LIFECYCLE_BODIES.items()),

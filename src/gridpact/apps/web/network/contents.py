@@ -19,11 +19,14 @@ CACHED_BLOCKS = 1000
 _CATEGORIES = (
     (
         Message("Market phases"),
-        "BARRIER PHASE CLEARING BLOCK_PROPOSAL SLOT_QUOTES CURTAILMENT ROUTES PATHS LINE_FAULT",
+        "BARRIER PHASE CLEARING BLOCK_PROPOSAL SLOT_QUOTES CURTAILMENT LINE_FAULT",
     ),
     (
         Message("Orders"),
-        "ORDER CANCEL SEALED_ORDER REVEAL BID STEPPED_BID REQUEST SUPPLY_OFFER BLOCK_ORDER",
+        (
+            "ORDER CANCEL SEALED_ORDER REVEAL BID STEPPED_BID REQUEST SUPPLY_OFFER BLOCK_ORDER "
+            "STANDING_ORDERS MATCH_BOOKS"
+        ),
     ),
     (
         Message("Contracts"),
@@ -46,7 +49,7 @@ _CATEGORIES = (
         (
             "REGISTER_PARTICIPANT REGISTER_METER GRANT_ROLE ROTATE_KEY CLOSE_ACCOUNT MEMBERSHIP "
             "PARTICIPATION MEMBER_KEY METER_SERVICE REPLACE_METER REQUEST_KEY REQUEST_ERASURE "
-            "CONFIRM_ERASURE FREEZE IMPORT_STATE UNIT_LIMITS SUSPEND_KEY ROTATE_SEAT_KEY"
+            "CONFIRM_ERASURE FREEZE IMPORT_STATE UNIT_LIMITS RATING SUSPEND_KEY ROTATE_SEAT_KEY"
         ),
     ),
     (
@@ -56,12 +59,13 @@ _CATEGORIES = (
             "TRACE_JUDGEMENT TRACE_RATES"
         ),
     ),
+    (Message("Grid limits and paths"), "GRID_RULES GRID_LIMITS ROUTES PATHS"),
     (
         Message("Green certificates"),
         (
             "OPEN_ZONE REGISTER_DEVICE DEVICE_READINGS ISSUE_CERTIFICATES TRANSFER_CERTIFICATES "
             "RETIRE_CERTIFICATES LOCK_CERTIFICATES FREE_CERTIFICATES CORRECT_READING "
-            "REPORT_OFFICIAL EXPIRE_CERTIFICATES CERTIFICATE_PREMIUM"
+            "REPORT_OFFICIAL EXPIRE_CERTIFICATES CERTIFICATE_PREMIUM ENLARGE_DEVICE"
         ),
     ),
     (
@@ -77,6 +81,9 @@ _CATEGORY_OF = {
 _REASONS = {
     "DUTY_KEY_FORBIDDEN": Message("Only the office may send this"),
     "NOT_DERIVED": Message("The values do not follow from the ledger"),
+    "BEYOND_GRID_LIMIT": Message("The energy exceeds the connection's grid limit"),
+    "GRID_CHECK_NOT_DUE": Message("The day takes no more grid limits"),
+    "GRID_LIMITS_WRONG": Message("The grid limits are invalid"),
     "FEES_WRONG": Message("The fees are invalid"),
     "DEPUTY_WRONG": Message("The deputy is invalid"),
     "APPROVAL_MISSING": Message("A partner's approval is missing"),

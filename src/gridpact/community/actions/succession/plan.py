@@ -198,5 +198,6 @@ def _build_successor(
         genesis = replace(genesis, terms=office.terms.terms[:1], rehearsal=rehearsal)
     if old.mechanism == market.mechanism and not founding.rules:
         market = replace(market, rules=old.rules, scores=old.scores or market.scores)
+        market = replace(market, deviations=old.deviations)
     market = replace(market, carbon=market.carbon or old.carbon)
     return replace(genesis, markets=[market], network=genesis.network or office.genesis.network)
