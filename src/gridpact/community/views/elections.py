@@ -177,6 +177,7 @@ def _explain(policy: str, election: Election, tally: Tally, place: int) -> Messa
         return Message("Not named on more than half of the ballots")
     if policy == BY_SCORE and not tally.backers:
         return Message("No member backs it")
-    if policy == BY_SCORE or not election.ballots:
+    has_scores = any(other.conduct_micro for other in election.tallies)
+    if policy == BY_SCORE or (has_scores and not election.ballots):
         return Message("Place {place} by the scores of its backers", place=place)
     return Message("Place {place} by the members' votes", place=place)

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from gridpact.core.codec import Name, Natural, Wire
 from gridpact.core.units import floor_divide
 from gridpact.ledger.rules.voting_by_score import weights_by_score
-from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO
+from gridpact.ledger.settlement.score_parts import POINT_MICRO, SCORE_MAX_MICRO
 
 ELECTED_MIN = 4
 """Minimum size of an elected validator set, which tolerates one fault on every engine.
@@ -105,14 +105,15 @@ def count_delegates(candidates: Sequence[str], electors: Sequence[Elector]) -> C
     Source: [WANG24], 3.3.2. Ours: the number of delegates, and the ties.
     """
     # Before the first contract, no ballot and no choice of a validator would count.
+    voters = electors
     if not any(elector.score_micro for elector in electors):
-        electors = [elector._replace(score_micro=SCORE_MAX_MICRO) for elector in electors]
-    seats, conduct = compute_elected_min(len(candidates)), _sum_conduct(candidates, electors)
+        voters = [elector._replace(score_micro=POINT_MICRO) for elector in electors]
+    seats, conduct = compute_elected_min(len(candidates)), _sum_conduct(candidates, voters)
     best = _select_best({name: (conduct[name],) for name in candidates}, seats)
     votes = dict.fromkeys(candidates, 0)
-    for elector in electors:
-        for name in elector.ballot or best:
-            votes[name] += elector.score_micro
+    for voter in voters:
+        for name in voter.ballot or best:
+            votes[name] += voter.score_micro
     elected = _select_best({name: (votes[name], conduct[name]) for name in candidates}, seats)
     return Count(_list_tallies(votes, electors), dict.fromkeys(elected, 1))
 

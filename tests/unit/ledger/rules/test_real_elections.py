@@ -181,6 +181,12 @@ def test_ballots_count_by_score_and_outweigh_conduct():
     assert count_ballots(NAMES, [Elector(0, "", NAMES[:3])]).weights == {}
 
 
+def test_without_scores_each_member_has_one_vote_and_without_choices_all_stay():
+    assert count_delegates(NAMES, [Elector(0, "", ())]).weights == ALL
+    tallies, weights = count_delegates(NAMES, [Elector(0, name, ()) for name in NAMES[1:]])
+    assert (weights, {tally.conduct_micro for tally in tallies}) == (WITHOUT_V1, {0})
+
+
 @given(st.data(), st.sampled_from(sorted(COUNTS)), st.integers(2, 11))
 def test_no_votes_lower_the_tolerance_or_let_too_few_take_over(data, policy, count):
     """The office may choose every score, backing and ballot."""
