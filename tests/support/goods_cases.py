@@ -4,6 +4,7 @@ from tests.support.certificate_harness import ISSUER, OTHER_ISSUER, CertificateB
 from tests.support.ledger_harness import OPERATOR
 
 from gridpact.core.model import Side
+from gridpact.core.model.certificates import SlotTrade, SlotTrades
 from gridpact.ledger.certificates.transactions import EnlargeDevice, EnlargementPayload
 from gridpact.ledger.days.goods import GoodsDay, GoodsSum
 from gridpact.ledger.goods.types import (
@@ -25,6 +26,7 @@ GOODS_BODIES = {
 }
 GOODS_VALUES = (
     Books([NOON], [], [], [(NOON, 20_000)], 1_700_000_000),
+    SlotTrades([SlotTrade(48, "2023-11-15", Side.OFFER, 900, 18_000_000)]),
     Turnover([(19_675, 18_000_000)]),
     GoodsDay([GoodsSum("certificates", Side.OFFER, 900, 18_000_000)]),
 )

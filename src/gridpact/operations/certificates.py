@@ -27,6 +27,7 @@ from gridpact.ledger.certificates.keys import (
     zone_day_key,
     zone_key,
 )
+from gridpact.ledger.certificates.pro_rata import PRO_RATA_SINCE
 from gridpact.ledger.certificates.transactions import (
     ExpireCertificates,
     IssueCertificates,
@@ -42,10 +43,11 @@ from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.operations.duty import Context, Request
+from gridpact.operations.goods import read_rules_version
 from gridpact.operations.view import LedgerView
 
-RETIREMENT_DAYS = 62
-"""Number of past days whose certificates an agent retires; it catches up after such an outage."""
+RETIREMENT_DAYS = 120
+"""Number of past days whose certificates an agent retires, which covers late readings."""
 Devices = Mapping[str, tuple[str, Device]]
 """The owner and record of each device, by device id."""
 
@@ -179,13 +181,17 @@ def _list_uncertified_days(
 ) -> Iterator[str]:
     """Yield the final days with output, newest first, back to one that has been certified."""
     scheme = cast("Zone", view.value(zone_key(market.market, zone))).scheme
+    # Billing a day issues what is missing, and only billing knows which corrections are estimates.
+    is_restated = read_rules_version(view) >= PRO_RATA_SINCE and not any(
+        device.terms.submetered for _, device in devices.values()
+    )
     for back in range(scheme.valid_days):
         day = _add_days(last_day, -back)
         billed = view.get(day_key(market.market, day), CommunityDay)
         # An ended day no longer shows which output was estimated, and cannot bill premiums.
         if view.value(final_slots_key(day)) is None or (billed is not None and billed.ended):
             return
-        if view.value(zone_day_key(zone, day)) is None:
+        if view.value(zone_day_key(zone, day)) is None or (billed is not None and is_restated):
             continue
         for owner, _ in devices.values():
             measured = view.get(measured_key(owner, day), MeasuredDay)

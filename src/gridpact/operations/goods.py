@@ -56,10 +56,10 @@ def match_goods(context: Context) -> Iterator[Step]:
             yield Request(Kind.MATCH_BOOKS, MatchBooks(register, 0), what=what)
 
 
-def can_trade_goods(view: LedgerView) -> bool:
-    """Return whether the ledger's rules have standing orders."""
+def read_rules_version(view: LedgerView) -> int:
+    """Return the version of the rules that is in force."""
     raised = view.get(RULES, RulesInForce)
-    return (view.genesis.app_version if raised is None else raised.version) >= BOOKS_SINCE
+    return view.genesis.app_version if raised is None else raised.version
 
 
 def read_standing_orders(view: LedgerView, member: str, register: str) -> dict[str, WantedOrder]:
@@ -83,7 +83,7 @@ def plan_orders(
     All orders are withdrawn outside the membership, because a trade would bring another invoice.
     """
     view, member = context.view, context.party
-    if not (wanted and can_trade_goods(view) and _takes_part(context)):
+    if not (wanted and read_rules_version(view) >= BOOKS_SINCE and _takes_part(context)):
         wanted = {}
     wanted = {good: order for good, order in wanted.items() if order.quantity > 0}
     standing = read_standing_orders(view, member, register)

@@ -11,12 +11,14 @@ moving range boundaries, and a double-counted Wh shows as two overlapping ranges
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from enum import IntEnum
 from typing import Annotated
 
 from msgspec import Meta
 
 from gridpact.core.codec import Hash, Int64, Name, Natural, PositiveQuantity, Quantity, Text, Wire
+from gridpact.core.model.market import Side
 from gridpact.core.units import INT64_MAX
 
 Flag = Annotated[int, Meta(ge=0, le=1)]
@@ -209,6 +211,24 @@ class Premiums(Wire, frozen=True):
     dated: list[DatedPremium]
 
 
+class SlotTrade(Wire, frozen=True):
+    """A member's purchases or sales of the certificates of one slot, on one market day."""
+
+    place: Natural
+    """Index of the slot in its day."""
+    booked: Text
+    """The day on whose bill the trades are; empty for transfers without a price."""
+    side: Side
+    count: Natural
+    amount_nano: Natural
+
+
+class SlotTrades(Wire, frozen=True):
+    """A member's trades of the certificates of one day of production."""
+
+    trades: list[SlotTrade]
+
+
 class Origin(Wire, frozen=True):
     """Attributes of the energy behind a certificate."""
 
@@ -300,10 +320,20 @@ class CorrectedUse(Wire, frozen=True):
 
 
 class UseLine(Wire, frozen=True):
-    """Line of a member's statement of certificate use: either a retirement or a correction."""
+    """Line of a member's statement of certificate use: a retirement, a correction or `WITHDRAWAL`."""
 
     retired: Retired | None
     corrected: CorrectedUse | None
+
+
+WITHDRAWAL = UseLine(None, None)
+"""The line that withdraws the certificates of all earlier lines, after a correction."""
+
+
+def drop_withdrawn(lines: Sequence[UseLine]) -> list[UseLine]:
+    """Return the lines of one day's statement without the retirements that were withdrawn."""
+    last = max((index for index, line in enumerate(lines) if line == WITHDRAWAL), default=0)
+    return [line for index, line in enumerate(lines) if index >= last or line.retired is None]
 
 
 class SourceSums(Wire, frozen=True):

@@ -9,7 +9,7 @@ import msgspec
 
 from gridpact.core.codec import CodecError, Wire, decode
 from gridpact.core.model import Bill, BillLine, CarbonLine, CarbonStatement, CreditNote
-from gridpact.core.model.certificates import DailyUse, UseLine
+from gridpact.core.model.certificates import DailyUse, UseLine, drop_withdrawn
 from gridpact.ledger.app.genesis_files import genesis_from_bytes, genesis_hash, genesis_to_bytes
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel.proofs import ProofError, ProofFile, StateClaim
@@ -110,13 +110,13 @@ def _use_lines(claim: StateClaim, statement: DailyUse) -> tuple[UseLine, ...]:
     lines = tuple(decode(UseLine, document.data) for document in claim.documents)
     _check_tree(claim, statement.lines, statement.frontier)
     retired_wh = [0] * len(statement.starts_s)
-    for line in lines:
+    for line in drop_withdrawn(lines):
         if line.retired is not None and line.retired.storage is None:
             for index, energy_wh in enumerate(line.retired.energy_wh[: len(retired_wh)]):
                 retired_wh[index] += energy_wh
     if retired_wh != statement.retired_wh:
         raise ProofError("the lines do not sum to the statement's retired energy")
-    return lines
+    return tuple(drop_withdrawn(lines))
 
 
 def _check_tree(claim: StateClaim, count: int, hashes: list[bytes]) -> None:

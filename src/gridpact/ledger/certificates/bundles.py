@@ -55,6 +55,14 @@ def add_by_slot(left: Sequence[int], right: Sequence[int]) -> list[int]:
     return [first + second for first, second in zip(left, right, strict=True)]
 
 
+def count_by_slot(bundles: Sequence[Bundle], slots: int) -> list[int]:
+    """Return the number of certificates that bundles have in each slot of their day."""
+    counts = [0] * slots
+    for bundle in bundles:
+        counts = add_by_slot(counts, pad_to_slots(bundle.counts, slots))
+    return counts
+
+
 def first_come(limit: int, numbers: Sequence[int]) -> list[int]:
     """Allocate `limit` to the requested amounts in order, first come, first served.
 

@@ -229,7 +229,7 @@ def _restate_usage(
             starts_s=use.starts_s,
             used_wh=_replace_at(use.used_wh, location.slot_index, energy_wh),
             retired_wh=use.retired_wh,
-            line=UseLine(None, corrected),
+            lines=[UseLine(None, corrected)],
         )
 
 

@@ -12,6 +12,7 @@ from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.certificates.bundles import merge_bundles, take
 from gridpact.ledger.certificates.keys import final_slots_key, holding_key
 from gridpact.ledger.certificates.own_generation import count_own
+from gridpact.ledger.certificates.trade_records import record_trade
 from gridpact.ledger.certificates.transactions import Pick, TransferCertificates, TransferPayload
 from gridpact.ledger.certificates.zones import certified_market, require_zone
 from gridpact.ledger.kernel import Account, Draft, account_key
@@ -82,6 +83,15 @@ def apply_transfer(claimed: Claimed, _: TransferCertificates, payload: TransferP
             for bundle in moving
         ]
         put_bundles(draft, receiver, day, [*bundles_of(draft, receiver, day), *delivered])
+        record_trade(
+            claimed.rules,
+            draft,
+            day,
+            moving,
+            seller=claimed.sender,
+            buyer=receiver,
+            price_nano=None,
+        )
     return Verdict.ACCEPTED if is_known else Verdict.UNKNOWN_PARTY
 
 

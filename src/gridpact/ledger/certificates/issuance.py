@@ -103,16 +103,31 @@ def apply_issue_certificates(
     due = _pending_outputs(claimed.rules, draft, claimed.sender, body, payload)
     if isinstance(due, Verdict):
         return due
-    zone = require_zone(claimed.rules, draft, body.zone)
-    takers = None
+    issue_outputs(claimed.rules, draft, body.zone, body.day, due)
+    return Verdict.ACCEPTED
+
+
+def issue_outputs(
+    rules: Rules,
+    draft: Draft,
+    zone_name: str,
+    day: str,
+    outputs: Sequence[PendingOutput],
+    *,
+    is_reissue: bool = False,
+) -> None:
+    """Issue the certificates for the uncertified output of devices, and post the premiums.
+
+    Args:
+        is_reissue: whether all earlier certificates of the day were withdrawn.
+    """
+    zone, takers = require_zone(rules, draft, zone_name), None
     if zone.scheme.with_trades:
-        market = certified_market(claimed.rules, draft) or ""
-        takers = Takers.of(claimed.rules, draft, market, body.day)
-    for output in due:
-        _issue(draft, body, zone, output, takers)
+        takers = Takers.of(rules, draft, certified_market(rules, draft) or "", day)
+    for output in outputs:
+        _issue(draft, zone_name, zone, day, output, takers, is_reissue=is_reissue)
     if takers is not None:
         takers.postings.close()
-    return Verdict.ACCEPTED
 
 
 def _pending_outputs(
@@ -232,7 +247,14 @@ def certify(
 
 
 def _issue(
-    draft: Draft, body: IssueCertificates, zone: Zone, due: PendingOutput, takers: Takers | None
+    draft: Draft,
+    zone_name: str,
+    zone: Zone,
+    day: str,
+    due: PendingOutput,
+    takers: Takers | None,
+    *,
+    is_reissue: bool,
 ) -> None:
     """Issue a device's certificates for a day, and carry its leftover energy forward."""
     owner, device, register = due.owner, due.device, due.register
@@ -244,28 +266,29 @@ def _issue(
             carried_wh=issued.carried_wh,
             deficit_wh=issued.deficit_wh,
             stored_uwh=due.stored_uwh,
-            stored_until=body.day if device.terms.technology == STORAGE else "",
+            stored_until=day if device.terms.technology == STORAGE else "",
         ),
     )
     count = sum(issued.counts)
     if count:
-        origin = origin_of(body.zone, zone, due.name, device)
-        _deliver(
-            draft, owner, body.day, bundle_of(origin, register.numbered, issued.counts), takers
-        )
-        add_to_sums(draft, body.zone, body.day, device.terms.technology, Change(issued=count))
+        origin = origin_of(zone_name, zone, due.name, device)
+        new = bundle_of(origin, register.numbered, issued.counts)
+        _deliver(draft, owner, day, new, takers, is_reissue=is_reissue)
+        add_to_sums(draft, zone_name, day, device.terms.technology, Change(issued=count))
     numbered = add_by_slot(register.numbered, issued.counts)
     changed = msgspec.structs.replace(register, certified_wh=issued.certified_wh, numbered=numbered)
-    put_register(draft, owner, body.day, changed)
+    put_register(draft, owner, day, changed)
 
 
-def _deliver(draft: Draft, owner: str, day: str, new: Bundle, takers: Takers | None) -> None:
+def _deliver(
+    draft: Draft, owner: str, day: str, new: Bundle, takers: Takers | None, *, is_reissue: bool
+) -> None:
     """Deliver new certificates for sold energy to their recipients; the producer gets the rest."""
     rest: Bundle | None = new
     measured = draft.require(measured_key(owner, day), MeasuredDay)
     if takers is not None and measured.sold:
         before = [
-            sum(numbers)
+            0 if is_reissue else sum(numbers)
             for numbers in zip(*(register.numbered for register in measured.registers), strict=True)
         ]
         for taker, counts, trades in takers.take(owner, measured.sold, before, new.counts):

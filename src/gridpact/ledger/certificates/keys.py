@@ -12,6 +12,7 @@ from gridpact.core.model.certificates import (
     MeasuredDay,
     OwnCertificates,
     Premiums,
+    SlotTrades,
     Zone,
     ZoneDay,
 )
@@ -20,6 +21,9 @@ from gridpact.ledger.rules.keys import Leaf, of_kind, of_slot, of_zone
 
 DEVICE_READINGS = "device-readings"
 PREMIUM = "certificate-premium"
+SLOT_TRADES = "certificate-trades"
+REGISTER = "certificates"
+"""Name of this registry on the order book."""
 
 
 def zone_key(market: str, zone: str) -> str:
@@ -62,6 +66,11 @@ def premium_key(owner: str) -> str:
     return f"{PREMIUM}/{owner}"
 
 
+def slot_trades_key(owner: str, market: str, day: str) -> str:
+    """Return the key of a member's trades of the certificates of one production day."""
+    return f"{SLOT_TRADES}/{owner}/{market}/{day}"
+
+
 def use_key(owner: str, day: str) -> str:
     """Return the key of a member's daily usage statement."""
     return f"use/{owner}/{day}"
@@ -96,6 +105,7 @@ LEAVES = (
     Leaf("certificates", Holding, Privacy.OWNED, of_slot),
     Leaf("own-certificates", OwnCertificates, Privacy.OWNED, of_slot),
     Leaf(PREMIUM, Premiums, Privacy.OWNED, of_kind),
+    Leaf(SLOT_TRADES, SlotTrades, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("use", DailyUse, Privacy.OWNED, of_slot),
     Leaf("zone-day", ZoneDay, Privacy.PUBLIC, of_slot),
 )

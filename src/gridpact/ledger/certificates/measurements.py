@@ -18,7 +18,7 @@ from gridpact.core.model.certificates import (
     Registers,
 )
 from gridpact.ledger.certificates.bundles import pad_to_slots
-from gridpact.ledger.certificates.devices import LOAD, devices_by_owner
+from gridpact.ledger.certificates.devices import LOAD, devices_by_owner, output_max_wh
 from gridpact.ledger.certificates.keys import (
     DEVICE_READINGS,
     final_slots_key,
@@ -26,16 +26,23 @@ from gridpact.ledger.certificates.keys import (
     use_key,
 )
 from gridpact.ledger.certificates.premiums import premiums_on
-from gridpact.ledger.certificates.sales import MemberTrades, traded_in
+from gridpact.ledger.certificates.pro_rata import (
+    PRO_RATA_SINCE,
+    CertifiedOutput,
+    list_green_buyers,
+    pair_again,
+)
+from gridpact.ledger.certificates.sales import MemberTrades, sum_by_member
 from gridpact.ledger.certificates.usage import NO_USE, write_use
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.certificates.zones import require_zone
+from gridpact.ledger.days.trading import has_estimated_output
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import position_group, slot_key
-from gridpact.ledger.rules.terms import StateReader
+from gridpact.ledger.rules.terms import StateReader, is_real_market
 from gridpact.ledger.settlement import choose_readings
 
 RegisterReadings = dict[str, dict[str, tuple[list[int], list[int]]]]
@@ -72,12 +79,30 @@ def _keep_day(
     opened = openings(draft, market.market, slots)
     by_owner = _collect_readings(draft, market.market, starts)
     premiums = premiums_on(rules, draft, market.market, day)
-    certified_wh = (
-        _certified_wh(draft, rules, devices, by_owner, opened[before:])
-        if premiums
-        else [{} for _ in starts]
-    )
-    traded = traded_in(draft, rules, market, starts, before, premiums, certified_wh)
+    list_sales = rules.mechanism(market.market).sales
+    sales = [
+        list_sales(draft, market, at_s, draft.require(slot_key(market.market, at_s), SlotState))
+        for at_s in starts
+    ]
+    certified_wh: list[dict[str, int]] = [{} for _ in starts]
+    if draft.rules_version >= PRO_RATA_SINCE and is_real_market(draft, market.market):
+        lengths_s = lengths_of(rules, draft, market.market, starts)
+        measured_devices = {
+            owner: owned
+            for owner, owned in devices.items()
+            if not has_estimated_output(draft, market.market, owner, day)
+        }
+        outputs = _list_outputs(
+            draft, rules, measured_devices, by_owner, opened[before:], lengths_s
+        )
+        green_buyers = list_green_buyers(draft)
+        sales = [pair_again(*slot, green_buyers) for slot in zip(sales, outputs, strict=True)]
+        certified_wh = _get_energies(outputs)
+    elif premiums:
+        certified_wh = _get_energies(
+            _list_outputs(draft, rules, devices, by_owner, opened[before:])
+        )
+    traded = sum_by_member(sales, before, premiums, certified_wh)
     generated: dict[tuple[str, str], int] = {}
     elsewhere: dict[tuple[str, str], int] = {}
     for key in draft.group(f"measured/{day}"):
@@ -127,15 +152,20 @@ def _keep_day(
         add_to_sums(draft, zone, day, technology, change)
 
 
-def _certified_wh(
+def _list_outputs(
     draft: Draft,
     rules: Rules,
     devices: Mapping[str, Mapping[str, Device]],
     readings: RegisterReadings,
     opened: Sequence[int],
-) -> list[dict[str, int]]:
-    """Return, per slot and owner, the output whose certificates are delivered with trades."""
-    by_slot: list[dict[str, int]] = [{} for _ in opened]
+    lengths_s: Sequence[int] = (),
+) -> list[dict[str, CertifiedOutput]]:
+    """Return, per slot and owner, the output whose certificates are delivered with trades.
+
+    Args:
+        lengths_s: the lengths of the slots, if output beyond a device's capacity is left out.
+    """
+    by_slot: list[dict[str, CertifiedOutput]] = [{} for _ in opened]
     for owner, registers in readings.items():
         for name, device in devices.get(owner, {}).items():
             register, terms = register_of(name, device), device.terms
@@ -143,9 +173,26 @@ def _certified_wh(
                 continue
             if require_zone(rules, draft, terms.zone).scheme.with_trades:
                 given_wh = active_wh(device, registers[register][1], opened)
-                for slot_totals, energy_wh in zip(by_slot, given_wh, strict=True):
-                    slot_totals[owner] = slot_totals.get(owner, 0) + energy_wh
+                if lengths_s:
+                    given_wh = certifiable_wh(device, given_wh, opened, lengths_s)
+                for outputs, energy_wh in zip(by_slot, given_wh, strict=True):
+                    technology, earlier_wh = outputs.get(owner, (terms.technology, 0))
+                    outputs[owner] = CertifiedOutput(technology, earlier_wh + energy_wh)
     return by_slot
+
+
+def _get_energies(by_slot: Sequence[Mapping[str, CertifiedOutput]]) -> list[dict[str, int]]:
+    return [{owner: output.energy_wh for owner, output in slot.items()} for slot in by_slot]
+
+
+def certifiable_wh(
+    device: Device, given_wh: Sequence[int], opened: Sequence[int], lengths_s: Sequence[int]
+) -> list[int]:
+    """Return a device's output per slot since its registration, up to its capacity."""
+    return [
+        min(energy_wh, output_max_wh(device.terms, length_s))
+        for energy_wh, length_s in zip(active_wh(device, given_wh, opened), lengths_s, strict=True)
+    ]
 
 
 def openings(state: StateReader, market: str, starts: Sequence[int]) -> list[int]:

@@ -17,10 +17,11 @@ import msgspec
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import SlotState, Verdict
 from gridpact.core.model.certificates import FREE, ON_OFFER, Bundle, FinalSlots, Zone
-from gridpact.core.units import INT64_MAX
+from gridpact.core.units import INT64_MAX, floor_divide
 from gridpact.ledger.certificates.bundles import first_come, split
 from gridpact.ledger.certificates.holdings import bundles_of, is_expired, put_bundles
-from gridpact.ledger.certificates.keys import final_slots_key, month_group, month_of
+from gridpact.ledger.certificates.keys import REGISTER, final_slots_key, month_group, month_of
+from gridpact.ledger.certificates.trade_records import record_trade
 from gridpact.ledger.certificates.zones import certified_market, zone_of
 from gridpact.ledger.goods.books import cut_offers, empty_book, orders_key
 from gridpact.ledger.goods.registry import Register
@@ -28,8 +29,6 @@ from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import slot_key
 
-REGISTER = "certificates"
-"""Name of this registry on the order book."""
 BundlesByDay = dict[str, list[Bundle]]
 """Bundles by production day."""
 
@@ -142,7 +141,7 @@ def _unlock(rules: Rules, draft: Draft, owner: str, name: str, quantity: int) ->
 
 
 def _deliver(
-    rules: Rules, draft: Draft, seller: str, buyer: str, name: str, quantity: int, _: int
+    rules: Rules, draft: Draft, seller: str, buyer: str, name: str, quantity: int, paid_nano: int
 ) -> None:
     """Move sold certificates, which the seller's offers have locked, to the buyer."""
     taken = _take(draft, _require_good(rules, draft, name), seller, quantity, _is_on_offer)
@@ -152,6 +151,9 @@ def _deliver(
             "locked for its offers"
         )
     _put(draft, buyer, taken, locked_by=FREE, sold=1)
+    price_nano = floor_divide(paid_nano, quantity)
+    for day, bundles in taken.items():
+        record_trade(rules, draft, day, bundles, seller=seller, buyer=buyer, price_nano=price_nano)
 
 
 CERTIFICATE_GOODS = Register(
@@ -173,7 +175,7 @@ def cut_to_holding(rules: Rules, draft: Draft, owner: str, zone_name: str, day: 
 
 
 def empty_books(rules: Rules, draft: Draft, zone_name: str, day: str) -> None:
-    """Cancel all orders for the expired certificates of a day."""
+    """Cancel all orders for the certificates of a day."""
     for name in list_goods(rules, draft, zone_name, day):
         empty_book(rules, draft, CERTIFICATE_GOODS, name)
 

@@ -41,7 +41,7 @@ from gridpact.ledger.certificates.usage import write_use
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.certificates.zones import certified_market
 from gridpact.ledger.kernel import Draft
-from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.interfaces import Call, Claimed
 
 
 class _Coverage(NamedTuple):
@@ -88,7 +88,9 @@ class _UncoveredUse:
         ]
 
 
-def retire_certificates(call: Call, _: RetireCertificates, payload: RetirePayload) -> Verdict:
+def retire_certificates(
+    call: Call | Claimed, _: RetireCertificates, payload: RetirePayload
+) -> Verdict:
     """Remove certificates from the sender's holding and add them to its usage statements.
 
     Rejections: UNKNOWN_DEVICE, CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
@@ -108,7 +110,7 @@ def retire_certificates(call: Call, _: RetireCertificates, payload: RetirePayloa
 
 
 def _retire(
-    call: Call, pick: Pick, payload: RetirePayload, uncovered_use: _UncoveredUse
+    call: Call | Claimed, pick: Pick, payload: RetirePayload, uncovered_use: _UncoveredUse
 ) -> Verdict:
     draft, held = call.draft, bundles_of(call.draft, call.sender, pick.day)
     taken, left = take(held, pick.device, pick.counts)
@@ -176,7 +178,7 @@ def _over_days(
 
 
 def _write(
-    call: Call,
+    call: Call | Claimed,
     bundle: Bundle,
     produced: str,
     day: str,
@@ -209,11 +211,11 @@ def _write(
         starts_s=use.starts_s,
         used_wh=use.used_wh,
         retired_wh=retired_wh,
-        line=UseLine(retired, None),
+        lines=[UseLine(retired, None)],
     )
 
 
-def _charge(call: Call, storage: str, day: str, energies_wh: list[int]) -> None:
+def _charge(call: Call | Claimed, storage: str, day: str, energies_wh: list[int]) -> None:
     """Record that a storage device was charged with certified energy."""
     register = storage_register(call.draft, call.sender, storage, day)
     if register is not None:

@@ -13,14 +13,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from gridpact.core.model import SlotState
 from gridpact.core.model.certificates import NO_TRADE, SHARED, BoughtPart, MeasuredDay, SoldPart
 from gridpact.ledger.certificates.premium_payments import PremiumPostings
 from gridpact.ledger.certificates.premiums import shares_of
 from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Rules
-from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.interfaces import Rules, Sale
 
 
 @dataclass(slots=True)
@@ -39,25 +36,21 @@ class MemberTrades:
         return cls([0] * slots, [0] * slots)
 
 
-def traded_in(
-    draft: Draft,
-    rules: Rules,
-    market: Market,
-    starts: Sequence[int],
+def sum_by_member(
+    sales_by_slot: Sequence[Sequence[Sale]],
     before: int,
     premiums: Mapping[str, int],
     certified_wh: Sequence[Mapping[str, int]],
 ) -> dict[str, MemberTrades]:
-    """Return each member's purchases and sales in these slots.
+    """Return each member's purchases and sales in consecutive slots.
 
     Args:
-        before: number of the day's slots that are already final.
+        before: number of the day's slots that precede these.
         certified_wh: certifiable energy by member, for each slot.
     """
-    by_member: dict[str, MemberTrades] = defaultdict(lambda: MemberTrades.nothing(len(starts)))
-    for index, start_s in enumerate(starts):
-        slot = draft.require(slot_key(market.market, start_s), SlotState)
-        sales = rules.mechanism(market.market).sales(draft, market, start_s, slot)
+    slots = len(sales_by_slot)
+    by_member: dict[str, MemberTrades] = defaultdict(lambda: MemberTrades.nothing(slots))
+    for index, sales in enumerate(sales_by_slot):
         shares = shares_of(sales, certified_wh[index], premiums)
         parts = (
             (sale, share)
@@ -76,6 +69,18 @@ def traded_in(
             if share.is_taken_over:
                 by_member[sale.buyer].given_up.append(part)
     return by_member
+
+
+def list_contracts(measured: Mapping[str, MeasuredDay]) -> dict[int, list[Sale]]:
+    """Return the sales with a trade number in members' records of a day, by slot index."""
+    buyers = {(p.place, p.part): name for name, own in measured.items() for p in own.bought}
+    buyers |= {(p.place, p.part): name for name, own in measured.items() for p in own.given_up}
+    parts = ((part, seller) for seller, own in measured.items() for part in own.sold)
+    contracts: dict[int, list[Sale]] = defaultdict(list)
+    for part, seller in sorted(parts, key=lambda item: item[0].part):
+        if part.trade != SHARED and (buyer := buyers.get((part.place, part.part))):
+            contracts[part.place].append(Sale(part.trade, seller, buyer, part.energy_wh))
+    return contracts
 
 
 class CertificateDelivery(NamedTuple):

@@ -23,13 +23,12 @@ def write_use(
     starts_s: Sequence[int],
     used_wh: Sequence[int],
     retired_wh: Sequence[int],
-    line: UseLine | None = None,
+    lines: Sequence[UseLine] = (),
 ) -> None:
-    """Write a member's daily consumption and retired certificates, appending `line` if given."""
+    """Write a member's daily consumption and retired certificates, and append `lines`."""
     key = use_key(owner, day)
     previous = draft.get(key, DailyUse) or NO_USE
-    new_lines = () if line is None else (line,)
-    frontier = draft.extend(owner, key, previous.lines, previous.frontier, new_lines)
+    frontier = draft.extend(owner, key, previous.lines, previous.frontier, lines)
     draft.put(
         key,
         DailyUse(
@@ -37,7 +36,7 @@ def write_use(
             list(used_wh),
             list(retired_wh),
             carbon_of_use_ug(market, used_wh, retired_wh),
-            previous.lines + len(new_lines),
+            previous.lines + len(lines),
             frontier,
         ),
     )

@@ -25,11 +25,13 @@ from gridpact.core.model import (
 )
 from gridpact.core.units import floor_divide, split_by_largest_remainder
 from gridpact.ledger.archive.types import has_day_ended, is_bill_closed
-from gridpact.ledger.days.corrections import SlotShare, divide_day
+from gridpact.ledger.certificates.restatement import plan_restatement, restate
+from gridpact.ledger.days.corrections import DividedDay, SlotShare, divide_day
 from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
 from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.lines import (
     ENERGY_KINDS,
+    get_part,
     sum_energy_lines,
     sum_goods_lines,
     sum_other_lines,
@@ -80,6 +82,8 @@ def bill_day(call: Call, body: BillDay, _: None) -> Verdict:
 def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
     """Put a day on the period's bills, or only its corrections if it was billed before.
 
+    From rules 7, it also makes the day's certificates match the readings that are billed.
+
     Rejections: DAY_ENDED, DAY_NOT_FINAL, DAY_UNBALANCED if the members' records contradict the
     slots' totals, BILL_ISSUED, OVERFLOW.
     """
@@ -87,12 +91,45 @@ def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
     readings = _read_final_day(draft, market, body.day)
     if isinstance(readings, Verdict):
         return readings
-    inputs = _hash_inputs(draft, body.market, readings)
-    if inputs == readings.prices.billed_inputs:
+    if _hash_inputs(draft, body.market, readings) == readings.prices.billed_inputs:
         return Verdict.ACCEPTED
-    billing = _compute_billing(draft, market, readings)
-    if isinstance(billing, Verdict):
-        return billing
+    divided, slots = divide_day(draft, market, readings), readings.prices.slots
+    if _sum_bought_wh(divided.settled, len(slots)) != [slot.shared_wh for slot in slots]:
+        return Verdict.DAY_UNBALANCED
+    starts_s = [slot.start_s for slot in slots]
+    plan = plan_restatement(
+        claimed.rules, draft, body.market, body.day, starts_s, divided.corrected
+    )
+    if plan is not None:
+        # Certificates come first, because their premiums are on the bills. A rejection must change
+        # nothing, so both steps are tried on a scratch copy.
+        scratch, premiums = draft.fork(), _list_premiums(draft, body.market, readings, divided)
+        restate(scratch, plan, premiums)
+        if (verdict := _post_billing(scratch, body, readings, divided)) != Verdict.ACCEPTED:
+            return verdict
+        restate(draft, plan, premiums)
+    return _post_billing(draft, body, readings, divided)
+
+
+def _list_premiums(
+    draft: Draft, market: str, readings: DayReadings, divided: DividedDay
+) -> dict[str, list[BillLine]]:
+    """Return the sums of the premiums that each member has paid and received for a day."""
+    prices, premiums = readings.prices, {}
+    for owner in map(owner_of, draft.group(f"bill/{prices.day}")):
+        energy = sum_energy_lines(market, prices, divided.settled.get(owner, []))
+        bills = _read_daily_bills(draft, owner, prices.day)
+        lines = sum_other_lines(market, prices.day, bills, energy)
+        premiums[owner] = [line for line in lines if get_part(line).startswith("premiums-")]
+    return premiums
+
+
+def _post_billing(
+    draft: Draft, body: BillDay, readings: DayReadings, divided: DividedDay
+) -> Verdict:
+    """Write a day's lines, or their corrections. Rejections: BILL_ISSUED."""
+    inputs = _hash_inputs(draft, body.market, readings)
+    billing = _compute_billing(draft, body.market, readings, divided)
     changes = {
         owner: diff_lines(draft.get(member_day_key(owner, body.market, body.day), MemberDay), now)
         for owner, now in billing.members.items()
@@ -165,11 +202,11 @@ def _hash_inputs(draft: Draft, market: str, readings: DayReadings) -> bytes:
     return sha256(msgspec.msgpack.encode((*inputs, *goods)))
 
 
-def _compute_billing(draft: Draft, market: Market, readings: DayReadings) -> _Billing | Verdict:
-    name, prices, day = market.market, readings.prices, readings.prices.day
-    settled, corrected = divide_day(draft, market, readings)
-    if _sum_bought_wh(settled, len(prices.slots)) != [slot.shared_wh for slot in prices.slots]:
-        return Verdict.DAY_UNBALANCED
+def _compute_billing(
+    draft: Draft, name: str, readings: DayReadings, divided: DividedDay
+) -> _Billing:
+    prices, day = readings.prices, readings.prices.day
+    settled, corrected = divided
     before = read_by_member(draft, "member-day", name, day, MemberDay)
     goods = read_by_member(draft, GOODS_DAY, name, day, GoodsDay)
     members, posted = {}, {}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from gridpact.core.model import Verdict
+from gridpact.ledger.certificates.keys import SLOT_TRADES
 from gridpact.ledger.days.billing import check_billed
 from gridpact.ledger.days.goods import GOODS_DAY
 from gridpact.ledger.days.memberships import keeps_days
@@ -38,7 +39,7 @@ def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
         verdict = check_billed(draft, claimed.rules.markets[body.market], body.day)
         if verdict != Verdict.ACCEPTED:
             return verdict
-    for what in ("energy", "marks", "member-day", "traded-day", GOODS_DAY):
+    for what in ("energy", "marks", "member-day", "traded-day", GOODS_DAY, SLOT_TRADES):
         for state_key in draft.group(f"{what}/{body.market}/{body.day}"):
             draft.delete(state_key)
     draft.put_or_delete(day_prices_key(body.market, body.day), None)

@@ -8,6 +8,7 @@ from gridpact.core.codec import Name, Wire
 from gridpact.core.model import Party, Role, SlotState, Verdict
 from gridpact.core.model.certificates import Flag
 from gridpact.ledger.days.member_keys import restart_delays
+from gridpact.ledger.goods.types import CancelGoodsOrder, GoodsOrders
 from gridpact.ledger.kernel import Privacy, owner_of
 from gridpact.ledger.rules.admission import is_gate_open
 from gridpact.ledger.rules.interfaces import Call, KindRule
@@ -64,6 +65,14 @@ def _cancel_orders(call: Call) -> None:
         if is_gate_open(call, market, start_s, draft.require(key, SlotState)):
             for nonce in mechanism.list_order_nonces(call, market, start_s):
                 mechanism.cancel(call, CancelOrder(market, start_s, nonce))
+    cancel_goods, prefix = (
+        call.rules.kinds[Kind.GOODS_CANCEL].handler,
+        f"goods-orders/{call.sender}/",
+    )
+    for key in sorted(key for key in draft.state.entries if key.startswith(prefix)):
+        register, _, good = key.removeprefix(prefix).partition("/")
+        for order in draft.require(key, GoodsOrders).orders:
+            cancel_goods(call, CancelGoodsOrder(register, good, order.nonce), None)
 
 
 SUSPENSION_KINDS: dict[int, KindRule] = {

@@ -27,6 +27,7 @@ from gridpact.core.model import (
     SlotState,
     SlotTariff,
 )
+from gridpact.ledger.certificates.pro_rata import PRO_RATA_SINCE
 from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.trading import (
     NO_ENERGY,
@@ -93,6 +94,8 @@ class RealSettlement:
     get_payer: Callable[[Market], FeePayer] = lambda _: FeePayer.BUYER
     on_readings: _SlotFunction[None] = lambda *_: None
     """Hook for the mechanism's own records, called when a slot is settled and before `final`."""
+    is_anonymous: bool = False
+    """Whether members cannot choose their counterparties, so that certificates follow no trade."""
 
     def extend(self, mechanism: Mechanism) -> Mechanism:
         """Return the mechanism with this settlement for all slots that have terms."""
@@ -172,7 +175,10 @@ class RealSettlement:
     def list_sales(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> list[Sale]:
         """Return the sales between members according to the latest readings."""
         _, result = self._settle_latest(draft, market, start_s, slot)
-        return sales_of(result.lines, standings(draft, result.lines))
+        sales = sales_of(result.lines, standings(draft, result.lines))
+        if self.is_anonymous and draft.rules_version >= PRO_RATA_SINCE:
+            return [sale._replace(trade=None) for sale in sales]
+        return sales
 
     def _settle_latest(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState

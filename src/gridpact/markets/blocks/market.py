@@ -58,4 +58,4 @@ _MECHANISM = Mechanism(
         Leaf("outcome", SlotOutcome, Privacy.PUBLIC),
     ),
 )
-BLOCKS = RealSettlement(_METERED, divide).extend(_MECHANISM)
+BLOCKS = RealSettlement(_METERED, divide, is_anonymous=True).extend(_MECHANISM)

@@ -84,7 +84,10 @@ SETTLING: dict[Settlement, FirmMarket | MeteredMarket] = {
     Settlement.METERED: MeteredMarket(divide, archived=_ARCHIVED, held_nano=escrow_nano),
 }
 _REAL = RealSettlement(
-    SETTLING[Settlement.METERED], confirm_contracts, lambda market: book_rules(market).fee_payer
+    SETTLING[Settlement.METERED],
+    confirm_contracts,
+    lambda market: book_rules(market).fee_payer,
+    is_anonymous=True,
 )
 """Settlement outside simulations: always by meter, as members pay their suppliers themselves."""
 

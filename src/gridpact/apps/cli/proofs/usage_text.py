@@ -60,6 +60,8 @@ def use_texts(key: str, use: DailyUse, lines: Sequence[UseLine]) -> Iterator[str
             yield (
                 f"  {time_text(start_s)}  used {use.used_wh[index]:>7} Wh  {sources or 'unmatched'}"
             )
+    if any(line.retired is None and line.corrected is None for line in lines):
+        yield "  after a correction, this day's earlier certificates were withdrawn and issued anew"
     for line in lines:
         if line.corrected is not None:
             change = line.corrected

@@ -387,7 +387,7 @@ def _read_state(store: LedgerStore, *, with_archive: bool = False) -> tuple[Rule
 def _list_certificates(ledger: Path, participant: str | None) -> list[CertificateRow]:
     """Return the certificates of a participant, or of all."""
     from gridpact.core.codec import decode
-    from gridpact.core.model.certificates import UseLine
+    from gridpact.core.model.certificates import UseLine, drop_withdrawn
     from gridpact.ledger.certificates.export_rows import rows_of
     from gridpact.ledger.kernel import owner_of
 
@@ -400,10 +400,12 @@ def _list_certificates(ledger: Path, participant: str | None) -> list[Certificat
         rows: list[CertificateRow] = []
         for owner in owners if participant is None else [participant]:
             lines = [
-                decode(UseLine, document.data)
+                line
                 for key in sorted(state.entries)
                 if key.startswith(f"use/{owner}/")
-                for document in store.documents(key)
+                for line in drop_withdrawn(
+                    [decode(UseLine, row.data) for row in store.documents(key)]
+                )
             ]
             rows += rows_of(rules, draft, owner, lines)
     return rows

@@ -22,7 +22,13 @@ from gridpact.operations.agents.instructions import Instructions, encode_instruc
 
 DIGITS = 2
 """Maximum number of decimals. With three, a German 3.500 would be misread as 3.5."""
-_CERTIFICATE_KEYS = {"prefer_green", "retire_certificates", "certificate_premium"}
+CERTIFICATE_KEYS = {
+    "prefer_green",
+    "retire_certificates",
+    "certificate_premium",
+    "sell_certificates_above",
+    "buy_certificates_below",
+}
 _MONDAY = date(2024, 1, 1)
 Kind = Literal["flag", "number", "text", "choice", "weekdays", "numbers", "members"]
 
@@ -75,7 +81,7 @@ def list_groups(
                 _build_group(key, number, item, table, translator)
                 for number, table in enumerate(tables, 1)
             )
-        elif key not in LIMITS and (has_certificates or key not in _CERTIFICATE_KEYS):
+        elif key not in LIMITS and (has_certificates or key not in CERTIFICATE_KEYS):
             groups[0].fields.append(_build_field(key, entry, values[key], translator))
     groups[0].fields.sort(key=lambda control: list(LABELS).index(control.key))
     return groups

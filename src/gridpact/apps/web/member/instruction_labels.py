@@ -34,6 +34,14 @@ LABELS = {
         PRICE,
         Message("What you pay to take over certificates for energy that has none."),
     ),
+    "sell_certificates_above": Label(
+        Message("Sell spare certificates for at least"), PRICE, Message("If empty, none are sold.")
+    ),
+    "buy_certificates_below": Label(
+        Message("Buy missing certificates for at most"),
+        PRICE,
+        Message("If empty, none are bought."),
+    ),
     "annual_kwh": Label(Message("Annual consumption"), "kWh", _UNTIL_READINGS),
     "plant_kw": Label(Message("Peak power of the solar plant"), "kW", _UNTIL_READINGS),
     "contract_percent": Label(

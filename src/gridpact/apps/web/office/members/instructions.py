@@ -38,6 +38,8 @@ _NUMBERS = {
     "buy_below": (Message("Highest buying price"), ""),
     "sell_above": (Message("Lowest selling price"), ""),
     "certificate_premium": (Message("Premium for certificates"), ""),
+    "sell_certificates_above": (Message("Lowest selling price of certificates"), ""),
+    "buy_certificates_below": (Message("Highest buying price of certificates"), ""),
     "annual_kwh": (Message("Annual consumption"), "kWh"),
     "plant_kw": (Message("Power of the plant"), "kW"),
 }

@@ -1,0 +1,155 @@
+"""A member's green certificates: holdings, trades, the matched share of a month, and its proof."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+from datetime import date, datetime
+from typing import NamedTuple
+
+from gridpact.community.office import MARKET
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Side
+from gridpact.core.model.certificates import ON_OFFER, DailyUse, Holding, Scheme, Zone
+from gridpact.core.text.times import zone_of
+from gridpact.core.units import PERMILLE, floor_divide
+from gridpact.ledger.app.certificate_statements import encode_statement, list_statement_keys
+from gridpact.ledger.certificates.hourly_matching import Coverage, matched_by
+from gridpact.ledger.certificates.keys import REGISTER, holding_key, month_of, use_key, zone_key
+from gridpact.ledger.days.goods import GoodsDay, goods_day_key
+from gridpact.ledger.goods.books import get_books
+from gridpact.ledger.kernel.blocks import read_record, record_hash
+from gridpact.ledger.kernel.proofs import ProofFile
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.node.storage.store import LedgerStore
+from gridpact.node.verification.prover import prove_states
+from gridpact.operations.view import LedgerView
+
+Prove = Callable[[LedgerStore, Sequence[str]], list[ProofFile]]
+
+
+class HeldCertificates(NamedTuple):
+    """A member's certificates of one month of production and one technology."""
+
+    month: str
+    technology: str
+    energy_wh: int
+    offered_wh: int
+    """The part that is on offer."""
+
+
+class CertificateTrade(NamedTuple):
+    """The sum of a member's purchases, or of its sales, on one day."""
+
+    day: date
+    is_sale: bool
+    energy_wh: int
+    amount_nano: int
+
+
+class CertificateAccount(NamedTuple):
+    """A member's certificates, with its consumption in one month."""
+
+    scheme: Scheme
+    months: list[str]
+    """The months with final consumption, the latest first."""
+    month: str
+    """The month of `used_wh` and `hours`; empty if there is none yet."""
+    used_wh: int
+    matched_wh: int
+    hours: dict[int, Coverage]
+    """Consumption by local hour of the day; empty unless the scheme matches by slot."""
+    holdings: list[HeldCertificates]
+    trades: list[CertificateTrade]
+    """The trades of the days that can still be corrected, the latest first."""
+    lowest_ask_micro: int | None
+    """The lowest price at which any certificates are on offer, in micro-currency per kWh."""
+
+    @property
+    def matched_permille(self) -> int | None:
+        """The share of the month's consumption that retired certificates cover."""
+        return floor_divide(PERMILLE * self.matched_wh, self.used_wh) if self.used_wh else None
+
+    @property
+    def held_wh(self) -> int:
+        """The energy of all certificates that the member holds."""
+        return sum(holding.energy_wh for holding in self.holdings)
+
+
+class CertificateStatement(NamedTuple):
+    """The file of a statement, and the block under which it verifies."""
+
+    data: bytes
+    height: int
+    block_hash: str
+
+
+def has_certificates(view: LedgerView) -> bool:
+    """Return whether a community issues certificates."""
+    return view.value(zone_key(MARKET, MARKET)) is not None
+
+
+def read_certificates(view: LedgerView, member: str, month: str = "") -> CertificateAccount | None:
+    """Return a member's account for a month, by default its latest; None without certificates."""
+    zone, terms = (
+        view.get(zone_key(MARKET, MARKET), Zone),
+        view.get(terms_key(MARKET), TermsHistory),
+    )
+    if zone is None or terms is None:
+        return None
+    months = sorted(set(map(month_of, view.list_names(use_key(member, "")))), reverse=True)
+    month = month or next(iter(months), "")
+    keys = list_statement_keys(member, month)
+    uses = [use for key in keys if (use := view.get(key, DailyUse))]
+    time_zone = zone_of(terms.terms[-1].time_zone)
+    hours = matched_by(uses, lambda start_s: datetime.fromtimestamp(start_s, time_zone).hour)
+    trades = [
+        CertificateTrade(
+            date.fromisoformat(day), item.side == Side.OFFER, item.quantity_milli, item.amount_nano
+        )
+        for day, goods in view.scan_by_name(goods_day_key(member, MARKET, ""), GoodsDay).items()
+        for item in goods.sums
+        if item.register == REGISTER and (item.quantity_milli or item.amount_nano)
+    ]
+    return CertificateAccount(
+        scheme=zone.scheme,
+        months=months,
+        month=month,
+        used_wh=sum(hour.used_wh for hour in hours.values()),
+        matched_wh=sum(hour.matched_wh for hour in hours.values()),
+        hours=dict(sorted(hours.items())) if zone.scheme.same_slot else {},
+        holdings=_sum_holdings(view, member, zone.scheme),
+        trades=trades[::-1],
+        lowest_ask_micro=min((ask for _, ask in get_books(view, REGISTER).asks), default=None),
+    )
+
+
+def write_statement(
+    store: LedgerStore, member: str, month: str, prove: Prove = prove_states
+) -> CertificateStatement:
+    """Prove a member's consumption and retired certificates of a month.
+
+    Raises:
+        InputError: the member has no final day in that month.
+    """
+    keys = list_statement_keys(member, month)
+    proofs = prove(store, keys) if keys else []
+    if not any(proof.state and proof.state.value for proof in proofs):
+        text = f"{month!r} has no final day of this member; give a month such as 2026-11"
+        raise InputError([Problem("month", text)])
+    record = read_record(proofs[0].record)
+    data = encode_statement(member, month, proofs)
+    return CertificateStatement(data, record.height, record_hash(record).hex())
+
+
+def _sum_holdings(view: LedgerView, member: str, scheme: Scheme) -> list[HeldCertificates]:
+    held_wh: Counter[tuple[str, str]] = Counter()
+    offered_wh: Counter[tuple[str, str]] = Counter()
+    for day, holding in view.scan_by_name(holding_key(member, ""), Holding).items():
+        for bundle in holding.bundles:
+            group = month_of(day), bundle.origin.technology
+            energy_wh = sum(bundle.counts) * scheme.certificate_wh
+            held_wh[group] += energy_wh
+            offered_wh[group] += energy_wh if bundle.locked_by == ON_OFFER else 0
+    groups = sorted(held_wh, reverse=True)
+    return [HeldCertificates(*group, held_wh[group], offered_wh[group]) for group in groups]
