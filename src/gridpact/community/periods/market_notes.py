@@ -10,6 +10,7 @@ from gridpact.core.model.certificates import DailyUse
 from gridpact.core.text.translation import Energy, Message, Money
 from gridpact.core.units import UG_PER_KG, money_nano
 from gridpact.ledger.certificates.keys import use_key
+from gridpact.ledger.certificates.pro_rata import PRO_RATA_SINCE
 from gridpact.ledger.rules.keys import carbon_key
 from gridpact.ledger.settlement.carbon import contractual_of_day_ug, covered_wh
 
@@ -85,7 +86,11 @@ def _note_origin(office: Office, member: str, days: Sequence[Day]) -> Iterator[M
                 traced=len(traced),
                 total=len(days),
             )
-    if any(uses) or traced:
+    if any(uses) and office.rules_version >= PRO_RATA_SINCE:
+        yield Message("Later corrections and purchases of certificates can change what is retired.")
+        if traced:
+            yield Message("CO2 was traced with the readings known when each day became final.")
+    elif any(uses) or traced:
         yield Message("These figures use the readings that were known when each day became final.")
 
 

@@ -31,11 +31,13 @@ from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
 from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.lines import (
     ENERGY_KINDS,
+    add_refund,
     get_part,
     sum_energy_lines,
     sum_goods_lines,
     sum_other_lines,
 )
+from gridpact.ledger.days.penalties import Reassessment, post_refunds, reassess_penalties
 from gridpact.ledger.days.records import diff_lines, read_by_member
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import (
@@ -66,6 +68,7 @@ class _Billing(NamedTuple):
     posted: dict[str, list[BillLine]]
     """Each member's energy bill lines whose amounts are already posted to its account."""
     region: str
+    penalties: dict[str, Reassessment]
 
 
 def bill_day(call: Call, body: BillDay, _: None) -> Verdict:
@@ -105,10 +108,10 @@ def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
         # nothing, so both steps are tried on a scratch copy.
         scratch, premiums = draft.fork(), _list_premiums(draft, body.market, readings, divided)
         restate(scratch, plan, premiums)
-        if (verdict := _post_billing(scratch, body, readings, divided)) != Verdict.ACCEPTED:
+        if (verdict := _post_billing(scratch, market, body, readings, divided)) != Verdict.ACCEPTED:
             return verdict
         restate(draft, plan, premiums)
-    return _post_billing(draft, body, readings, divided)
+    return _post_billing(draft, market, body, readings, divided)
 
 
 def _list_premiums(
@@ -125,11 +128,11 @@ def _list_premiums(
 
 
 def _post_billing(
-    draft: Draft, body: BillDay, readings: DayReadings, divided: DividedDay
+    draft: Draft, market: Market, body: BillDay, readings: DayReadings, divided: DividedDay
 ) -> Verdict:
     """Write a day's lines, or their corrections. Rejections: BILL_ISSUED."""
     inputs = _hash_inputs(draft, body.market, readings)
-    billing = _compute_billing(draft, body.market, readings, divided)
+    billing = _compute_billing(draft, market, readings, divided)
     changes = {
         owner: diff_lines(draft.get(member_day_key(owner, body.market, body.day), MemberDay), now)
         for owner, now in billing.members.items()
@@ -146,6 +149,7 @@ def _post_billing(
             postings.add_to_bill(owner, changes[owner])
             postings.book_difference(owner, billing.posted[owner], _select_energy(now.lines))
             into.put(member_day_key(owner, body.market, body.day), now)
+        post_refunds(postings, body.market, body.day, billing.penalties.values())
         postings.close()
         into.put(day_key(body.market, body.day), billing.totals)
     billed = msgspec.structs.replace(readings.prices, billed_inputs=inputs)
@@ -203,10 +207,11 @@ def _hash_inputs(draft: Draft, market: str, readings: DayReadings) -> bytes:
 
 
 def _compute_billing(
-    draft: Draft, name: str, readings: DayReadings, divided: DividedDay
+    draft: Draft, market: Market, readings: DayReadings, divided: DividedDay
 ) -> _Billing:
-    prices, day = readings.prices, readings.prices.day
+    name, prices, day = market.market, readings.prices, readings.prices.day
     settled, corrected = divided
+    penalties = reassess_penalties(draft, market, prices, divided)
     before = read_by_member(draft, "member-day", name, day, MemberDay)
     goods = read_by_member(draft, GOODS_DAY, name, day, GoodsDay)
     members, posted = {}, {}
@@ -216,6 +221,7 @@ def _compute_billing(
         lines = sum_energy_lines(name, prices, shares)
         lines += sum_other_lines(name, day, _read_daily_bills(draft, owner, day), settled_lines)
         lines += sum_goods_lines(name, day, goods.get(owner, GoodsDay([])))
+        lines = add_refund(name, day, lines, penalties.get(owner))
         points = _split_by_point(readings, owner, shares)
         previous = before.get(owner)
         now = MemberDay(1, readings.versions.get(owner, 0), lines, points)
@@ -226,7 +232,7 @@ def _compute_billing(
             members[owner] = msgspec.structs.replace(now, settled=previous.settled + 1)
             posted[owner] = _select_energy(previous.lines)
     region = draft.require(slot_key(name, prices.start_s), SlotState).tariff.region
-    return _Billing(_sum_day(readings, corrected), members, posted, region)
+    return _Billing(_sum_day(readings, corrected), members, posted, region, penalties)
 
 
 def _is_final(draft: Draft, market: Market, prices: DayPrices) -> bool:

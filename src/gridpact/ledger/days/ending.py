@@ -9,8 +9,9 @@ from gridpact.ledger.certificates.keys import SLOT_TRADES
 from gridpact.ledger.days.billing import check_billed
 from gridpact.ledger.days.goods import GOODS_DAY
 from gridpact.ledger.days.memberships import keeps_days
-from gridpact.ledger.days.trading import day_prices_key
+from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import CommunityDay, EndDay, day_key
+from gridpact.ledger.grid.handlers import delete_grid_day
 from gridpact.ledger.rules.interfaces import Call, Claimed
 from gridpact.ledger.rules.terms import get_terms_on
 
@@ -35,11 +36,21 @@ def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
     is_history = terms is not None and body.day < terms.first_day
     if not is_history and (day is None or day.ended):
         return Verdict.DAY_ENDED
-    if draft.entry(day_prices_key(body.market, body.day)) is not None:
+    prices = draft.get(day_prices_key(body.market, body.day), DayPrices)
+    if prices is not None:
         verdict = check_billed(draft, claimed.rules.markets[body.market], body.day)
         if verdict != Verdict.ACCEPTED:
             return verdict
-    for what in ("energy", "marks", "member-day", "traded-day", GOODS_DAY, SLOT_TRADES):
+        delete_grid_day(draft, body.market, body.day, (slot.start_s for slot in prices.slots))
+    for what in (
+        "energy",
+        "marks",
+        "member-day",
+        "traded-day",
+        "fulfilment",
+        GOODS_DAY,
+        SLOT_TRADES,
+    ):
         for state_key in draft.group(f"{what}/{body.market}/{body.day}"):
             draft.delete(state_key)
     draft.put_or_delete(day_prices_key(body.market, body.day), None)

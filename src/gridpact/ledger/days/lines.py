@@ -8,6 +8,7 @@ from gridpact.core.model import Bill, BillLine, LineKind, Side
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.days.corrections import SlotShare
 from gridpact.ledger.days.goods import GoodsDay
+from gridpact.ledger.days.penalties import Reassessment
 from gridpact.ledger.days.trading import DayPrices
 from gridpact.ledger.days.types import midnight_s
 from gridpact.ledger.settlement import NO_BILL, add_lines
@@ -84,6 +85,18 @@ def sum_goods_lines(market: str, day: str, goods: GoodsDay) -> list[BillLine]:
             amounts = quantity, price_sum, sign * item.amount_nano
             lines.append(BillLine(midnight_s(day), LineKind.PREMIUM, 0, reference, *amounts))
     return lines
+
+
+def add_refund(
+    market: str, day: str, lines: list[BillLine], penalties: Reassessment | None
+) -> list[BillLine]:
+    """Return a member's lines of a day with its penalties reduced by corrections."""
+    if penalties is None or not (refund_nano := penalties.refund_nano):
+        return lines
+    amount_nano = sum(line.amount_nano for line in lines if line.kind == LineKind.DAMAGES)
+    row = LineKind.DAMAGES, "penalties", 0, amount_nano + refund_nano
+    others = (line for line in lines if line.kind != LineKind.DAMAGES)
+    return [*others, *_sum_rows(market, day, [row])]
 
 
 def _sum_rows(market: str, day: str, rows: Iterable[_Row]) -> list[BillLine]:

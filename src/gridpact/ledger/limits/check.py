@@ -31,7 +31,7 @@ from gridpact.ledger.limits.explanation import (
     explain_transfer,
     is_same_day,
 )
-from gridpact.ledger.limits.tally import add_vat
+from gridpact.ledger.limits.tally import add_vat, find_implausible
 from gridpact.ledger.limits.types import (
     OPENING_BALANCE,
     PERIOD_S,
@@ -120,6 +120,13 @@ class LimitCheck:
         fees = NO_FEES if seller else self._compute_fee_room(member)
         history = self._get_history(member)
         result = explain_documents(history, bill, totals, seller, fees, self.time_s)
+        has_contract_fees = any(market.mechanism == "bilateral" for market in self.genesis.markets)
+        credit_nano, debit_nano = find_implausible(
+            history.tally, bill, has_contract_fees=has_contract_fees
+        )
+        result = result._replace(
+            credit_nano=result.credit_nano + credit_nano, debit_nano=result.debit_nano + debit_nano
+        )
         charged_nano = sum(totals) - (bill.total_nano if bill else 0)
         excesses = self._count(member, Purpose.DOCUMENT, result, charged_nano)
         if seller:

@@ -1,0 +1,202 @@
+"""Certificates in a trading community, from commands and pages.
+
+Ada (m1) and Ben (m3) each take 1 kWh an hour. For eight hours a day, Sun (m2) feeds in 1.5 kWh with
+certificates and the mill 0.5 kWh without.
+"""
+
+import json
+import shutil
+
+import pytest
+from tests.support.trading_community import admit, run
+from tests.support.trading_invoices import (
+    TABLE,
+    close_december,
+    find_pdf,
+    list_documents,
+    report,
+    start,
+    trade,
+)
+from tests.unit.apps.cli.small_run import call
+from tests.unit.apps.web.member.member_client import browse, read_form
+
+from gridpact.community.office import Office
+from gridpact.core.model.certificates import Device
+from gridpact.ledger.app.certificate_statements import verify_statement
+from gridpact.ledger.kernel.proofs import ProofError
+
+
+def instruct(folder, member, *changes):
+    run("community", "instruct", folder, member, *(f"--set={change}" for change in changes))
+
+
+def read_members(folder):
+    members = json.loads(run("community", "certificates", folder, "--json"))["members"]
+    return {member["id"]: member for member in members}
+
+
+def read_energies(folder):
+    """Return the matched and the held Wh of the members that have any."""
+    pairs = {
+        name: (own["matched_wh"], own["held_wh"]) for name, own in read_members(folder).items()
+    }
+    return {name: pair for name, pair in pairs.items() if any(pair)}
+
+
+def list_rows(folder, member):
+    """Return the kind of document, Wh, net cents and VAT of each row for certificates."""
+    return [
+        (document.kind, line.quantity_milli, line.net_cents)
+        for document in list_documents(folder, member)
+        for line in document.lines
+        if line.item == "certificates"
+    ]
+
+
+@pytest.fixture(scope="module")
+def noon(tmp_path_factory):
+    """29 November is final. Ada keeps her certificates, and Ben retires his."""
+    folder = start(
+        tmp_path_factory.mktemp("green"), "auction", "--certificates=granular", "--term=wait=6h"
+    )
+    instruct(folder, "Ada Moser", "retire_certificates=false")
+    trade(folder, 30, 1)
+    report(folder, 29)
+    trade(folder, 30, 12)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def sold(noon, tmp_path_factory):
+    """On 30 November, Ada sells on her page at 20 cents what Ben lacks."""
+    folder = shutil.copytree(noon, tmp_path_factory.mktemp("sold") / "c")
+    with browse(folder) as client:
+        fields = read_form(client.get("/me/certificates"), "instructions")
+        client.post("/me/certificates", data=fields | {"sell_certificates_above": "20"})
+    instruct(folder, "Ben Kern", "buy_certificates_below=30")
+    trade(folder, 30, 14)
+    return folder
+
+
+def copy(folder, tmp_path):
+    return shutil.copytree(folder, tmp_path / "c")
+
+
+def test_equal_buyers_get_equal_shares(noon):
+    assert read_energies(noon) == {"m1": (0, 6_000), "m3": (6_000, 0)}
+    hours = {hour["hour"]: hour["matched_wh"] for hour in read_members(noon)["m3"]["hours"]}
+    assert (hours[7], hours[8], hours[15], hours[16]) == (0, 750, 750, 0)
+
+
+def test_a_sale_is_retired_and_invoiced_and_follows_a_correction(sold, tmp_path):
+    folder = copy(sold, tmp_path)
+    assert read_energies(folder) == {"m1": (0, 4_000), "m3": (8_000, 0)}
+    report(folder, 30, sun=0)
+    trade(folder, 31, 7)
+    run("community", "close", folder, "2026-11")
+    assert list_rows(folder, "m1") == [("self_billed", 2_000, 40)]
+    assert list_rows(folder, "m3") == [("invoice", 2_000, 40)]
+
+    # Sun's 0.3 kWh an hour leave Ada only 0.15 of the 0.25 kWh that she sold.
+    report(folder, 29, sun=0.3)
+    assert read_energies(folder) == {"m3": (2_400, 0)}
+    report(folder, 31, sun=0)
+    trade(folder, 32, 7)
+    close_december(folder)
+    for member, kind in (("m1", "self_billed"), ("m3", "invoice")):
+        assert [row[1:] for row in list_rows(folder, member)] == [
+            (2_000, 40),
+            (-2_000, -40),
+            (1_200, 24),
+        ], kind
+        for document in list_documents(folder, member):
+            run("verify", find_pdf(folder, document), "--root", document.check_code)
+    run("audit", folder)
+
+
+def test_a_small_correction_keeps_the_trades(sold, tmp_path):
+    folder = copy(sold, tmp_path)
+    report(folder, 29, sun=1.4)
+    assert read_energies(folder) == {"m1": (0, 3_600), "m3": (7_600, 0)}
+    assert [trade["energy_wh"] for trade in read_members(folder)["m3"]["trades"]] == [2_000]
+    trade(folder, 30, 16)
+    assert read_energies(folder) == {"m1": (0, 3_200), "m3": (8_000, 0)}
+    run("audit", folder)
+
+
+def test_premiums_follow_a_correction(tmp_path):
+    folder = start(tmp_path, "auction", "--certificates=granular", "--term=wait=6h")
+    instruct(folder, "Ben Kern", "certificate_premium=20")
+    trade(folder, 30, 1)
+    report(folder, 29)
+    trade(folder, 30, 7)
+    assert read_energies(folder) == {"m1": (4_000, 0), "m3": (8_000, 0)}
+    report(folder, 29, sun=0.3)
+    assert read_energies(folder) == {"m3": (2_400, 0)}
+    report(folder, 30, sun=0)
+    trade(folder, 31, 7)
+    run("community", "close", folder, "2026-11")
+    cents = [sum(row[2] for row in list_rows(folder, member)) for member in ("m1", "m2", "m3")]
+    assert cents == [12, 12, 24]
+    run("audit", folder)
+
+
+def test_a_late_file_brings_certificates(noon, tmp_path):
+    folder = copy(noon, tmp_path)
+    trade(folder, 31, 7)
+    assert read_energies(folder) == {"m1": (0, 6_000), "m3": (6_000, 0)}, "estimates get none"
+    report(folder, 30)
+    trade(folder, 31, 8)
+    assert read_energies(folder) == {"m1": (0, 12_000), "m3": (12_000, 0)}
+    run("audit", folder)
+
+
+def test_a_plant_can_be_enlarged_but_not_reduced(noon, tmp_path):
+    folder = copy(noon, tmp_path)
+    for kilowatts in (8, 6):
+        admit(folder, TABLE.replace(";5;", f";{kilowatts};"))
+        assert Office.open(folder).value("device/m2/m2-plant", Device).terms.capacity_w == 8_000
+    report(folder, 30, sun=8)
+    trade(folder, 31, 7)
+    assert sum(map(sum, read_energies(folder).values())) == 12_000 + 64_000
+
+
+def test_orders_end_with_the_membership(sold, tmp_path):
+    folder = copy(sold, tmp_path)
+    assert read_members(folder)["m1"]["holdings"][0]["offered_wh"] == 4_000
+    trade(folder, 32, 1)
+    assert not Office.open(folder).view.keys("goods-orders/")
+
+
+def test_a_statement_verifies_offline_and_is_complete(sold, tmp_path):
+    folder, path = copy(sold, tmp_path), tmp_path / "ben.json"
+    report(folder, 29, sun=1.4)
+    written = json.loads(
+        run("community", "certificates", folder, "Ben Kern", "--statement", path, "--json")
+    )
+    root, file = bytes.fromhex(written["root"]), json.loads(path.read_bytes())
+    ((day, use, lines),) = verify_statement(path.read_bytes(), root).days
+    retired_wh = sum(sum(line.retired.energy_wh) for line in lines if line.retired)
+    assert (day, sum(use.retired_wh), retired_wh) == ("2026-11-29", 7_600, 7_600)
+    proofs = file["proofs"]
+    for forgery in ({"proofs": proofs[1:]}, {"proofs": proofs[:1] * 30}, {"member": "m1"}):
+        with pytest.raises(ProofError):
+            verify_statement(json.dumps(file | forgery).encode(), root)
+    with pytest.raises(ProofError):
+        verify_statement(path.read_bytes(), bytes(32))
+
+
+def test_the_page_has_only_the_members_own_statement(sold):
+    with browse(sold, "m3") as client:
+        assert client.get("/me/certificates").status_code == 200
+        assert client.get("/me/certificates/2026-11").json()["member"] == "m3"
+        for path in ("/2026-10", "/2026-13", "/m1", "?month=x"):
+            assert client.get(f"/me/certificates{path}").status_code == 404
+        rejected = client.post("/me/certificates", data={"buy_certificates_below": "-1"})
+        assert rejected.status_code == 422
+
+
+def test_the_command_names_wrong_input(noon, tmp_path):
+    for arguments in (["--month", "2026-1"], ["--statement", tmp_path / "all.json"], ["Zoe"]):
+        assert call("community", "certificates", noon, *arguments).code == 2
