@@ -181,9 +181,9 @@ def _plan_plant(office: Office, zone: Zone, person: Person, site: Site) -> Itera
             yield Task(Kind.ENLARGE_DEVICE, EnlargeDevice(plant, person.id, 0), larger, what)
         elif (capacity_w, technology) != (site.plant_w, site.technology):
             yield (
-                f"{name}'s plant stays registered for certificates with {capacity_w / 1000:g} kW "
-                f"of {technology}. It can only be enlarged; enter a plant of another technology "
-                "as another member, with its own metering point"
+                f"{name}'s plant stays registered with {capacity_w / 1000:g} kW of {technology} "
+                "for its certificates. It can only be enlarged; enter a plant of another "
+                "technology as another member, with its own metering point"
             )
     elif not site.plant_w:
         if any(holding.gives for holding in person.member.holdings):

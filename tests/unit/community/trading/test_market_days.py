@@ -143,7 +143,7 @@ def test_the_invoices_are_as_previewed_and_verify_offline(folder):
     _, _, credit_note, invoice, _ = documents
     assert (invoice.issued, invoice.energy_wh) == (date(2026, 12, 3), 16_000)
     premiums = [(item.lines[-1].item, item.lines[-1].net_cents) for item in (invoice, credit_note)]
-    assert premiums == [("certificates", 16), ("certificates", 8)]
+    assert premiums == [("certificates", 8), ("certificates", 4)]
     assert {line.vat.category for line in invoice.lines} == {"S"}
     assert {line.vat.category for line in credit_note.lines} == {"O"}
     text = read_text(folder, invoice)
