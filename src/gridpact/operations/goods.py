@@ -76,14 +76,20 @@ def read_standing_orders(view: LedgerView, member: str, register: str) -> dict[s
 
 
 def plan_orders(
-    context: Context, register: str, wanted: Mapping[str, WantedOrder]
+    context: Context,
+    register: str,
+    wanted: Mapping[str, WantedOrder],
+    *,
+    needs_membership: bool = True,
 ) -> Iterator[Request]:
     """Yield the requests that turn the member's standing orders into `wanted`, by good.
 
-    All orders are withdrawn outside the membership, because a trade would bring another invoice.
+    With `needs_membership`, all orders are withdrawn outside the membership, because a trade would
+    bring another invoice.
     """
     view, member = context.view, context.party
-    if not (wanted and read_rules_version(view) >= BOOKS_SINCE and _takes_part(context)):
+    may_trade = read_rules_version(view) >= BOOKS_SINCE
+    if not (wanted and may_trade and (not needs_membership or _takes_part(context))):
         wanted = {}
     wanted = {good: order for good, order in wanted.items() if order.quantity > 0}
     standing = read_standing_orders(view, member, register)

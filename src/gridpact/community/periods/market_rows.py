@@ -85,10 +85,6 @@ def _split_shared(
     lines: Sequence[BillLine], text: Message, item: Item
 ) -> list[tuple[Message, Sequence[BillLine]]]:
     """Separate ordered energy from energy shared after metering, which has no price limit."""
-    premiums = [line for line in lines if ".premiums-" in line.reference]
-    if 0 < len(premiums) < len(lines):  # They have no kWh, and would distort the mean price.
-        traded = [line for line in lines if line not in premiums]
-        return [(text, traded), (Message("{item}, for a premium", item=text), premiums)]
     if item != "energy":
         return [(text, lines)]
     # A price by time of day adds its name to the reference of shared energy.

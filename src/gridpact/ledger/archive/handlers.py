@@ -14,6 +14,7 @@ from math import gcd
 from gridpact.core.model import Role, SlotCarbon, SlotState, Verdict
 from gridpact.core.model.certificates import Holding, Zone
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.allowances.plan import needs_day
 from gridpact.ledger.archive.types import (
     DAY_NAMESPACES,
     SLOT_NAMESPACES,
@@ -124,7 +125,7 @@ def check_day(rules: Rules, draft: Draft, market: str, day: str) -> Verdict:
     is_in_use = (
         not has_day_ended(draft, market, day)
         or _has_valid_certificates(rules, draft, market, day)
-        or draft.group("allowance-scheme")  # allocations are computed from any earlier emissions
+        or needs_day(draft, day)
     )
     return Verdict.DAY_IN_USE if is_in_use else Verdict.ACCEPTED
 

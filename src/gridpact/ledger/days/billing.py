@@ -24,6 +24,7 @@ from gridpact.core.model import (
     Verdict,
 )
 from gridpact.core.units import floor_divide, split_by_largest_remainder
+from gridpact.ledger.allowances.corrections import follow_billed_day
 from gridpact.ledger.archive.types import has_day_ended, is_bill_closed
 from gridpact.ledger.certificates.restatement import plan_restatement, restate
 from gridpact.ledger.days.corrections import DividedDay, SlotShare, divide_day
@@ -111,7 +112,9 @@ def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
         if (verdict := _post_billing(scratch, market, body, readings, divided)) != Verdict.ACCEPTED:
             return verdict
         restate(draft, plan, premiums)
-    return _post_billing(draft, market, body, readings, divided)
+    if (verdict := _post_billing(draft, market, body, readings, divided)) == Verdict.ACCEPTED:
+        follow_billed_day(claimed, body.market, body.day)
+    return verdict
 
 
 def _list_premiums(

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from gridpact.core.model import Bill, BillLine, LineKind, Side
 from gridpact.core.units import floor_divide, money_nano
+from gridpact.ledger.allowances.fines import PENALTY_PARTS
 from gridpact.ledger.days.corrections import SlotShare
 from gridpact.ledger.days.goods import GoodsDay
 from gridpact.ledger.days.penalties import Reassessment
@@ -83,7 +84,8 @@ def sum_goods_lines(market: str, day: str, goods: GoodsDay) -> list[BillLine]:
             reference, quantity = f"{market}.{day}.{item.register}-{part}", item.quantity_milli
             price_sum = floor_divide(2 * item.amount_nano, quantity) if quantity else 0
             amounts = quantity, price_sum, sign * item.amount_nano
-            lines.append(BillLine(midnight_s(day), LineKind.PREMIUM, 0, reference, *amounts))
+            kind = LineKind.DAMAGES if item.register in PENALTY_PARTS else LineKind.PREMIUM
+            lines.append(BillLine(midnight_s(day), kind, 0, reference, *amounts))
     return lines
 
 
