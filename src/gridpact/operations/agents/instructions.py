@@ -33,6 +33,10 @@ class Instructions(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fie
     """Whether to buy from plants with certificates first; the volume stays the same."""
     certificate_premium: Cents = 0
     """Cents per kWh that the member pays to take over certificates for uncertified energy."""
+    sell_certificates_above: Cents | None = None
+    """Lowest price in cents per kWh for spare certificates; by default, none are sold."""
+    buy_certificates_below: Cents | None = None
+    """Highest price in cents per kWh for missing certificates; by default, none are bought."""
     annual_kwh: Annotated[float, Meta(ge=0, le=10**8)] | None = None
     """Annual consumption in kWh, for forecasts until there are readings."""
     plant_kw: Annotated[float, Meta(ge=0, le=10**5)] | None = None

@@ -12,7 +12,6 @@ from gridpact.core.registry import MARKETS
 from gridpact.core.text.times import zone_of
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.app.genesis_files import genesis_hash
-from gridpact.ledger.certificates.keys import holding_key
 from gridpact.ledger.kernel.envelope import countersign_digest
 from gridpact.ledger.rules.device_limits import get_rating, read_plant_w
 from gridpact.ledger.rules.keys import slot_key
@@ -33,6 +32,7 @@ from gridpact.operations.agents.instructions import (
 from gridpact.operations.agents.ledger_history import LedgerHistory
 from gridpact.operations.agents.preferences import plan_preferences
 from gridpact.operations.agents.standard_profile import ANNUAL_KWH, StandardProfile
+from gridpact.operations.certificate_orders import plan_certificate_orders, watch_certificates
 from gridpact.operations.certificates import find_last_final_day, plan_retirements
 from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
 
@@ -141,17 +141,18 @@ class MemberAgent:
             )
         if schedule.last_day:
             day = find_last_final_day(schedule)
-            inputs = (stored, day, view.value(holding_key(context.party, day)))
-            retire = partial(self._plan_retirements, context, stored, day)
+            inputs = (stored, day, watch_certificates(context, day))
+            retire = partial(self._plan_certificates, context, stored, day)
             yield from self._retiring.run(context, inputs, retire, polls=False)
 
-    def _plan_retirements(
+    def _plan_certificates(
         self, context: Context, stored: StoredInstructions | None, last_day: str
     ) -> Iterable[Step]:
-        has_instructions = bool(MARKETS[context.market.mechanism].agent)
-        if has_instructions and not self._read_instructions(context, stored).retire_certificates:
-            return ()
-        return plan_retirements(context.view, context.party, last_day)
+        has_agent = MARKETS[context.market.mechanism].agent
+        instructions = self._read_instructions(context, stored) if has_agent else Instructions()
+        if instructions.retire_certificates:
+            yield from plan_retirements(context.view, context.party, last_day)
+        yield from plan_certificate_orders(context, instructions, last_day)
 
     def _read_instructions(self, context: Context, stored: StoredInstructions | None) -> Any:
         schema = load_agent(context.market.mechanism).instructions

@@ -16,6 +16,7 @@ from gridpact.apps.cli.office.backup import backup, confirm_restore, rebuild
 from gridpact.apps.cli.office.billing import cancel, close
 from gridpact.apps.cli.office.books import account, books, invoices, sales
 from gridpact.apps.cli.office.candidacy import candidate, join
+from gridpact.apps.cli.office.certificates import certificates
 from gridpact.apps.cli.office.commands import FileForm, SharingKey
 from gridpact.apps.cli.office.contract import contract
 from gridpact.apps.cli.office.corrections import correct, lock, row
@@ -93,6 +94,7 @@ community.add_typer(entry)
 community.add_typer(contract)
 community.command()(forget)
 community.command()(instruct)
+community.command()(certificates)
 community.command()(schedule)
 community.command()(invite)
 community.command()(backup)

@@ -20,6 +20,7 @@ from gridpact.apps.web.member.access import (
     require_person,
 )
 from gridpact.apps.web.member.best_time import find_best_time
+from gridpact.apps.web.member.certificates import offers_certificates
 from gridpact.apps.web.member.daily_bills import list_daily_bills
 from gridpact.apps.web.member.energy import EnergyReader
 from gridpact.apps.web.member.grid_limits import summarize_grid_limits
@@ -72,6 +73,7 @@ def show_overview(
         view=view,
         best_time=find_best_time(context) if consumes and not has_left else None,
         limits=read_limits(context),
+        has_certificates=offers_certificates(context),
         grid=summarize_grid_limits(context, view.period.day if view and period == "day" else None),
         meters=list_meters(context.folder.path, person) if person else [],
         invoices=_select_latest(rows),

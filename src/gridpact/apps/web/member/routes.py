@@ -11,6 +11,7 @@ from litestar.types import ExceptionHandlersMap
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.member import (
     account,
+    certificates,
     contracts,
     daily_bills,
     devices,
@@ -68,6 +69,8 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         ]
     else:
         handlers += [contracts.show_contracts, contracts.save_instructions]
+        handlers += [certificates.show_certificates, certificates.save_certificate_instructions]
+        handlers += [certificates.download_certificate_statement]
     if folder.node is not None:
         handlers.append(schedule.show_schedule)
     if folder.community is not None:
