@@ -17,6 +17,7 @@ from gridpact.apps.web.office.members import (
 from gridpact.apps.web.office.members.details import edit_supplier_prices, show_member
 from gridpact.apps.web.office.members.listing import list_members
 from gridpact.apps.web.site import Part
+from gridpact.apps.web.standing import list_standings, show_standing
 
 _MODULES = (
     *(access, applications, change_requests, eda, editing),
@@ -27,4 +28,5 @@ _MODULES = (
 def build_part(_: Community) -> Part:
     """Return the section's routes, relative to `/office`."""
     handlers = (handler for module in _MODULES for handler in module.HANDLERS)
-    return Part([list_members, show_member, edit_supplier_prices, *handlers])
+    standing = list_standings, show_standing
+    return Part([list_members, show_member, edit_supplier_prices, *standing, *handlers])
