@@ -41,6 +41,7 @@ from gridpact.apps.cli.office.readings import import_
 from gridpact.apps.cli.office.remind import remind
 from gridpact.apps.cli.office.schedule import schedule
 from gridpact.apps.cli.office.send import send
+from gridpact.apps.cli.office.standing import standing
 from gridpact.apps.cli.office.status import status
 from gridpact.apps.cli.office.terms import terms
 from gridpact.apps.cli.office.unrecorded import recover, reverse, unrecorded
@@ -95,6 +96,7 @@ community.add_typer(contract)
 community.command()(forget)
 community.command()(instruct)
 community.command()(certificates)
+community.command()(standing)
 community.command()(schedule)
 community.command()(invite)
 community.command()(backup)

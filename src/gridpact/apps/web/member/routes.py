@@ -28,6 +28,7 @@ from gridpact.apps.web.member.access import NoMemberError, explain_missing_membe
 from gridpact.apps.web.member.energy_table import send_energy
 from gridpact.apps.web.member.supply import details, listing, offers
 from gridpact.apps.web.site import Part
+from gridpact.apps.web.standing import show_own_standing
 
 
 def build_member_parts(folder: MarketFolder) -> list[Part]:
@@ -79,6 +80,7 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers += [meters.show_meters, meters.name_meters, overview.edit_supplier_prices]
         if folder.has_market:
             handlers += [vote.show_vote, vote.save_vote]
+        handlers.append(show_own_standing)
     else:
         handlers += [daily_bills.show_daily_bills, daily_bills.send_proof]
     return [Part([_build_router(tuple(handlers))])]
