@@ -99,7 +99,7 @@ class Fulfilment(Wire, frozen=True):
 
 
 NO_FULFILMENT = Fulfilment([], None, NO_FINES, NO_FINES)
-FULFILMENT_LEAF = Leaf("fulfilment", Fulfilment, Privacy.OWNED, of_slot, keeps_open=lambda _: True)
+FULFILMENT_LEAF = Leaf("fulfilment", Fulfilment, Privacy.OWNED, of_slot, of_a_slot=True)
 
 
 def fulfilment_key(owner: str, market: str, day: str) -> str:

@@ -1,0 +1,183 @@
+"""Damages, fines and scores of a real market under estimates and corrections, computed by hand."""
+
+import pytest
+from msgspec.structs import replace
+from tests.support.bargain_harness import RULES, TRANSFERS, bids_of, certified
+from tests.support.bilateral_harness import deal, set_limits, terms_of
+from tests.support.ledger_harness import DAY, LENGTH_S, MARKET
+from tests.support.real_market import NEXT_PERIOD, PERIOD, RealBench
+
+from gridpact.core.errors import InputError
+from gridpact.core.model import Phase, Verdict
+from gridpact.ledger.app.conservation import balance_violations
+from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_to_json
+from gridpact.ledger.days.types import EndDay
+from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.rules import scoring
+from gridpact.ledger.rules.fulfilment import Fulfilment, fulfilment_key
+from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, Deviations, Market
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.settlement.score_parts import POINT_MICRO
+from gridpact.markets.bilateral.rules import bilateral_market
+
+CENT = 10**7
+BILATERAL = replace(bilateral_market(MARKET, LENGTH_S), scores=HOUSEHOLD_SCORING)
+MICROGRID = Market(MARKET, LENGTH_S, "microgrid", RULES, None, HOUSEHOLD_SCORING, Deviations())
+OTHERS = {"ada": [-4_000], "ben": [-1_000], "mill": [1_000]}
+
+
+@pytest.fixture(autouse=True)
+def _start_with_credit(monkeypatch):
+    parts = replace(scoring.NEW_MEMBER, credit_micro=80 * POINT_MICRO)
+    monkeypatch.setattr(scoring, "NEW_MEMBER", parts)
+
+
+def sign_contracts():
+    """Sun sells 4 kWh to Ada at 0.13, so a missing kWh costs 0.15. Mill sells one to Ben."""
+    bench = RealBench("ada", "ben", "mill", "sun", market=BILATERAL)
+    bench.accept(set_limits(bench, "sun"), set_limits(bench, "mill"))
+    bench.pass_barrier()
+    bench.accept(deal(bench, "sun", terms_of("sun", "ada", 4_000, price=130_000)))
+    bench.accept(deal(bench, "mill", terms_of("mill", "ben", 1_000, price=130_000)))
+    return bench
+
+
+def agree(market=MICROGRID):
+    """Sun sells 3 kWh to Ann at 0.22 and one to Bob at 0.04; their compensation is 0.36."""
+    bids = bids_of()
+    bench = RealBench(*bids, market=market)
+    bench.accept(*(bench.microgrid(name, bid) for name, bid in bids.items()))
+    bench.advance(Phase.CLOSED)
+    bench.accept(bench.clearing(certified(bids)))
+    return bench
+
+
+def get_record(bench, name):
+    return bench.view.get(fulfilment_key(name, MARKET, DAY), Fulfilment)
+
+
+def get_credit(bench, name):
+    return scoring.scores_of(bench.view, MARKET)[name].credit_micro / POINT_MICRO
+
+
+def bill_penalties(bench, period=PERIOD):
+    """Bill the day, check the books and records against it, and return the penalties in cents."""
+    assert bench.bill_day(period) == Verdict.ACCEPTED
+    assert balance_violations(bench.application.state) == []
+    cents = {}
+    for name in bench.members:
+        billed_nano = bench.sum_period(name) + bench.sum_period(name, NEXT_PERIOD)
+        assert bench.account(name) == (billed_nano, 0)
+        _, amount_nano = bench.summarize(name).get("damages penalties", (0, 0))
+        record = get_record(bench, name)
+        assert amount_nano == (record.sum_nano(name) if record else 0)
+        cents |= {name: amount_nano / CENT} if amount_nano else {}
+    return cents
+
+
+def correct(bench, **net_wh):
+    bench.import_file({name: [wh] for name, wh in net_wh.items()})
+    return bill_penalties(bench, NEXT_PERIOD)
+
+
+def test_a_correction_gives_the_penalties_that_the_right_reading_would_have():
+    right, late = sign_contracts(), sign_contracts()
+    right.deliver(OTHERS | {"sun": [2_000]})
+    late.deliver(OTHERS | {"sun": [0]})
+    # The fine is the loss times the lost credit, and goes to the two who are not involved.
+    first = {"sun": -60 - 48, "ada": 60, "ben": 24, "mill": 24}
+    assert (bill_penalties(late), get_credit(late, "sun")) == (first, 0)
+    second = {"sun": -30 - 12, "ada": 30, "ben": 6, "mill": 6}
+    assert correct(late, sun=2_000) == bill_penalties(right) == second
+    assert get_credit(late, "sun") == get_credit(right, "sun") == 40
+    # Within the tolerance only damages remain.
+    assert correct(late, sun=3_000) == {"sun": -15, "ada": 15}
+    assert (correct(late, sun=9_000), get_credit(late, "sun")) == ({}, 80)
+    assert (correct(late, sun=0), get_credit(late, "sun")) == (first, 80)
+    assert late.sum_period("sun", NEXT_PERIOD) == 0
+    assert late.apply(Kind.END_DAY, EndDay(MARKET, DAY, 0)) == Verdict.ACCEPTED
+    assert get_record(late, "sun") is None
+
+
+def test_a_correction_creates_no_penalty():
+    bench = sign_contracts()
+    bench.deliver(OTHERS | {"sun": [4_000]})
+    assert bill_penalties(bench) == correct(bench, sun=0, ada=0) == {}
+    assert get_credit(bench, "sun") > 80
+
+
+def test_a_joint_default_is_refunded_by_those_who_shared_it():
+    bench = sign_contracts()
+    bench.deliver(OTHERS | {"sun": [3_000], "ada": [-3_000]})
+    assert bill_penalties(bench) == {"sun": -15, "ada": -5, "ben": 10, "mill": 10}
+    assert correct(bench, sun=4_000) == {"ada": -5, "ben": 2.5, "mill": 2.5}
+
+
+@pytest.mark.parametrize("estimated", ["sun", "ada"])
+def test_an_estimate_costs_nothing_even_if_it_replaces_a_measured_default(estimated):
+    bench = sign_contracts()
+    bench.deliver(OTHERS | {"sun": [0]}, last=Phase.SETTLED)
+    assert get_record(bench, "sun").sum_nano("sun") == -60 * CENT
+    bench.report(OTHERS | {"sun": [0]}, estimated=[estimated], version=2)
+    bench.advance(Phase.FINAL)
+    assert (bill_penalties(bench), get_credit(bench, "sun")) == ({}, 80)
+
+
+@pytest.mark.parametrize(("estimated", "is_scored"), [((), True), (("sun",), False)])
+def test_an_estimate_changes_no_score_in_an_auction(estimated, is_scored):
+    market = replace(book_market(MARKET, LENGTH_S), scores=HOUSEHOLD_SCORING)
+    bench = RealBench("ada", "sun", market=market)
+    bench.accept(bench.offer("sun", 100_000, 2_000), bench.bid("ada", 160_000, 2_000))
+    bench.deliver({"ada": [-2_000], "sun": [0]}, estimated=estimated)
+    assert (get_record(bench, "sun") is not None) == is_scored
+    assert (get_credit(bench, "sun") < 80) == is_scored
+
+
+def test_a_microgrid_that_sends_nothing_pays_as_in_the_paper_out_of_its_deposit():
+    bench = agree()
+    bench.deliver({"ann": [-3_000], "bob": [-1_000]}, last=Phase.METERED)
+    _, deposit_nano = bench.account("sun")
+    bench.advance(Phase.SETTLED, Phase.FINAL)
+    # Eq. (19): all transfers are paid, and the seller compensates 0.36 for each kWh.
+    compensation = {"ann": 3 * 36, "bob": 36, "sun": -4 * 36}
+    paper = {name: TRANSFERS[name] / CENT + compensation[name] for name in compensation}
+    assert bill_penalties(bench) == paper == {"ann": 42, "bob": 32, "sun": -74}
+    assert deposit_nano >= 74 * CENT
+    assert correct(bench, sun=2_000) == {"ann": 21, "bob": 16, "sun": -37}
+
+
+def test_a_microgrid_pays_for_sent_energy_that_it_does_not_use():
+    bench = agree()
+    bench.deliver({"sun": [4_000], "ann": [-1_000], "bob": [-1_000]})
+    assert bill_penalties(bench) == {"ann": -2 * (22 - 8), "sun": 2 * (22 - 8)}
+    assert get_credit(bench, "ann") < 80 < get_credit(bench, "bob")
+    assert correct(bench, ann=-3_000) == {}
+
+
+@pytest.mark.parametrize("late", [{"estimated": ["sun"]}, {}])
+def test_a_reading_before_final_replaces_the_damages_of_a_microgrid(late):
+    bench, used = agree(), {"ann": [-3_000], "bob": [-1_000]}
+    bench.deliver(used, last=Phase.SETTLED)
+    assert bench.account("sun") == (-74 * CENT, 0)
+    bench.report(used | {"sun": [0 if late else 4_000]}, version=2, **late)
+    bench.advance(Phase.FINAL)
+    assert bill_penalties(bench) == {}
+
+
+def test_a_microgrid_pays_no_damages_unless_its_market_has_chosen_them():
+    bench = agree(replace(MICROGRID, deviations=None))
+    bench.deliver({"ann": [-3_000], "bob": [-1_000]})
+    assert bill_penalties(bench) == {}
+
+
+def test_only_a_real_microgrid_market_under_rules_7_can_settle_deviations():
+    genesis = RealBench(market=MICROGRID).application.rules.genesis
+    assert genesis_from_json(genesis_to_json(genesis), "file").markets == [MICROGRID]
+    for change in (
+        {"app_version": 6},
+        {"terms": []},
+        {"markets": [replace(MICROGRID, scores=None)]},
+        {"markets": [replace(BILATERAL, deviations=Deviations())]},
+    ):
+        with pytest.raises(InputError, match="deviations"):
+            genesis_from_json(genesis_to_json(replace(genesis, **change)), "file")
