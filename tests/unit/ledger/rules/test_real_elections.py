@@ -153,9 +153,15 @@ def test_a_member_counts_for_one_validator_and_not_after_leaving(bench):
     )
     bench.trade_day(sellers=SELLERS[:4])
     assert [tally.backers for tally in bench.election.tallies] == [2, 0, 0, 1, 0]
-    bench.accept(bench.write(OPERATOR, Kind.CLOSE_ACCOUNT, CloseAccount("ann", 0)))
-    bench.accept(bench.deposit("ann", 10**9), bench.phase(Phase.FINAL))
-    assert bench.entry(backing_key("ann")) is None
+
+
+def test_a_closure_deletes_the_choice(bench):
+    bench.join("fay")
+    bench.accept(bench.phase(Phase.FINAL))
+    bench.accept(bench.back("fay", "v1"))
+    bench.accept(bench.write(OPERATOR, Kind.CLOSE_ACCOUNT, CloseAccount("fay", 0)))
+    bench.accept(bench.phase(Phase.FINAL))
+    assert bench.entry(backing_key("fay")) is None
 
 
 def test_ballots_need_no_scores_and_take_no_backing():

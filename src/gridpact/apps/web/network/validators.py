@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
@@ -34,7 +34,7 @@ class ValidatorSet:
     """The online validators first."""
     quorum: tuple[int, int] | None
     """Fraction of the weight that a block must exceed; None if a committee or one node commits."""
-    unelected: list[ValidatorState]
+    unelected: Sequence[ValidatorState] = ()
     """The active validators that follow the chain without a vote."""
 
     @property
