@@ -32,13 +32,13 @@ from gridpact.core.model.certificates import (
 )
 from gridpact.ledger.certificates.balance import certificate_residuals, days_of, zone_residuals
 from gridpact.ledger.certificates.keys import (
+    REGISTER,
     device_key,
     holding_key,
     measured_key,
     use_key,
     zone_day_key,
 )
-from gridpact.ledger.certificates.order_book import REGISTER
 from gridpact.ledger.certificates.own_generation import own_counts
 from gridpact.ledger.certificates.transactions import (
     CorrectionPayload,

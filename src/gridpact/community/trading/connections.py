@@ -25,6 +25,7 @@ from gridpact.core.registry import MARKETS, load
 from gridpact.core.text.translation import Message
 from gridpact.core.units import PERMILLE
 from gridpact.energy.tables.calendar import days_between
+from gridpact.ledger.certificates.devices import ENLARGEMENT_SINCE
 from gridpact.ledger.certificates.keys import device_key, zone_key
 from gridpact.ledger.certificates.transactions import (
     DevicePayload,
@@ -176,7 +177,14 @@ def _plan_plant(office: Office, zone: Zone, person: Person, site: Site) -> Itera
     known = office.value(device_key(person.id, plant), Device)
     if known is not None:
         capacity_w, technology = known.terms.capacity_w, known.terms.technology
-        if site.plant_w > capacity_w and site.technology == technology:
+        is_larger = site.plant_w > capacity_w and site.technology == technology
+        if is_larger and office.rules_version < ENLARGEMENT_SINCE:
+            yield (
+                f"{name}'s plant stays registered with {capacity_w / 1000:g} kW. To enlarge it, "
+                "raise the rules with `gridpact proposal new FOLDER --rules 7`, and read the table "
+                "again"
+            )
+        elif is_larger:
             larger, what = EnlargementPayload(site.plant_w), f"larger plant of {name}"
             yield Task(Kind.ENLARGE_DEVICE, EnlargeDevice(plant, person.id, 0), larger, what)
         elif (capacity_w, technology) != (site.plant_w, site.technology):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
 from datetime import date, datetime
 from typing import NamedTuple
 
@@ -17,15 +16,13 @@ from gridpact.ledger.app.certificate_statements import encode_statement, list_st
 from gridpact.ledger.certificates.hourly_matching import Coverage, matched_by
 from gridpact.ledger.certificates.keys import REGISTER, holding_key, month_of, use_key, zone_key
 from gridpact.ledger.days.goods import GoodsDay, goods_day_key
-from gridpact.ledger.goods.books import get_books
+from gridpact.ledger.goods.books import BOOKS_SINCE, get_books
 from gridpact.ledger.kernel.blocks import read_record, record_hash
-from gridpact.ledger.kernel.proofs import ProofFile
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.prover import prove_states
+from gridpact.operations.goods import read_rules_version
 from gridpact.operations.view import LedgerView
-
-Prove = Callable[[LedgerStore, Sequence[str]], list[ProofFile]]
 
 
 class HeldCertificates(NamedTuple):
@@ -62,6 +59,8 @@ class CertificateAccount(NamedTuple):
     holdings: list[HeldCertificates]
     trades: list[CertificateTrade]
     """The trades of the days that can still be corrected, the latest first."""
+    is_traded: bool
+    """Whether the ledger's rules let agents buy and sell certificates."""
     lowest_ask_micro: int | None
     """The lowest price at which any certificates are on offer, in micro-currency per kWh."""
 
@@ -120,20 +119,19 @@ def read_certificates(view: LedgerView, member: str, month: str = "") -> Certifi
         hours=dict(sorted(hours.items())) if zone.scheme.same_slot else {},
         holdings=_sum_holdings(view, member, zone.scheme),
         trades=trades[::-1],
+        is_traded=read_rules_version(view) >= BOOKS_SINCE,
         lowest_ask_micro=min((ask for _, ask in get_books(view, REGISTER).asks), default=None),
     )
 
 
-def write_statement(
-    store: LedgerStore, member: str, month: str, prove: Prove = prove_states
-) -> CertificateStatement:
+def write_statement(store: LedgerStore, member: str, month: str) -> CertificateStatement:
     """Prove a member's consumption and retired certificates of a month.
 
     Raises:
         InputError: the member has no final day in that month.
     """
     keys = list_statement_keys(member, month)
-    proofs = prove(store, keys) if keys else []
+    proofs = prove_states(store, keys) if keys else []
     if not any(proof.state and proof.state.value for proof in proofs):
         text = f"{month!r} has no final day of this member; give a month such as 2026-11"
         raise InputError([Problem("month", text)])

@@ -24,6 +24,8 @@ from gridpact.ledger.rules.keys import metering_key, power_key
 
 STORAGE, LOAD = "storage", "load"
 """Technologies that generate nothing."""
+ENLARGEMENT_SINCE = 7
+"""First version of the rules in which a plant can be enlarged."""
 OVERRUN_PERMILLE = 100
 """Tolerated output above capacity, to allow for brief inverter overload and meter error."""
 

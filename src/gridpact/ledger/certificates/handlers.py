@@ -25,7 +25,11 @@ CERTIFICATE_KINDS: dict[int, KindRule] = {
         Role.ISSUER, devices.register_device, effect=devices.apply_register_device, rank=74, since=5
     ),
     Kind.ENLARGE_DEVICE: KindRule(
-        Role.ISSUER, devices.enlarge_device, effect=devices.apply_enlargement, rank=75, since=7
+        Role.ISSUER,
+        devices.enlarge_device,
+        effect=devices.apply_enlargement,
+        rank=75,
+        since=devices.ENLARGEMENT_SINCE,
     ),
     Kind.DEVICE_READINGS: KindRule(
         Role.METER | Role.METERING_OPERATOR, device_readings.report_device, since=5

@@ -190,7 +190,7 @@ def restate(draft: Draft, plan: Restatement, premiums: Mapping[str, Sequence[Bil
     outputs = [output for output in outputs if any(output.free_wh)]
     issue_outputs(rules, draft, plan.zone_name, day, outputs, is_reissue=is_reissued)
     if is_reissued:
-        _repeat_trades(draft, plan, trades)
+        _repeat_trades(draft, plan, trades, retirers)
     for member in retirers:
         payload = RetirePayload([Pick(day, None, [])], [], None)
         retire_certificates(Claimed(rules, draft, member, b""), RetireCertificates(0), payload)
@@ -356,11 +356,14 @@ def _assign_sales(draft: Draft, plan: Restatement) -> None:
         )
 
 
-def _repeat_trades(draft: Draft, plan: Restatement, trades: TradesByMember) -> None:
+def _repeat_trades(
+    draft: Draft, plan: Restatement, trades: TradesByMember, retirers: Sequence[str]
+) -> None:
     slots = len(plan.starts_s)
     holdings = {member: bundles_of(draft, member, plan.day) for member in trades}
     held = {member: count_by_slot(bundles, slots) for member, bundles in holdings.items()}
-    reduced = reduce_trades(trades, held)
+    used_wh = {name: draft.require(use_key(name, plan.day), DailyUse).used_wh for name in retirers}
+    reduced = reduce_trades(trades, held, used_wh)
     refund_trades(draft, plan.market, plan.day, trades, reduced)
     for member, bundles in repeat_trades(reduced, holdings, slots).items():
         put_bundles(draft, member, plan.day, bundles)

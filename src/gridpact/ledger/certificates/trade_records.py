@@ -64,46 +64,64 @@ def record_trade(
         draft.put(key, SlotTrades([rows[position] for position in sorted(rows)]))
 
 
-def reduce_trades(trades: TradesByMember, held: Mapping[str, Sequence[int]]) -> TradesByMember:
-    """Return the trades as far as the sellers' new certificates cover them; none grows.
+def reduce_trades(
+    trades: TradesByMember, held: Mapping[str, Sequence[int]], used_wh: Mapping[str, Sequence[int]]
+) -> TradesByMember:
+    """Return the trades as far as sellers still have certificates and buyers still need them.
 
-    The buyers of a slot lose certificates pro rata. Money goes back at each member's own price, as
-    far as the other side's prices cover it.
+    No trade grows. The other side of a slot is reduced pro rata.
 
     Args:
         held: each member's certificates per slot, before any trade.
+        used_wh: the consumption per slot of the members that buy certificates to retire them.
     """
-    reduced = {member: list(rows) for member, rows in trades.items()}
-    by_slot: dict[int, list[tuple[str, int]]] = defaultdict(list)
+    by_slot: dict[int, dict[str, tuple[str, SlotTrade]]] = defaultdict(dict)
     for member, rows in trades.items():
         for index, row in enumerate(rows):
-            by_slot[row.place].append((member, index))
-    for place, positions in by_slot.items():
-        rows_by_name = {f"{member}/{index}": trades[member][index] for member, index in positions}
-        left = {member: held[member][place] for member, _ in positions}
-        net = dict(left)
-        for member, index in positions:
-            net[member] += _get_signed_count(trades[member][index])
-        if min(net.values()) >= 0:
-            continue
-        wanted, covered = {}, {}
-        for (member, _), (name, row) in zip(positions, rows_by_name.items(), strict=True):
-            if row.side == Side.BID:
-                wanted[name] = row.count
-            else:
-                covered[name] = min(row.count, left[member])
-                left[member] -= covered[name]
-        sides = match_pro_rata(wanted, covered)
-        due_nano = (
-            {name: _compute_refund_nano(rows_by_name[name], count) for name, count in side.items()}
-            for side in sides
-        )
-        refunds = match_pro_rata(*due_nano)
-        counts, refunds_nano = sides[0] | sides[1], refunds[0] | refunds[1]
-        for (member, index), (name, row) in zip(positions, rows_by_name.items(), strict=True):
-            amount_nano = row.amount_nano - refunds_nano[name]
-            reduced[member][index] = replace(row, count=counts[name], amount_nano=amount_nano)
-    return reduced
+            by_slot[row.place][f"{member}/{index}"] = member, row
+    reduced: dict[str, SlotTrade] = {}
+    for place, named in by_slot.items():
+        owned = {member: held[member][place] for member, _ in named.values()}
+        needed = {
+            name: max(0, used_wh[name][place] - owned[name]) for name in owned if name in used_wh
+        }
+        reduced |= _reduce_slot(named, owned, needed)
+    return {
+        member: [reduced[f"{member}/{index}"] for index in range(len(rows))]
+        for member, rows in trades.items()
+    }
+
+
+def _reduce_slot(
+    named: Mapping[str, tuple[str, SlotTrade]], owned: Mapping[str, int], needed: Mapping[str, int]
+) -> dict[str, SlotTrade]:
+    """Reduce the trades of one slot, which are given with their members under unique names."""
+    rows = {name: row for name, (_, row) in named.items()}
+    net, left, lacking = dict(owned), dict(owned), dict(needed)
+    wanted, covered = {}, {}
+    for name, (member, row) in named.items():
+        net[member] += _get_signed_count(row)
+        if row.side == Side.OFFER:
+            covered[name] = min(row.count, left[member])
+            left[member] -= covered[name]
+        elif row.booked and member in lacking:
+            wanted[name] = min(row.count, lacking[member])
+            lacking[member] -= wanted[name]
+        else:
+            wanted[name] = row.count
+    if min(net.values()) >= 0 and all(rows[name].count == count for name, count in wanted.items()):
+        return rows
+    bought, sold = match_pro_rata(wanted, covered)
+    # Money goes back at each member's own price, as far as the other side's prices cover it.
+    to_buyers, from_sellers = match_pro_rata(
+        {name: _compute_refund_nano(rows[name], count) for name, count in bought.items()},
+        {name: _compute_refund_nano(rows[name], count) for name, count in sold.items()},
+    )
+    counts, refunds_nano = bought | sold, to_buyers | from_sellers
+    return {
+        name: replace(row, count=counts[name], amount_nano=row.amount_nano - refunds_nano[name])
+        for name, row in rows.items()
+    }
 
 
 def refund_trades(

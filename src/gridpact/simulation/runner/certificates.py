@@ -25,13 +25,13 @@ from gridpact.core.model.certificates import (
 from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide
 from gridpact.ledger.certificates.devices import STORAGE
 from gridpact.ledger.certificates.keys import (
+    REGISTER,
     device_key,
     final_slots_key,
     holding_key,
     measured_key,
     use_key,
 )
-from gridpact.ledger.certificates.order_book import REGISTER
 from gridpact.ledger.certificates.transactions import (
     DevicePayload,
     OpenZone,

@@ -45,7 +45,7 @@ def read_energies(folder):
 
 
 def list_rows(folder, member):
-    """Return the kind of document, Wh, net cents and VAT of each row for certificates."""
+    """Return the kind of document, Wh and net cents of each row for certificates."""
     return [
         (document.kind, line.quantity_milli, line.net_cents)
         for document in list_documents(folder, member)
@@ -105,11 +105,8 @@ def test_a_sale_is_retired_and_invoiced_and_follows_a_correction(sold, tmp_path)
     trade(folder, 32, 7)
     close_december(folder)
     for member, kind in (("m1", "self_billed"), ("m3", "invoice")):
-        assert [row[1:] for row in list_rows(folder, member)] == [
-            (2_000, 40),
-            (-2_000, -40),
-            (1_200, 24),
-        ], kind
+        rows = [(kind, 2_000, 40), (kind, -2_000, -40), (kind, 1_200, 24)]
+        assert list_rows(folder, member) == rows
         for document in list_documents(folder, member):
             run("verify", find_pdf(folder, document), "--root", document.check_code)
     run("audit", folder)
@@ -123,6 +120,14 @@ def test_a_small_correction_keeps_the_trades(sold, tmp_path):
     trade(folder, 30, 16)
     assert read_energies(folder) == {"m1": (0, 3_200), "m3": (8_000, 0)}
     run("audit", folder)
+
+
+def test_a_buyer_returns_what_it_no_longer_needs(sold, tmp_path):
+    folder = copy(sold, tmp_path)
+    report(folder, 29, sun=2)  # Ben now gets 0.8 of each kWh with certificates.
+    assert read_energies(folder)["m3"] == (8_000, 0)
+    (bought,) = read_members(folder)["m3"]["trades"]
+    assert (bought["energy_wh"], bought["amount_nano"]) == (1_600, 320_000_000)
 
 
 def test_premiums_follow_a_correction(tmp_path):

@@ -15,7 +15,7 @@ from gridpact.core.model import Side, Verdict
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import Scheme
 from gridpact.ledger.certificates import corrections
-from gridpact.ledger.certificates.order_book import REGISTER
+from gridpact.ledger.certificates.keys import REGISTER
 from gridpact.ledger.goods.books import orders_key, trades_key
 from gridpact.ledger.goods.types import GoodsOrders, GoodsTrades
 

@@ -7,6 +7,7 @@ from tests.support.ledger_harness import OPERATOR, UNIT
 from gridpact.core.model import Side, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.allowances.types import Basis
+from gridpact.ledger.days.key_suspension import SuspendKey
 from gridpact.ledger.goods import matching
 from gridpact.ledger.goods.books import books_key, turnover_key
 from gridpact.ledger.goods.turnover import compute_headroom_nano
@@ -88,6 +89,13 @@ def test_members_over_their_limit_hold_up_nobody(bench, monkeypatch, reductions,
     )
     assert match(bench) == held
     assert read_books(bench).waiting == [SCHEME]
+
+
+def test_suspending_a_key_withdraws_its_orders(bench):
+    bench.accept(order(bench, "ann", Side.OFFER, 5, 4), order(bench, "bob", Side.BID, 1, 4))
+    for member in ("ann", "bob"):
+        bench.accept(bench.write(OPERATOR, Kind.SUSPEND_KEY, SuspendKey(member, 1)))
+    assert (bench.holding("ann").locked, bench.account("bob")[1]) == (0, 0)
 
 
 def test_turnover_counts_for_thirty_days(bench):
