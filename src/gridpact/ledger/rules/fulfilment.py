@@ -6,8 +6,10 @@ members can see what each penalty was for, and a corrected reading can still ref
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
+from operator import attrgetter
 
 from msgspec.structs import replace
 
@@ -98,6 +100,7 @@ class Fulfilment(Wire, frozen=True):
         return damages_nano + self.due.share_nano - self.due.fine_nano
 
 
+_START: Callable[[Shortfall], int] = attrgetter("start_s")
 NO_FULFILMENT = Fulfilment([], None, NO_FINES, NO_FINES)
 FULFILMENT_LEAF = Leaf("fulfilment", Fulfilment, Privacy.OWNED, of_slot, of_a_slot=True)
 
@@ -124,8 +127,7 @@ def list_estimated(readings: Readings) -> set[str]:
 def update_fulfilment(draft: Draft, owner: str, market: str, day: str, **changes: object) -> None:
     """Change some fields of a member's record."""
     key = fulfilment_key(owner, market, day)
-    record = replace(draft.get(key, Fulfilment) or NO_FULFILMENT, **changes)
-    draft.put_or_delete(key, None if record == NO_FULFILMENT else record)
+    draft.put(key, replace(draft.get(key, Fulfilment) or NO_FULFILMENT, **changes))
 
 
 def replace_shortfalls(
@@ -148,11 +150,17 @@ def replace_shortfalls(
             by_owner[shortfall.creditor].append(shortfall)
     changes: dict[str, tuple[Sequence[Shortfall], Sequence[Shortfall]]] = {}
     for owner in sorted(parties):
-        record = draft.get(fulfilment_key(owner, market, day), Fulfilment) or NO_FULFILMENT
-        before = [item for item in record.shortfalls if item.start_s == start_s]
-        if before != by_owner[owner]:
-            others = [item for item in record.shortfalls if item.start_s != start_s]
-            merged = sorted([*others, *by_owner[owner]], key=lambda item: item.start_s)
-            update_fulfilment(draft, owner, market, day, shortfalls=merged)
-            changes[owner] = before, by_owner[owner]
+        key, after = fulfilment_key(owner, market, day), by_owner[owner]
+        record = draft.get(key, Fulfilment) or NO_FULFILMENT
+        stored = record.shortfalls
+        first = bisect_left(stored, start_s, key=_START)
+        end = bisect_right(stored, start_s, key=_START)
+        if stored[first:end] == after:
+            continue
+        changes[owner] = stored[first:end], after
+        record = replace(record, shortfalls=[*stored[:first], *after, *stored[end:]])
+        if record == NO_FULFILMENT:
+            draft.delete(key)
+        else:
+            draft.put(key, record, added=replace(record, shortfalls=after))
     return changes
