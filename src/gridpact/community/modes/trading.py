@@ -20,6 +20,7 @@ from gridpact.community.periods.market_rows import sum_market_rows
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.series import Readings
 from gridpact.community.trading.connections import plan_connections
+from gridpact.community.trading.grid_limits import plan_grid_rules, plan_routes
 from gridpact.community.trading.market_days import list_unbilled_days, plan_day_billing
 from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.sites import read_sites
@@ -74,7 +75,10 @@ class Trading(Mode):
                     tasks.append(step)
                 else:
                     warnings.append(step)
-        return SitePlan(tasks, buses, instructions, warnings)
+        # The choice comes first, because several validators accept it only before any meter.
+        choice, notes = plan_grid_rules(office)
+        tasks = [*choice, *tasks, *plan_routes(office, people, buses, choice)]
+        return SitePlan(tasks, buses, instructions, [*warnings, *notes])
 
     def get_first_day(self) -> date:
         first_trading_day = date.fromisoformat(self.office.terms.terms[0].first_day)
