@@ -16,6 +16,14 @@ _ADVICE = {
         ". You already have as many orders in this slot as the market allows, including those "
         "of your agent. Find one in fetch_account().orders and remove it with cancel_order()"
     ),
+    Verdict.BEYOND_DEVICES: (
+        ". With your other offers and sales of this slot, it exceeds the power of your plant and "
+        "battery. Offer less, or ask the office to correct their power in the member table"
+    ),
+    Verdict.BEYOND_GRID_LIMIT: (
+        ". With your other orders and trades of this slot, it exceeds the grid operator's limit "
+        "for your connection. Order less"
+    ),
     Verdict.GATE_CLOSED: ". Orders close before their slot begins; choose a later slot",
     Verdict.MECHANISM_WRONG: ". This market has no order book; use replace_instructions()",
 }

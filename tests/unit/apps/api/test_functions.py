@@ -102,6 +102,17 @@ def test_a_strategy_sees_its_last_result_and_sets_its_order():
     assert seen[:2] == [None, gridpact.LastResult(500, 500, 220_000, 220_000, 1000)]
 
 
+def test_a_strategy_offers_no_more_than_its_member_can_deliver():
+    def sell(_):
+        return gridpact.Quote(140_000, 50_000)
+
+    # Ada's plant has generated at most 2 kWh in a slot, and Bob has none.
+    assert run(strategy={"ada": sell}).trades["energy_wh"].to_list() == [2000] * 3
+    assert run(
+        strategy={"bob": sell, "ada": lambda _: gridpact.Quote(300_000, -500)}
+    ).trades.is_empty()
+
+
 def divide(context):
     return 1 // 0
 

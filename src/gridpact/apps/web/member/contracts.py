@@ -17,6 +17,7 @@ from gridpact.apps.web.member.positions import read_positions
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.core.text.translation import Message
+from gridpact.ledger.rules.device_limits import get_rating
 
 PATH = "/me/contracts"
 
@@ -56,12 +57,14 @@ def _render_page(request: WebRequest, agent: Agent | None, rejected: Form | None
     context = get_context(request)
     with context.folder.read_ledger() as view:
         positions = read_positions(view, context.member)
+        rating = get_rating(view, context.member)
     groups = _list_groups(context, agent) if agent else []
     return render(
         request,
         "member/contracts.html",
         status=422 if rejected else 200,
         positions=positions,
+        rating=rating,
         to_local=lambda time_s: datetime.fromtimestamp(time_s, context.now.tzinfo),
         agent=agent,
         groups=groups,
