@@ -10,13 +10,28 @@ from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date, datetime, tzinfo
 from statistics import median
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.meter.prices import SlotPrice
+from gridpact.core.model import Quality
 from gridpact.core.units import NANO_PER_CURRENCY, SECONDS_PER_DAY, SECONDS_PER_HOUR, WH_PER_KWH
 from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.agents.standard_profile import StandardProfile
 
+if TYPE_CHECKING:
+    from gridpact.community.views.energy.member_year import MemberYear, PricedHour
+
+RANGES = {
+    "battery-kwh": (0, 10_000),
+    "battery-kw": (0.01, 10_000),
+    "efficiency": (50, 100),
+    "plant-kw": (0, 10_000),
+    "yield": (100, 3_000),
+    "cost": (0, 10**9),
+    "retail": (1, 200),
+    "feed-in": (-100, 200),
+}
+"""Plausible values of the command's options and of the page's fields."""
 YEAR_S = 365 * SECONDS_PER_DAY
 MONTH_DAYS_MIN = 7
 """Days of readings that each calendar month needs to stand for the whole month."""
@@ -60,7 +75,7 @@ class Earnings(NamedTuple):
 def estimate_earnings(
     investment: Investment,
     slots: Sequence[SlotEnergy],
-    prices: Sequence[SlotPrice],
+    prices: Sequence[SlotPrice | PricedHour],
     zone: tzinfo,
     length_s: int,
 ) -> Earnings:
@@ -104,6 +119,12 @@ def estimate_earnings(
     )
 
 
+def estimate_member_earnings(investment: Investment, year: MemberYear) -> Earnings:
+    """Replay the readings that a community has of a member, at the member's own prices."""
+    slots = [SlotEnergy(h.start_s, h.import_wh, h.export_wh, Quality.MEASURED) for h in year.hours]
+    return estimate_earnings(investment, slots, year.hours, year.zone, SECONDS_PER_HOUR)
+
+
 def _scale_to_year(amounts: Mapping[int, float], covered_days: Mapping[int, float]) -> float:
     """Extrapolate to a year month by month, so that summer days do not fill a gap in winter."""
     return sum(
@@ -112,9 +133,14 @@ def _scale_to_year(amounts: Mapping[int, float], covered_days: Mapping[int, floa
 
 
 def _price_change(
-    price: SlotPrice, slot: SlotEnergy, import_saved_wh: float, export_added_wh: float
+    price: SlotPrice | PricedHour, slot: SlotEnergy, import_saved_wh: float, export_added_wh: float
 ) -> float:
     """Price a change of a slot's energy at the grid's tariffs, plus its effect on local trade."""
+    if not isinstance(price, SlotPrice):
+        # The neighbours' demand is private, so additional export is assumed to find no buyer.
+        export_price = price.feed_in if export_added_wh > 0 else price.export_price
+        amount_nano = import_saved_wh * price.import_price + export_added_wh * export_price
+        return amount_nano / NANO_PER_CURRENCY
     grid_nano = import_saved_wh * price.retail + export_added_wh * price.feed_in
     before_nano = _compute_trade_gain_nano(price, slot, 0, 0)
     after_nano = _compute_trade_gain_nano(price, slot, import_saved_wh, export_added_wh)

@@ -112,6 +112,26 @@ class History:
         key = member, tuple(days), hourly
         return dict(self._run(lambda builder: {day: read(builder, day) for day in days}, key))
 
+    def complete_days(self, days: list[date], count: int) -> int:
+        """Compute the slots of at most `count` of these days; return how many are still missing."""
+
+        def complete(builder: Builder) -> int:
+            incomplete = set(builder.list_incomplete_days(-1))  # to SQLite, -1 is no limit
+            missing = [day for day in days if day.isoformat() in incomplete]
+            for day in missing[:count]:
+                builder.complete_day(day)
+            return len(missing[count:])
+
+        return self._run(complete)
+
+    def read_hours(self, member: str, days: list[date]) -> dict[date, list[Slot]]:
+        """Return a member's hours of the days that are computed; too many to keep in memory."""
+        return self._run(
+            lambda builder: {
+                d: cache.select_slots(builder.db, member, d, hourly=True) for d in days
+            }
+        )
+
     def read_members_slots(self, day: date) -> dict[int, dict[str, Slot]]:
         """Return all members' settled slots of a day, by start and member. They are not public."""
 
