@@ -16,6 +16,7 @@ from gridpact.apps.web.member import (
     daily_bills,
     devices,
     grid_limits,
+    investment,
     invoices,
     meters,
     overview,
@@ -81,6 +82,7 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         if folder.has_market:
             handlers += [vote.show_vote, vote.save_vote]
         handlers.append(show_own_standing)
+        handlers.append(investment.show_investment)
     else:
         handlers += [daily_bills.show_daily_bills, daily_bills.send_proof]
     return [Part([_build_router(tuple(handlers))])]
