@@ -37,7 +37,7 @@ def broker(tmp_path):
         pytest.skip("no mosquitto: apt-get install mosquitto")
     (port,) = free_ports("127.0.0.1", 1)
     settings = tmp_path / "mosquitto.conf"
-    settings.write_text(f"listener {port} 127.0.0.1\nallow_anonymous true\n")
+    settings.write_text(f"listener {port} 127.0.0.1\nallow_anonymous true\nuser root\n")
     process = subprocess.Popen([program, "-c", settings], stderr=subprocess.PIPE, text=True)
     assert any(" running" in line for line in process.stderr)
     yield port

@@ -24,6 +24,24 @@ def advance(folder, time):
     run("community", "advance", folder, f"{day(DAY)}T{time}")
 
 
+def set_up_meter(folder, member, port, broker, *, has_own_key=False):
+    """Give a member a meter reader that publishes to a broker; return its settings file."""
+    home = folder.parent / member
+    home.mkdir()
+    address = f"http://127.0.0.1:{port}"
+    run("community", "meter", folder, member, "--server", address, "-o", home / "device.toml")
+    settings = (
+        f'device = "device.toml"\nslot_minutes = 60\n[source]\ntopic = "tele/meter/SENSOR"\n'
+        f'[mqtt]\nhost = "127.0.0.1"\nport = {broker}\nname = "meter"\n'
+    )
+    if has_own_key:
+        run("meter", "key", home / "member.key")
+        run("community", "key", folder, "--member", member, "--public-key", home / "member.key")
+        settings += '[orders]\nkey = "member.key"\n'
+    (home / "meter.toml").write_text(settings)
+    return home / "meter.toml"
+
+
 def read_bid_percents(folder):
     """Return the state of charge from which each of Ada's bids starts, by the slot's hour."""
     return {

@@ -8,6 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from gridpact.apps.client.outlook import (
+    GridLimit,
     HourPrices,
     Outlook,
     ScheduleEntry,
@@ -15,7 +16,9 @@ from gridpact.apps.client.outlook import (
 )
 from gridpact.apps.web.data.forecast import forecast_prices
 from gridpact.community.views.batteries import find_current_report
-from gridpact.core.units import SECONDS_PER_HOUR, WH_PER_KWH
+from gridpact.core.model import Side
+from gridpact.core.units import SECONDS_PER_HOUR, W_PER_KW, WH_PER_KWH
+from gridpact.ledger.grid.limits import has_grid_limits, list_limits
 from gridpact.operations.agents.contract import has_schedule, list_schedule
 
 if TYPE_CHECKING:
@@ -29,8 +32,19 @@ def build_outlook(folder: MarketFolder, member: str, now: datetime, currency: st
     schedule = limits = None
     if folder.node is not None:
         with folder.read_ledger() as view:
-            if has_schedule(view.genesis.markets[0].mechanism):
+            market = view.genesis.markets[0]
+            if has_schedule(market.mechanism):
                 schedule = list(_list_entries(view, member, now))
+            if has_grid_limits(view, market.market):
+                limits = [
+                    GridLimit(
+                        localize(limit.start_s),
+                        localize(limit.end_s),
+                        "export" if limit.side == Side.OFFER else "import",
+                        limit.limit_w / W_PER_KW,
+                    )
+                    for limit in list_limits(view, market.market, member, now_s)
+                ]
     prices = [
         HourPrices(
             localize(hour.start_s),
@@ -55,13 +69,8 @@ def _list_entries(view: LedgerView, member: str, now: datetime) -> Iterator[Sche
             datetime.fromtimestamp(entry.end_s, now.tzinfo),
             entry.action,
             entry.energy_wh / WH_PER_KWH,
-            _compute_power_kw(entry.energy_wh, entry.end_s - entry.start_s),
+            entry.energy_wh * SECONDS_PER_HOUR // (entry.end_s - entry.start_s) / W_PER_KW,
         )
-
-
-def _compute_power_kw(energy_wh: int, length_s: int) -> float:
-    # Rounding down keeps a home that follows the value within its limit.
-    return energy_wh * SECONDS_PER_HOUR // length_s / WH_PER_KWH
 
 
 def _convert_price(micro_per_kwh: int) -> float:

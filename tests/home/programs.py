@@ -1,0 +1,198 @@
+"""Real Home Assistant and EMHASS with the manual's recipes, listening only on loopback."""
+
+import json
+import os
+import re
+import subprocess
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import httpx
+from tests.support.node_runs import wait_until
+from tests.support.tutorials import DOCS
+
+from gridpact.node.runtime.ports import free_ports
+
+ENVIRONMENTS = Path(os.environ.get("GRIDPACT_HOME_PROGRAMS", ".venv/home")).absolute()
+REFRESH_TOKEN = "0" * 128
+DEVICES = """
+input_number:
+  battery_power: {min: -10, max: 10, step: 0.001, initial: 0}
+  export_limit: {min: 0, max: 30, step: 0.001, initial: 30}
+  stored: {min: -1, max: 100, step: 0.001, initial: -1}
+template:
+  - number:
+      - name: Battery power
+        state: "{{ states('input_number.battery_power') }}"
+        min: -10
+        max: 10
+        step: 0.001
+        set_value:
+          - action: input_number.set_value
+            data: {entity_id: input_number.battery_power, value: "{{ value }}"}
+      - name: Inverter export limit
+        state: "{{ states('input_number.export_limit') }}"
+        min: 0
+        max: 30
+        step: 0.001
+        set_value:
+          - action: input_number.set_value
+            data: {entity_id: input_number.export_limit, value: "{{ value }}"}
+  - sensor:
+      - name: Battery state of charge
+        state: "{{ states('input_number.stored') }}"
+        availability: "{{ states('input_number.stored') | float(-1) >= 0 }}"
+        unit_of_measurement: "%"
+"""
+"""The entities that an inverter's integration would provide."""
+
+
+def read_recipe(name):
+    """Return the manual's code blocks that have a file name."""
+    page = (DOCS / "how-to/home-automation.md").read_text("utf-8")
+    blocks = re.findall(rf"```yaml {re.escape(name)}\n(.*?)```", page, re.DOTALL)
+    assert blocks, name
+    return "".join(blocks)
+
+
+class HomeAssistant:
+    """A running Home Assistant, through its REST API."""
+
+    def __init__(self, http):
+        self.http = http
+
+    def read(self, entity):
+        """Return an entity's state, as a number if it is one; None if it does not exist."""
+        state = self.http.get(f"/api/states/{entity}").json().get("state")
+        with suppress(TypeError, ValueError):
+            return float(state)
+        return state
+
+    def wait_for(self, entity, value):
+        wait_until(lambda: self.read(entity) == value, pause_s=0.25)
+
+    def call(self, action, **data):
+        self.http.post(f"/api/services/{action.replace('.', '/')}", json=data).raise_for_status()
+
+    def set_charge(self, percent):
+        self.call("input_number.set_value", entity_id="input_number.stored", value=percent)
+
+
+@contextmanager
+def run_home_assistant(folder, recipes, *, broker=None, secrets=None):
+    """Run Home Assistant with packages of the manual.
+
+    Args:
+        secrets: replacements for the example addresses and the token in `secrets.yaml`.
+    """
+    (port,) = free_ports("127.0.0.1", 1)
+    (folder / "packages").mkdir(parents=True)
+    (folder / "configuration.yaml").write_text(read_recipe("configuration.yaml"))
+    text = read_recipe("secrets.yaml").replace("https://energy.example.org", "SERVER")
+    text = text.replace("http://localhost:5000", "EMHASS")
+    for example, value in (secrets or {}).items():
+        text = text.replace(example, value)
+    (folder / "secrets.yaml").write_text(text)
+    (folder / "packages/devices.yaml").write_text(DEVICES)
+    for name in (f"packages/gridpact_{recipe}.yaml" for recipe in recipes):
+        (folder / name).write_text(read_recipe(name))
+    _write_storage(folder / ".storage", port, broker)
+    command = [ENVIRONMENTS / "ha/bin/hass", "--config", folder, "--skip-pip"]
+    with _run(command, folder, port) as http:
+        grant = {"grant_type": "refresh_token", "refresh_token": REFRESH_TOKEN}
+        wait_until(lambda: http.post("/auth/token", data=grant).is_success, pause_s=0.5)
+        token = http.post("/auth/token", data=grant).json()["access_token"]
+        http.headers["authorization"] = f"Bearer {token}"
+        wait_until(lambda: "RUNNING" in http.get("/api/core/state").text.split('"'), pause_s=0.5)
+        assert not http.get("/api/config").json()["recovery_mode"], folder / "output.log"
+        yield HomeAssistant(http)
+
+
+def _write_storage(folder, port, broker):
+    """Write what a user would enter in the browser. Onboarding would add weather services."""
+
+    def write(key, data):
+        stored = {"version": 1, "minor_version": 1, "key": key, "data": data}
+        (folder / key).write_text(json.dumps(stored))
+
+    def describe_entry(domain, data, **options):
+        entry = {"entry_id": domain, "version": 1, "domain": domain, "title": domain}
+        return entry | {"source": "user", "data": data, **options}
+
+    folder.mkdir()
+    write("http", {"server_host": ["127.0.0.1"], "server_port": port})
+    user = {"id": "u", "name": "Ada", "group_ids": ["system-admin"], "system_generated": False}
+    token = {
+        "id": "t",
+        "user_id": "u",
+        "client_id": None,
+        "token_type": "long_lived_access_token",
+        "created_at": "2026-01-01T00:00:00+00:00",
+        "access_token_expiration": 86_400,
+        "token": REFRESH_TOKEN,
+        "jwt_key": "1" * 128,
+    }
+    users = [user | {"is_owner": True, "is_active": True}]
+    write("auth", {"users": users, "groups": [], "credentials": [], "refresh_tokens": [token]})
+    # The marketplace is on by default, and would fetch its catalogue from the internet.
+    entries = [describe_entry("marketplace", {}, disabled_by="user")]
+    if broker is not None:
+        entries.append(
+            describe_entry("mqtt", {"broker": "127.0.0.1", "port": broker, "protocol": "5"})
+        )
+    write("core.config_entries", {"entries": entries})
+
+
+@contextmanager
+def run_emhass(folder, port, home, settings):
+    """Run EMHASS for a home that takes 1 kW and generates 8 kW, without a weather service."""
+    folder.mkdir()
+    forecasts = {"weather_forecast_method": "csv", "load_forecast_method": "csv"}
+    for name, power_w in (("weather", 8000), ("load", 1000)):
+        (folder / f"data_{name}_forecast.csv").write_text(
+            "".join(f"{row},{power_w}\n" for row in range(200))
+        )
+    (folder / "config.json").write_text(json.dumps(settings | forecasts))
+    secrets = {
+        "hass_url": f"{home.http.base_url}/",
+        "long_lived_token": home.http.headers["authorization"].removeprefix("Bearer "),
+        "server_ip": "127.0.0.1",
+        "time_zone": "UTC",
+    }
+    (folder / "secrets.yaml").write_text(json.dumps(secrets))
+    environment = {
+        "PORT": port,
+        "DATA_PATH": folder,
+        "CONFIG_PATH": folder / "config.json",
+        "SECRETS_PATH": folder / "secrets.yaml",
+        "OPTIONS_PATH": folder / "absent.json",
+        "LEGACY_CONFIG_PATH": folder / "absent.yaml",
+        "EMHASS_URL": secrets["hass_url"],
+    }
+    command = [ENVIRONMENTS / "emhass/bin/python", "-m", "emhass.web_server"]
+    with _run(command, folder, port, environment) as http:
+        yield http
+
+
+@contextmanager
+def _run(command, folder, port, environment=None):
+    """Run a server with a clean environment until the block ends, and yield a client for it."""
+    variables = {"PATH": os.environ["PATH"], "HOME": folder} | (environment or {})
+    variables = {name: str(value) for name, value in variables.items()}
+    with (folder / "output.log").open("w") as log:
+        process = subprocess.Popen(command, cwd=folder, env=variables, stdout=log, stderr=log)
+    try:
+        with httpx.Client(
+            base_url=f"http://127.0.0.1:{port}", timeout=120, trust_env=False
+        ) as http:
+
+            def responds():
+                assert process.poll() is None, (folder / "output.log").read_text()[-3000:]
+                with suppress(httpx.TransportError):
+                    return http.get("/healthz")
+
+            wait_until(responds, pause_s=0.5)
+            yield http
+    finally:
+        process.kill()
+        process.wait()

@@ -1,0 +1,143 @@
+"""The manual's recipes in real Home Assistant and EMHASS. `make test-home` runs this file.
+
+The market's clock is stepped, and the server is stopped while it moves.
+"""
+
+import re
+from contextlib import contextmanager
+
+import pytest
+from tests.home.programs import run_emhass, run_home_assistant
+from tests.services.test_meter import broker  # noqa: F401 - a fixture
+from tests.services.test_trading_meter import is_serving, start
+from tests.support import weak_feeder
+from tests.support.home_battery import (
+    CAPACITY_KWH,
+    EFFICIENCY,
+    POWER_KW,
+    advance,
+    expect_percent,
+    found_microgrid,
+    read_bid_percents,
+    set_up_meter,
+)
+from tests.support.node_runs import wait_until
+from tests.support.trading_community import run
+from tests.unit.apps.web.member.member_client import browse
+
+from gridpact.community.membership.battery_reports import read_battery_report
+from gridpact.community.office import MARKET, Office
+from gridpact.core.model import Side
+from gridpact.ledger.grid.limits import find_limit_wh, list_limits
+from gridpact.node.runtime.ports import free_ports
+
+BATTERY, SETPOINT = "number.battery_power", "sensor.gridpact_meter_battery_setpoint"
+
+
+@pytest.fixture
+def port():
+    return free_ports("127.0.0.1", 1)[0]
+
+
+@contextmanager
+def serve(folder, port):
+    with start(folder.parent / "serve.log", "serve", folder, "--port", port):
+        wait_until(lambda: is_serving(port))
+        yield
+
+
+def run_meter(settings):
+    return start(settings.with_name("meter.log"), "meter", "run", settings)
+
+
+def create_secrets(folder, member, port, **form):
+    with browse(folder, member) as client:
+        token = re.search(r'id="token">([^<]+)', client.post("/account/token", data=form).text)[1]
+    return {"SERVER": f"http://127.0.0.1:{port}", "TOKEN": token}
+
+
+def simulate_charging(home, folder, percent, hours):
+    """Charge at the power that Home Assistant has set, until the server has the new state."""
+    percent += 100 * home.read(BATTERY) * hours * EFFICIENCY / CAPACITY_KWH
+    home.set_charge(round(percent, 1))
+    wait_until(
+        lambda: (
+            (report := read_battery_report(folder, "m1"))
+            and report.charge_permille == round(10 * percent)
+        )
+    )
+    return percent
+
+
+@pytest.mark.parametrize("has_own_key", [False, True], ids=["office", "meter"])
+def test_a_battery_follows_mqtt_and_its_charge_changes_the_bid(tmp_path, broker, port, has_own_key):  # noqa: F811
+    folder = found_microgrid(tmp_path)
+    advance(folder, "09:55")
+    settings = set_up_meter(folder, "m1", port, broker, has_own_key=has_own_key)
+    with run_home_assistant(tmp_path / "ha", ["mqtt", "schedule", "charge"], broker=broker) as home:
+        with run_meter(settings):
+            with serve(folder, port):
+                home.wait_for(SETPOINT, 0)
+                home.wait_for("sensor.gridpact_meter_local_price", 0.225)
+                home.wait_for("binary_sensor.gridpact_meter_surplus_now", "off")
+            advance(folder, "10:20")
+            with serve(folder, port):
+                home.wait_for(BATTERY, POWER_KW)
+                # The agent believes that the battery was empty at 10:00.
+                percent = simulate_charging(home, folder, 30, 20 / 60)
+            advance(folder, "10:55")
+            with serve(folder, port):
+                wait_until(lambda: 12 in read_bid_percents(folder))
+        home.wait_for(SETPOINT, "unavailable")
+        home.wait_for(BATTERY, 0)
+    bids = read_bid_percents(folder)
+    assert (bids[11], bids[12]) == (expect_percent(0, 1), expect_percent(percent, 40 / 60 + 1))
+
+
+def test_a_battery_follows_http_and_its_charge_changes_the_bid(tmp_path, port):
+    folder = found_microgrid(tmp_path)
+    advance(folder, "10:20")
+    secrets = create_secrets(folder, "m1", port, may_report="on")
+    recipes = ["http", "schedule", "charge", "limits"]
+    with run_home_assistant(tmp_path / "ha", recipes, secrets=secrets) as home:
+        with serve(folder, port):
+            home.wait_for(BATTERY, POWER_KW)
+            percent = simulate_charging(home, folder, 30, 20 / 60)
+        home.call("homeassistant.update_entity", entity_id=SETPOINT)
+        home.wait_for(BATTERY, 0)
+        assert home.read("number.inverter_export_limit") == 30
+    advance(folder, "10:55")
+    assert read_bid_percents(folder)[12] == expect_percent(percent, 40 / 60 + 1)
+
+
+def test_emhass_stores_the_surplus_that_exceeds_the_export_limit(tmp_path, broker, port):  # noqa: F811
+    folder = weak_feeder.found_on_feeder(tmp_path)
+    run("community", "advance", folder, f"{weak_feeder.FIRST}T12:00")
+    noon = weak_feeder.locate_hour(weak_feeder.FIRST, 12)
+    limits = list_limits(Office.open(folder).view, MARKET, "m8")
+    limit_kw = find_limit_wh(limits, noon, Side.OFFER) / 1000
+    assert limit_kw < 7
+    battery = {
+        "set_use_pv": True,
+        "set_use_battery": True,
+        "number_of_deferrable_loads": 0,
+        "battery_nominal_energy_capacity": 100_000,
+        "battery_charge_power_max": 8000,
+        "battery_discharge_power_max": 8000,
+        "set_nodischarge_to_grid": False,
+    }
+    (emhass_port,) = free_ports("127.0.0.1", 1)
+    secrets, recipes = {"EMHASS": f"http://127.0.0.1:{emhass_port}"}, ["mqtt", "limits", "emhass"]
+    with (
+        run_home_assistant(tmp_path / "ha", recipes, broker=broker, secrets=secrets) as home,
+        run_emhass(tmp_path / "emhass", emhass_port, home, battery),
+    ):
+        home.set_charge(40)
+        with run_meter(set_up_meter(folder, "m8", port, broker)), serve(folder, port):
+            home.wait_for("number.inverter_export_limit", limit_kw)
+            # The home has 7 kW to spare, and storing more than necessary only adds losses.
+            home.wait_for(BATTERY, pytest.approx(7 - limit_kw, abs=0.01))
+            assert home.read("sensor.unit_load_cost") == 0.32
+            assert home.read("sensor.unit_prod_price") == 0.08
+        home.wait_for(BATTERY, 0)
+        home.wait_for("number.inverter_export_limit", 30)

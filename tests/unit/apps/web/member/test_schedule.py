@@ -1,0 +1,149 @@
+"""A home reads its schedule and prices, and its state of charge reaches the office's agent."""
+
+from __future__ import annotations
+
+import re
+import shutil
+
+import pytest
+from tests.support.home_battery import advance, expect_percent, found_microgrid, read_bid_percents
+from tests.support.trading_community import found, run
+from tests.unit.apps.web.member.member_client import browse, switch_member
+
+from gridpact.apps.client.messages import compute_request_digest
+from gridpact.apps.meter.settings import read_device
+from gridpact.community.membership.battery_reports import read_battery_report, save_battery_report
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import Office
+from gridpact.community.views.member_export import export_member
+from gridpact.node.signer.keyfile import SigningKey
+from gridpact.operations.agents.battery import BatteryReport
+
+BATTERY = "/api/household/battery"
+
+
+@pytest.fixture(scope="module")
+def morning(tmp_path_factory):
+    """At 10:20, the battery charges, and the bid for 11:00 is placed but not cleared."""
+    folder = found_microgrid(tmp_path_factory.mktemp("microgrid"))
+    server = ("--server", "http://127.0.0.1:1")
+    run("community", "meter", folder, "m1", *server, "-o", folder.parent / "device.toml")
+    advance(folder, "10:20")
+    return folder
+
+
+@pytest.fixture
+def own(morning, tmp_path):
+    return shutil.copytree(morning, tmp_path / "c")
+
+
+def create_token(client, **form):
+    token = re.search(r'id="token">([^<]+)', client.post("/account/token", data=form).text)[1]
+    return {"authorization": f"Bearer {token}"}
+
+
+def report(folder, percent):
+    # A server without the office's key takes reports too.
+    with browse(folder, can_write=False) as client:
+        headers = create_token(client, may_report="on")
+        return client.post(BATTERY, json={"percent": percent}, headers=headers)
+
+
+def test_the_api_and_the_page_give_the_schedule_and_the_prices(own):
+    report(own, 40)
+    with browse(own) as client:
+        home = client.get("/api/household", headers=create_token(client)).json()
+        page = client.get("/me/schedule").text
+        assert 'href="/me/schedule"' in client.get("/me").text
+    assert home["now"] == {
+        "battery_kw": 3,
+        "load_kw": 0,
+        "generator_kw": 0,
+        "import_limit_kw": None,
+        "export_limit_kw": None,
+        "import_price": 0.32,
+        "local_price": 0.225,
+        "export_price": 0.08,
+    }
+    assert [(entry["start"], entry["action"], entry["power_kw"]) for entry in home["schedule"]] == [
+        ("2026-11-30T10:00:00+01:00", "buy", 4),
+        ("2026-11-30T10:00:00+01:00", "charge", 3),
+    ]
+    assert (len(home["prices"]), home["forecast"], home["limits"]) == (24, [], None)
+    assert home["state_of_charge"] == {"time": "2026-11-30T10:20:00+01:00", "percent": 40}
+    assert all(f'id="{name}"' in page for name in ("schedule", "charge", "prices"))
+    assert 'id="grid-limits"' not in page
+
+
+@pytest.mark.parametrize(
+    ("percent", "expected"),
+    [(None, expect_percent(0, 2)), (40, expect_percent(40, 40 / 60 + 1)), (99, 100)],
+)
+def test_the_next_bid_starts_from_the_report_and_the_rest_of_the_schedule(own, percent, expected):
+    if percent is not None:
+        assert report(own, percent).status_code == 200
+    advance(own, "10:55")
+    assert read_bid_percents(own)[12] == expected
+
+
+def test_an_old_report_is_ignored_and_none_starts_below_the_reserve(own):
+    battery = "battery={capacity_kwh=20, power_kw=3, reserve_percent=50, midnight_percent=50}"
+    run("community", "instruct", own, "m1", "--set", battery)
+    report(own, 0)
+    advance(own, "11:55")
+    assert read_bid_percents(own)[12] == 50
+    save_battery_report(own, "m1", BatteryReport(Office.open(own).now_s() - 3600, 1000))
+    advance(own, "12:55")
+    assert read_bid_percents(own)[14] == 50
+
+
+def test_a_report_needs_its_own_token_a_percentage_and_a_battery(own):
+    with browse(own) as client:
+        replaced = create_token(client, may_report="on")
+        read_only = create_token(client)
+        for headers, status in (({}, 401), (replaced, 401), (read_only, 403)):
+            assert client.post(BATTERY, json={"percent": 5}, headers=headers).status_code == status
+        headers = create_token(client, may_report="on")
+        for value, status in ((-1, 422), (100.1, 422), ("unknown", 400), (None, 400)):
+            response = client.post(BATTERY, json={"percent": value}, headers=headers)
+            assert response.status_code == status
+        assert "may_report" in client.get("/account").text
+        switch_member(client, "m3")
+        assert "may_report" not in client.get("/account").text
+        headers = create_token(client, may_report="on")
+        assert client.post(BATTERY, json={"percent": 5}, headers=headers).status_code == 422
+    assert not (own / "batteries.sqlite").exists()
+
+
+def test_a_device_speaks_only_for_its_owner_and_signs_its_value(own, morning):
+    device = read_device(morning.parent / "device.toml")
+
+    def send(path, signed=None):
+        genesis = client.get("/api/market").json()["genesis"]
+        challenge = client.post("/api/member/challenge").json()["challenge"]
+        digest = compute_request_digest(genesis, signed or path, device.device, challenge)
+        signature = SigningKey(bytes.fromhex(device.key)).sign(digest).hex()
+        body = {"member": device.device, "challenge": challenge, "signature": signature}
+        status = client.post(path, json=body).status_code
+        assert client.post(path, json=body).status_code == 403  # The challenge is used.
+        return status
+
+    path = "/api/device/battery?owner=m1&percent="
+    with browse(own) as client:
+        assert send("/api/device/outlook?owner=m1") == 200
+        assert send("/api/device/outlook?owner=m2") == 403
+        assert send(f"{path}90", signed=f"{path}10") == 403
+        assert send(f"{path}nan") in {400, 422}
+        assert read_battery_report(own, "m1") is None
+        assert send(f"{path}10") == 200
+    assert read_battery_report(own, "m1").charge_permille == 100
+
+
+def test_a_report_is_exported_and_erased(tmp_path):
+    table = "Name;Zählpunkt;Richtung\nAda Moser;;\n"
+    office = found(tmp_path, table=table)
+    save_battery_report(office.folder, "m1", BatteryReport(5, 400))
+    exported = export_member(office, read_people(office.folder)[0])
+    assert exported["battery_report"] == {"at_s": 5, "charge_permille": 400}
+    run("community", "forget", office.folder, "m1")
+    assert read_battery_report(office.folder, "m1") is None
