@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import socket
 import subprocess
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -134,8 +135,10 @@ def _write_storage(folder, port, broker):
     }
     users = [user | {"is_owner": True, "is_active": True}]
     write("auth", {"users": users, "groups": [], "credentials": [], "refresh_tokens": [token]})
-    # The marketplace is on by default, and would fetch its catalogue from the internet.
-    entries = [describe_entry("marketplace", {}, disabled_by="user")]
+    # These two are set up by default, and would use the internet.
+    entries = [
+        describe_entry(name, {}, disabled_by="user") for name in ("analytics", "marketplace")
+    ]
     if broker is not None:
         entries.append(
             describe_entry("mqtt", {"broker": "127.0.0.1", "port": broker, "protocol": "5"})
@@ -177,6 +180,8 @@ def run_emhass(folder, port, home, settings):
 @contextmanager
 def _run(command, folder, port, environment=None):
     """Run a server with a clean environment until the block ends, and yield a client for it."""
+    interfaces = [name for _, name in socket.if_nameindex()]
+    assert interfaces == ["lo"], "Run `make test-home`, which keeps these programs off the network."
     variables = {"PATH": os.environ["PATH"], "HOME": folder} | (environment or {})
     variables = {name: str(value) for name, value in variables.items()}
     with (folder / "output.log").open("w") as log:

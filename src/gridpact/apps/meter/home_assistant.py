@@ -106,6 +106,7 @@ def _describe_outlook(state_topic: str) -> dict[str, Any]:
     lists = ", ".join(f"'{key}': value_json.{key}" for key in ("schedule", "limits", "prices"))
     return {
         "device_class": "timestamp",
+        "expire_after": 300,
         "state_topic": f"{state_topic}/outlook",
         "json_attributes_topic": f"{state_topic}/outlook",
         "json_attributes_template": "{{ {" + lists + "} | tojson }}",

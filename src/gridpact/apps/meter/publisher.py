@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from gridpact.apps.client.cancellation import preserve_cancellation
+from gridpact.apps.client.outlook import Outlook
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.health import Health
 from gridpact.apps.meter.home_assistant import (
@@ -46,8 +47,9 @@ class Publisher:
     ) -> None:
         self._broker, self._get_state, self._health = broker, get_state, health
         self._name, self._currency, self._feed = name, currency, feed
-        self._published: dict[str, str] = {}
-        """The retained messages of this connection that are sent only when they change."""
+        self._announced: set[str] = set()
+        """The discovery topics that were published on this connection."""
+        self._sent_outlook: Outlook | None = None
         self._state_topic = get_state_topic(name)
         self._status_topic = f"{self._state_topic}/status"
         self.changed = asyncio.Event()
@@ -77,7 +79,7 @@ class Publisher:
                 await asyncio.sleep(RECONNECT_S)
 
     async def _publish(self, client: Client) -> None:
-        self._published = {}
+        self._announced = set()
         # The state goes first, because the one retained from a killed process may show a surplus.
         await self._publish_state(client)
         await _publish_retained(client, self._status_topic, ONLINE)
@@ -106,13 +108,15 @@ class Publisher:
     async def _publish_state(self, client: Client) -> None:
         outlook = self._feed.outlook if self._feed else None
         discovery = build_discovery(self._name, self._currency, outlook)
-        messages = {topic: json.dumps(message) for topic, message in discovery.items()}
-        if outlook is not None:
-            messages[f"{self._state_topic}/outlook"] = msgspec.json.encode(outlook).decode()
-        for topic, payload in messages.items():
-            if self._published.get(topic) != payload:
-                await _publish_retained(client, topic, payload)
-                self._published[topic] = payload
+        for topic, message in discovery.items():
+            if topic not in self._announced:
+                await _publish_retained(client, topic, json.dumps(message))
+                self._announced.add(topic)
+        if outlook is not self._sent_outlook:
+            # It is neither retained nor repeated, so that nobody takes an old one for current.
+            self._sent_outlook, payload = outlook, msgspec.json.encode(outlook)
+            with preserve_cancellation():
+                await client.publish(f"{self._state_topic}/outlook", payload, qos=1)
         state = self._get_state()
         if self._feed is not None:
             state |= encode_setpoints(self._feed.find_setpoints())
