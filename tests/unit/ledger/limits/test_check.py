@@ -345,3 +345,46 @@ def test_fees_are_explained_for_each_metering_point_of_a_member_with_one_meter(l
     for _ in range(24):
         assert issue(check, -7) == []
         check.time_s += 30 * DAY_S
+
+
+def add_penalties(bill, penalties=0, fees=0) -> Bill:
+    amounts = {"lost_deposits_nano": penalties * UNIT, "fees_nano": fees * UNIT}
+    return replace(bill, total_nano=bill.total_nano + sum(amounts.values()), **amounts)
+
+
+def issue_bill(check, bill):
+    return issue(check, bill.total_nano // UNIT, bill=bill)
+
+
+@pytest.mark.parametrize("sign", [1, -1])
+def test_penalties_count_as_far_as_they_exceed_the_value_of_the_metered_energy(ledger, sign):
+    energy = make_bill(purchases=600, sales=400)
+    assert issue_bill(ledger.check_limit(), add_penalties(energy, sign * (1_000 + LIMIT))) == []
+    excess = add_penalties(energy, sign * (1_001 + LIMIT))
+    assert issue_bill(ledger.check_limit(), excess) == [sign * (LIMIT + 1)]
+    # Closing the bill without documents, and billing its lines later, is no way around it.
+    assert issue(ledger.check_limit(), bill=excess)
+
+
+def test_neither_earlier_nor_corrected_energy_explains_penalties(ledger):
+    check = ledger.check_limit()
+    assert issue_bill(check, make_bill(purchases=1_000)) == []
+    assert issue_bill(check, add_penalties(make_bill(), -900)) == [-900]
+    check = ledger.check_limit()
+    assert issue_bill(check, add_penalties(make_bill(purchases=1_000), -900)) == []
+    assert issue_bill(check, make_bill(purchases=-1_000)) == [-900]
+
+
+def test_a_refund_of_penalties_does_not_count(ledger):
+    check = ledger.check_limit()
+    assert issue_bill(check, add_penalties(make_bill(sales=1_000), -900)) == []
+    assert issue_bill(check, add_penalties(make_bill(), 900)) == []
+
+
+def test_the_handling_fees_of_contracts_are_limited_like_penalties(ledger):
+    bill = add_penalties(make_bill(purchases=100), fees=-400)
+    check = ledger.check_limit()
+    assert issue_bill(check, bill) == []
+    markets = [replace(ledger.genesis.markets[0], mechanism="bilateral")]
+    check = LimitCheck(replace(ledger.genesis, markets=markets), ledger.read(), SLOT, lambda _: ())
+    assert issue_bill(check, bill) == [-300]
