@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import tzinfo
+from math import inf
 
 from gridpact.core.model import Side
 from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide
-from gridpact.ledger.rules.device_limits import read_power_range
+from gridpact.ledger.rules.device_limits import get_rating, read_plant_w
 from gridpact.operations.agents.history import Direction, History
 from gridpact.operations.agents.ledger_history import LedgerHistory
 from gridpact.operations.agents.standard_profile import StandardProfile
@@ -34,7 +35,9 @@ def forecast_peaks_w(
     length_s = context.market.slot_length_s
     history = History(LedgerHistory().read_changes(context, zone), zone, length_s)
     standard = StandardProfile(zone)
-    plant_w = read_power_range(context.view, context.party, Side.OFFER).max_w or 0
+    plant_w = read_plant_w(context.view, context.party)
+    battery_w = get_rating(context.view, context.party).battery_w or 0
+    rated_w = plant_w + battery_w if plant_w else inf
 
     def list_highest_w(direction: Direction) -> list[float | None]:
         days = history.list_profiles(direction, periods[0].start, RECENT_DAYS).values()
@@ -51,9 +54,13 @@ def forecast_peaks_w(
     exports, imports = list_highest_w(Direction.EXPORT), list_highest_w(Direction.IMPORT)
     for period, export_w, import_w in zip(periods, exports, imports, strict=True):
         height = max(map(standard.compute_sun_height, (period.start, period.stop)))
-        clear_sky_w = plant_w * min(1.0, TILT_GAIN * height)
+        clear_sky_w = plant_w * min(1.0, TILT_GAIN * max(0.0, height))
+        known_w = clear_sky_w + battery_w
+        if export_w is not None:
+            # No margin beyond the rated power, unless the readings show that it is wrong.
+            known_w = MARGIN * export_w if export_w > rated_w else min(MARGIN * export_w, rated_w)
         usual_w = standard.estimate_wh(period.start, SECONDS_PER_HOUR)[0]
-        peaks[Side.OFFER].append(_round_up(max(clear_sky_w, MARGIN * (export_w or 0))))
+        peaks[Side.OFFER].append(_round_up(max(clear_sky_w, known_w)))
         peaks[Side.BID].append(_round_up(MARGIN * (usual_w if import_w is None else import_w)))
     return peaks
 
