@@ -18,7 +18,8 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.community.office import MARKET, Office
+from gridpact.community.actions.issuance.close import end_days
+from gridpact.community.office import KEY, MARKET, Office
 from gridpact.core.model import Side, SlotContracts, SlotState
 from gridpact.ledger.grid.limits import (
     Cause,
@@ -29,6 +30,7 @@ from gridpact.ledger.grid.limits import (
 )
 from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.paths import paths_key
+from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.grid import check
 
 NOON = locate_hour(FIRST, 12)
@@ -124,4 +126,27 @@ def test_a_grid_model_alone_changes_nothing_until_limits_are_chosen(tmp_path):
         admit(folder, TABLE)
         assert has_grid_limits(Office.open(folder).view, MARKET) == is_on
         run("community", "advance", folder, FIRST)
+        assert admit(folder, TABLE).endswith("nothing has changed\n")
         assert 4000 <= read_limit_wh(folder, "m8") < 4100
+
+
+def test_limits_go_on_after_a_move_and_after_a_limited_member_is_erased(tmp_path):
+    last, table = FIRST + 29 * DAY, TABLE.replace("\n", ";\n").replace("Bus;", "Bus;bis")
+    table = table.replace("home-8;", "home-8;30.06.2027")
+    options = "--start", last, "--grid", f"csv:{FEEDER}", "--grid-limits", "--term", "wait=1h"
+    folder = found(tmp_path, "auction", *options, "--term", "correction_days=1", table=table).folder
+    run("community", "advance", folder, f"{last}T06:00")
+    run("community", "move", folder, "--stop-trading")
+    import_day(folder, last, measure(last) | {"m8": [0] * 24})
+    run("community", "advance", folder, f"{last + DAY}T06:00")
+    run("community", "close", folder, "2027-06")
+    before_wh = read_limit_wh(folder, "m8", locate_hour(last, 12))
+    end_days(Office.open(folder), unlock(folder / KEY), last + 9 * DAY)
+    run("community", "forget", folder, "Home m8")
+    view = Office.open(folder).view
+    assert view.keys("grid-limits/") == view.keys("paths/") == view.keys("connection/m8/") == []
+
+    run("community", "move", folder, "--market", "uniform")
+    run("community", "advance", folder, f"{last + DAY}T13:00")
+    assert read_limit_wh(folder, "m7", locate_hour(last + 2 * DAY, 12)) > 1.2 * before_wh
+    run("audit", folder)

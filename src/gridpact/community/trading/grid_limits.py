@@ -13,6 +13,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.grid.handlers import DeclareGridRules, may_declare_grid_rules
 from gridpact.ledger.grid.limits import GridRules, grid_rules_key
+from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.rules.paths import Connection, Routes, RoutesPayload, SetRoutes, routes_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.operations.carbon import read_buses
@@ -62,7 +63,7 @@ def read_grid_rules(folder: Path) -> GridRules | None:
 
 
 def plan_grid_rules(office: Office) -> tuple[list[Task], list[str]]:
-    """Return the transaction that records a changed choice, or a warning if that is impossible."""
+    """Return the transaction that records a changed choice, and remarks for the treasurer."""
     wanted = read_grid_rules(office.folder)
     known = office.value(grid_rules_key(MARKET), GridRules)
     if wanted is None or wanted == known or not (known or wanted.enabled):
@@ -71,7 +72,18 @@ def plan_grid_rules(office: Office) -> tuple[list[Task], list[str]]:
         return [], [f"{GRID_LIMITS} has no effect, because the community has no grid model"]
     if not may_declare_grid_rules(office.genesis, office.view, office.view.keys("metering/")):
         return [], [f"{GRID_LIMITS} is ignored: several validators keep their first choice"]
-    return [Task(Kind.GRID_RULES, DeclareGridRules(MARKET, wanted), None, "grid limits")], []
+    return [Task(Kind.GRID_RULES, DeclareGridRules(MARKET, wanted), None, "grid limits")], [
+        _describe(wanted)
+    ]
+
+
+def _describe(rules: GridRules) -> str:
+    if not rules.enabled:
+        return "grid limits end with the days that have been checked"
+    return (
+        f"grid limits keep the voltage within {rules.voltage_permille / 10:g} % and the loading "
+        f"within {rules.loading_percent} %, and guarantee {rules.guaranteed_w / W_PER_KW:g} kW"
+    )
 
 
 def plan_routes(
@@ -85,7 +97,8 @@ def plan_routes(
     """
     declared = (task.body.rules for task in planned if isinstance(task.body, DeclareGridRules))
     rules = next(declared, office.value(grid_rules_key(MARKET), GridRules))
-    if rules is None or not rules.enabled:
+    # The dry run of a move has no grid model.
+    if rules is None or not (rules.enabled and office.genesis.network):
         return
     from gridpact.energy.grid.reference import load_network  # slow to import, and rarely needed
     from gridpact.energy.grid.route_network import route_network
@@ -96,7 +109,7 @@ def plan_routes(
     members = {
         person.id: network.busbars[buses[person.id]]
         for person in people
-        if not person.is_forgotten and buses.get(person.id) in network.busbars
+        if closure_key(person.id) not in office.entries and buses.get(person.id) in network.busbars
     }
     routes = Routes(sorted(set(network.busbars.values())), list(map(astuple, network.branches)))
     stored = office.view.scan("connection/", Connection)

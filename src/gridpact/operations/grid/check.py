@@ -30,6 +30,8 @@ from gridpact.operations.view import LedgerView, read_ledger
 
 PERIOD_MIN_S = 900
 """Shorter slots share a limit, which bounds the calculation and the size of the transaction."""
+STEP_W = 10
+"""Limits are rounded down to this, so that a page with two decimals shows them exactly."""
 
 
 def check_day(folder: Path, plan: DayPlan, now_s: int) -> LimitsPayload:
@@ -69,7 +71,10 @@ def compute_limits(
     def solve(side: Side, wanted_w: tuple[int, ...]) -> list[Envelope]:
         factor = POWER_FACTOR_PERMILLE / PERMILLE if side == Side.BID else None
         solver = EnvelopeSolver(model, [buses[member] for member in members], limits, factor)
-        return list(solver.solve(wanted_w, rules.guaranteed_w))
+        return [
+            envelope._replace(limit_w=max(rules.guaranteed_w, envelope.limit_w // STEP_W * STEP_W))
+            for envelope in solver.solve(wanted_w, rules.guaranteed_w)
+        ]
 
     found: list[tuple[Limit, Envelope]] = []
     latest: dict[tuple[Side, Envelope], int] = {}
