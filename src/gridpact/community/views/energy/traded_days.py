@@ -38,7 +38,8 @@ from gridpact.core.model import (
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.days.corrections import SlotShare, divide_day
 from gridpact.ledger.days.intervals import DayReadings, locate_slot, slot_wh
-from gridpact.ledger.days.lines import sum_energy_lines, sum_other_lines
+from gridpact.ledger.days.lines import add_refund, sum_energy_lines, sum_other_lines
+from gridpact.ledger.days.penalties import reassess_penalties
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import CommunityDay, midnight_s
 from gridpact.ledger.kernel import Draft, Entry
@@ -88,6 +89,7 @@ def _divide_records(
     draft, name = _load_day(source), source.market.market
     readings = DayReadings.read(draft, name, prices)
     divided = divide_day(draft, source.market, readings)
+    penalties = reassess_penalties(draft, source.market, prices, divided)
     bills, notes = source.read_daily("bill", Bill), source.read_daily("credit", CreditNote)
     index_of = {start_s: index for index, start_s in enumerate(source.slot_starts)}
     lines: dict[str, Sequence[BillLine]] = {}
@@ -100,11 +102,12 @@ def _divide_records(
         if member in notes:
             daily.append(notes[member].change)
             credited = source.read_lines("credit", member, BillLine)
-            table.revised.update(index_of[line.slot_start_s] for line in credited)
-        lines[member] = [
+            table.revised.update(index_of[start_s] for start_s in _list_revised(credited))
+        own = [
             *sum_energy_lines(name, prices, shares),
             *sum_other_lines(name, source.day, daily, sum_energy_lines(name, prices, settled)),
         ]
+        lines[member] = add_refund(name, source.day, own, penalties.get(member))
     return lines
 
 
@@ -113,10 +116,8 @@ def _load_day(source: DaySource) -> Draft:
     name, keys = source.market.market, []
     for member in source.memberships:
         keys.append(f"membership/{member}/{name}")
-        keys += (
-            f"{kind}/{member}/{name}/{source.day}"
-            for kind in ("traded-day", "energy", "marks", "grid-limits")
-        )
+        kinds = "traded-day", "energy", "marks", "grid-limits", "fulfilment"
+        keys += (f"{kind}/{member}/{name}/{source.day}" for kind in kinds)
     keys += [calendar_key(name), *(slot_key(name, start_s) for start_s in source.slot_starts)]
     state = PlainState(LEAVES.values())
     for key in keys:
@@ -144,8 +145,14 @@ def _divide_daily_bills(source: DaySource, table: DayTable) -> dict[str, Sequenc
         own = [*source.read_lines("bill", member, BillLine), *credited]
         if _takes_part(source, member, default=bool(own)):
             lines[member], table.members[member] = own, _sum_lines(own, index_of)
-            table.revised.update(index_of.get(line.slot_start_s, 0) for line in credited)
+            table.revised.update(index_of.get(start_s, 0) for start_s in _list_revised(credited))
     return lines
+
+
+def _list_revised(credited: Iterable[BillLine]) -> set[int]:
+    """Return the starts of a credit note's slots, except for penalties, which change no energy."""
+    penalties = LineKind.DAMAGES, LineKind.FINE, LineKind.FINE_SHARE
+    return {line.slot_start_s for line in credited if line.kind not in penalties}
 
 
 def _takes_part(source: DaySource, member: str, *, default: bool) -> bool:
