@@ -67,7 +67,8 @@ def test_keys_are_random(tmp_path):
         ("--market auction --key dynamic", "only to sharing"),
         ("--readings files", "add --market"),
         ("--market auction --host 10.0.0.1", "only with --validator"),
-        ("--market auction --local-validators 4 --port 7200", "only with --validator"),
+        ("--market auction --local-validators 4 --port 65530", "at most 65528"),
+        ("--market auction --port 7200", "only with --validator"),
         ("--market auction --readings devices --term readings=files", "contradicts"),
         ("--market auction --slot-minutes 7", "does not divide an hour"),
         ("--market auction --start 2020-01-01", "has passed"),
@@ -90,6 +91,14 @@ def test_a_wrong_option_creates_nothing(tmp_path, options, message):
     done = call(*arguments, cwd=tmp_path)
     assert (done.code, list(tmp_path.iterdir())) == (2, [])
     assert message in done.err
+
+
+def test_a_trial_takes_its_ports_from_the_given_one(tmp_path):
+    options = "--name C --unsealed --market auction --local-validators 2 --port 7200"
+    assert call("community", "init", "c", *options.split(), cwd=tmp_path).code == 0
+    settings = "".join(path.read_text() for path in tmp_path.rglob("node.json"))
+    assert "7200" in settings
+    assert "7202" in settings
 
 
 @pytest.mark.parametrize(
