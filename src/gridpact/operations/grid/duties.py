@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import cast
 
 from gridpact.core.model import Phase, SlotState
+from gridpact.core.registry import MARKETS, load
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.grid.handlers import PublishLimits
 from gridpact.ledger.grid.limits import awaits_grid_check, has_grid_limits
@@ -52,6 +53,8 @@ def record_paths(context: Context) -> Iterator[Step]:
     """
     view, market, _, now_s, *_ = context
     if not has_grid_limits(view, market.market) or view.pending(Kind.PATHS):
+        return
+    if all(leaf.name != "contracts" for leaf in load(MARKETS[market.mechanism].ledger).leaves):
         return
     members = view.list_names("metering/")
     for plan in context.list_plans():
