@@ -9,6 +9,7 @@ from gridpact.apps.web.cash_audit import READABLE
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.membership.applications import is_accepting
 from gridpact.core.text.translation import Message
+from gridpact.ledger.anchoring.communities import is_parent_chain
 
 
 class Link(NamedTuple):
@@ -60,6 +61,8 @@ def list_links(context: RequestContext) -> list[Link]:
     """Return the main navigation of the current user."""
     folder = context.folder
     home, has_office = _MARKET if folder.has_market else _COMMUNITY, folder.community is not None
+    if folder.node is not None and is_parent_chain(folder.node.genesis):
+        home = home._replace(label=Message("Communities", context="navigation"))
     supply = [_SUPPLY] if folder.has_contracts else []
     network = _NETWORK if folder.has_validators else _RECORDS
     if context.role is Role.MEMBER:

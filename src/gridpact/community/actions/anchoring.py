@@ -67,16 +67,20 @@ def anchor_now(folder: Path) -> AnchorStatus:
         return _anchor(folder, ParentClient(address))
 
 
-def anchor_if_due(folder: Path, timeout_s: float = COMMAND_WAIT_S) -> None:
-    """Anchor what is due, if the folder has an office with a parent chain. It never fails."""
+def anchor_if_due(folder: Path, *, in_background: bool = False) -> AnchorStatus | None:
+    """Anchor what is due, and return the result if the parent was asked. It never fails."""
     try:
         if not (folder / ANCHOR_KEY).is_file() or is_moving(folder):
-            return
-        if (address := read_settings(folder / SETTINGS).parent) and _is_due(folder, address):
+            return None
+        address = read_settings(folder / SETTINGS).parent
+        if address and _is_due(folder, address, in_background=in_background):
             with _lock(folder, 0):
-                _anchor(folder, ParentClient(address, timeout_s))
+                return _anchor(
+                    folder, ParentClient(address, TIMEOUT_S if in_background else COMMAND_WAIT_S)
+                )
     except (GridpactError, OSError) as error:  # The status shows the lag that results.
         _log.debug("nothing anchored", reason=str(error))
+    return None
 
 
 @contextmanager
@@ -87,7 +91,7 @@ def follow_ledger(folder: Path) -> Iterator[None]:
     def follow() -> None:
         while not stop.wait(POLL_S):
             try:
-                anchor_if_due(folder, TIMEOUT_S)
+                anchor_if_due(folder, in_background=True)
             except Exception:  # noqa: BLE001 - an unattended program tries again
                 _log.exception("anchoring failed")
 
@@ -99,13 +103,14 @@ def follow_ledger(folder: Path) -> Iterator[None]:
         stop.set()
 
 
-def _is_due(folder: Path, address: str) -> bool:
+def _is_due(folder: Path, address: str, *, in_background: bool) -> bool:
     contact, now_s = read_contact(folder, address), time.time()
     if not 0 <= now_s - contact.tried_s < INTERVAL_S:
         return True
     status = compare_with_anchors(folder, contact)
     if contact.error or status.state not in {"behind", "current"}:
-        return now_s - contact.tried_s >= RETRY_S
+        # A command may be the last one for weeks, so it pauses only to spare scripts the timeout.
+        return now_s - contact.tried_s >= RETRY_S or not (in_background or contact.error)
     # A market makes blocks all day. Without one, each block is a change by the office.
     return bool(status.unanchored_documents or (status.unanchored and not has_duties(folder)))
 
@@ -126,7 +131,7 @@ def _anchor(folder: Path, client: ParentClient) -> AnchorStatus:
                 set(after.get(chain, ())) & set(sent) for chain, sent in status.unanchored.items()
             ):
                 raise ParentError(f"{client.address} accepted anchors, but does not show them")
-    except ParentError as error:
+    except GridpactError as error:  # also an unreadable key
         contact = replace(contact, error=str(error))
     _save_contact(folder, contact)
     return compare_with_anchors(folder, contact)
@@ -162,12 +167,11 @@ def build_request(
     history = ParentClient(address).fetch_history(chains)
     contact = Contact(address, now_s, "", now_s, history)
     status, name = compare_with_anchors(folder, contact), _choose_name(name, history)
-    if status.state == "catching_up":
-        text = "lacks anchored blocks; start its node, and repeat this once it has caught up"
-        raise InputError([Problem(str(folder), text)])
-    if status.state == "diverged" and not discards:
+    if status.divergences and not discards:
         problems = [Problem(str(folder), item.describe()) for item in status.divergences.values()]
         text = "add this option if the folder was restored from a backup, or its key was stolen"
+        if status.state == "catching_up":
+            text = "let the validator catch up first; add this option only if that does not help"
         raise InputError([*problems, Problem("--discard-anchors", text)])
     if status.state in {"behind", "current"} and not replaces_key:
         text = f"is admitted as {name} and agrees with its anchors, so there is nothing to request"

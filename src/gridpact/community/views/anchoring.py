@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 import time
 from dataclasses import dataclass, field
-from datetime import UTC, date, datetime
+from datetime import date
 from typing import TYPE_CHECKING, Literal
 
 import msgspec
@@ -150,7 +150,7 @@ def find_anchor_day(folder: Path, settings: Settings, check_code: str) -> date |
     history = read_contact(folder, settings.parent).history if settings.parent else None
     anchors = (anchor for ledger in history.ledgers for anchor in ledger.anchors) if history else ()
     anchor = next((anchor for anchor in anchors if code_of(anchor.record) == check_code), None)
-    return None if anchor is None else datetime.fromtimestamp(anchor.time_s, settings.zone).date()
+    return None if anchor is None else anchor.day
 
 
 def describe_anchors(folder: Path, status: AnchorStatus) -> list[Finding]:
@@ -163,7 +163,7 @@ def describe_anchors(folder: Path, status: AnchorStatus) -> list[Finding]:
             "The parent chain has anchored block {anchored} of {height}, on {day}.",
             anchored=latest.height,
             height=status.height,
-            day=datetime.fromtimestamp(latest.time_s, UTC).date(),
+            day=latest.day,
         )
     is_stale = status.lag_blocks > 0 and (latest is None or now_s - latest.time_s > STALE_S)
     findings = [Finding("anchor_lag", Level.WARNING if is_stale else Level.NOTE, lag)]
@@ -193,13 +193,16 @@ def _describe_obstacle(folder: Path, state: State) -> Message | None:
             "restored from a backup, run `{command}` and send the file to the parent's validators. "
             "Otherwise ask an auditor.",
             command=f"{request} --discard-anchors",
-        )
+        ).in_browser(Message("The ledger differs from its anchors, so nothing is anchored."))
     if state == "catching_up":
-        return Message("Anchoring waits until this validator has caught up with its partners.")
+        return Message(
+            "The ledger lacks anchored blocks, so nothing is anchored. Let its node catch up with "
+            "the partners. If they lack them too, ask an auditor."
+        )
     if state == "not_admitted" or not (folder / ANCHOR_KEY).is_file():
         return Message(
             "The parent chain has not admitted this ledger with this folder's key. Unless you have "
             "done so, run `{command}` and send the file to the parent's validators.",
             command=request,
-        )
+        ).in_browser(Message("The parent chain must approve a new request of this community."))
     return None

@@ -20,6 +20,7 @@ from gridpact.consensus.engines import ENGINES
 from gridpact.core.codec import CodecError, sha256
 from gridpact.core.errors import invariant
 from gridpact.core.model import AccountMode, Clock, Party, Verdict
+from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.ledger.app.decoder import judge_payload, read_envelope
 from gridpact.ledger.app.executor import Candidate, Executor, SignatureCheck
 from gridpact.ledger.app.transaction_types import KINDS
@@ -167,9 +168,10 @@ class Application(Executor):
 
     @property
     def is_timed(self) -> bool:
-        """Whether block times are market time, as with a rehearsal, a timetable or governance."""
+        """Whether block times are market time, as with a timetable, governance or anchors."""
         keys = self.state.entries.keys()
-        return self.genesis.rehearsal is not None or not keys.isdisjoint(self._timing_keys)
+        is_always_timed = self.genesis.rehearsal is not None or is_parent_chain(self.genesis)
+        return is_always_timed or not keys.isdisjoint(self._timing_keys)
 
     @property
     def engine_state(self) -> EngineState:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import closing
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from pathlib import Path
 from typing import Annotated, NamedTuple
 
@@ -14,10 +14,12 @@ from gridpact.core.codec import Hash, Name, Natural, PublicKey, WireType, decode
 from gridpact.core.model import Party
 from gridpact.ledger.anchoring.communities import (
     BLOCK_ANCHOR,
+    COMMUNITY,
     BlockAnchor,
     ChildCommunity,
     ChildLedger,
     LedgerOwner,
+    block_anchor_key,
     community_key,
     owner_key,
 )
@@ -29,7 +31,7 @@ from gridpact.node.storage.predecessors import list_predecessors
 from gridpact.node.storage.store import LedgerStore
 
 _TIME_MAX_S = 2**37
-"""A time that `datetime` can still show. A proposer's clock may be wrong by any amount."""
+"""A time that `datetime` can still show, which bounds what a server may answer."""
 _Count = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
 
 
@@ -43,6 +45,11 @@ class AnchoredBlock(msgspec.Struct, frozen=True):
     """Time at which the parent chain recorded it, in Unix seconds."""
     branch: Natural
     """Number of the ledger's restores before that time."""
+
+    @property
+    def day(self) -> date:
+        """The day in UTC."""
+        return datetime.fromtimestamp(self.time_s, UTC).date()
 
     @property
     def time(self) -> str:
@@ -80,6 +87,19 @@ class AnchorHistory(msgspec.Struct, frozen=True):
         return next((ledger for ledger in self.ledgers if ledger.chain == chain), None)
 
 
+class LedgerSummary(NamedTuple):
+    """One ledger of a parent chain's community."""
+
+    community: str
+    is_active: bool
+    chain: bytes
+    restores: list[int]
+    anchors: int
+    """Number of its anchors in force."""
+    latest: AnchoredBlock | None
+    """The highest of them."""
+
+
 class Divergence(NamedTuple):
     """The first anchor that a ledger does not have."""
 
@@ -87,7 +107,7 @@ class Divergence(NamedTuple):
     """Height of the last anchor below it; 0 if there is none."""
     anchor: AnchoredBlock
     is_missing: bool
-    """Whether the ledger ends before that block, and not has another one there."""
+    """True if the ledger ends before that block; False if it has another one there."""
 
     def describe(self) -> str:
         """Return the finding of an audit."""
@@ -104,30 +124,45 @@ def find_history(parent: LedgerStore, chain: bytes) -> AnchorHistory | None:
     """Return the history of the community that owns a ledger, or None if none does."""
     if parent.encoded_value(owner_key(chain)) is None:
         return None
-    return read_history(parent, _read(parent, owner_key(chain), LedgerOwner).community)
-
-
-def read_history(parent: LedgerStore, name: str) -> AnchorHistory:
-    """Return the history of an admitted or expelled community."""
+    name = _read(parent, owner_key(chain), LedgerOwner).community
     community = _read(parent, community_key(name), ChildCommunity)
-    party = _read(parent, party_key(name), Party)
-    ledgers = [_read_anchors(parent, ledger) for ledger in community.ledgers]
-    chain, is_active = genesis_hash(parent.genesis), bool(community.is_active)
-    return AnchorHistory(chain, name, is_active, party.public_key, party.nonce, ledgers)
+    party, ledgers = _read(parent, party_key(name), Party), []
+    for ledger in community.ledgers:
+        anchors, discarded = list[AnchoredBlock](), list[AnchoredBlock]()
+        for position in _list_positions(parent, ledger):
+            anchor = _read_anchor(parent, ledger, *position)
+            (anchors if ledger.is_in_force(*position) else discarded).append(anchor)
+        ledgers.append(LedgerAnchors(ledger.chain, ledger.restores, anchors, discarded))
+    own_chain, is_active = genesis_hash(parent.genesis), bool(community.is_active)
+    return AnchorHistory(own_chain, name, is_active, party.public_key, party.nonce, ledgers)
+
+
+def summarize_ledgers(parent: LedgerStore) -> Iterator[LedgerSummary]:
+    """Yield the ledgers of all communities, by name and then in the order of their admission."""
+    for key in parent.keys_with_prefix(f"{COMMUNITY}/"):
+        name, community = key.partition("/")[2], _read(parent, key, ChildCommunity)
+        for ledger in community.ledgers:
+            kept = [item for item in _list_positions(parent, ledger) if ledger.is_in_force(*item)]
+            latest = _read_anchor(parent, ledger, *kept[-1]) if kept else None
+            is_active = bool(community.is_active)
+            yield LedgerSummary(name, is_active, ledger.chain, ledger.restores, len(kept), latest)
 
 
 def _read(parent: LedgerStore, key: str, wire_type: type[WireType]) -> WireType:
     return decode(wire_type, parent.encoded_value(key) or b"")
 
 
-def _read_anchors(parent: LedgerStore, ledger: ChildLedger) -> LedgerAnchors:
-    anchors, discarded = list[AnchoredBlock](), list[AnchoredBlock]()
+def _list_positions(parent: LedgerStore, ledger: ChildLedger) -> list[tuple[int, int]]:
+    """Return the height and the branch of each of a ledger's anchors, sorted."""
     keys = parent.keys_with_prefix(f"{BLOCK_ANCHOR}/{ledger.chain.hex()}/")
-    for (height, branch), key in sorted((list(map(int, key.split("/")[2:])), key) for key in keys):
-        stored = _read(parent, key, BlockAnchor)
-        anchor = AnchoredBlock(height, stored.record, min(stored.time_s, _TIME_MAX_S), branch)
-        (anchors if ledger.is_in_force(height, branch) else discarded).append(anchor)
-    return LedgerAnchors(ledger.chain, ledger.restores, anchors, discarded)
+    return sorted((int(height), int(branch)) for *_, height, branch in (k.split("/") for k in keys))
+
+
+def _read_anchor(
+    parent: LedgerStore, ledger: ChildLedger, height: int, branch: int
+) -> AnchoredBlock:
+    stored = _read(parent, block_anchor_key(ledger.chain, height, branch), BlockAnchor)
+    return AnchoredBlock(height, stored.record, stored.time_s, branch)
 
 
 def open_ledgers(ledger: Path) -> Iterator[LedgerStore]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 import sys
 from dataclasses import replace
 from pathlib import Path
@@ -68,7 +69,10 @@ class Runner:
         if self._has_applied and self.office.settings.parent:
             from gridpact.community.actions.anchoring import anchor_if_due
 
-            anchor_if_due(self.office.folder)
+            status = anchor_if_due(self.office.folder)
+            if status and status.contact.error and not self._quiet:
+                retry = shlex.join(["gridpact", "anchor", str(self.office.folder)])
+                typer.echo(f"! not anchored: {status.contact.error}; `{retry}` retries", err=True)
 
     def plan(self, action: Action[Preview, Result]) -> Plan[Preview]:
         """Plan an action."""

@@ -97,7 +97,7 @@ def audit(
     if anchored:
         from gridpact.apps.cli.proofs.parent_source import audit_anchors
 
-        anchors = audit_anchors(folder, anchored)
+        anchors = audit_anchors(folder, locate_parent(anchored))
     with progress_bar("auditing", quiet=as_json) as progress:
         report = audit_ledger(folder, expected_root=expected, since=snapshot, progress=progress)
     anchored_height, anchor_notes = (anchors.height, anchors.notes) if anchors else (None, [])
@@ -375,6 +375,11 @@ def open_ledger(ledger: Path) -> closing[LedgerStore]:
 def ledger_folder(path: Path) -> Path:
     """Return the ledger folder, given either that folder or the folder of its run."""
     return path / "ledger" if (path / "ledger" / "genesis.json").is_file() else path
+
+
+def locate_parent(source: str) -> Path | str:
+    """Return the ledger folder of a parent chain, or its address if it is named by one."""
+    return source if "://" in source else ledger_folder(Path(source))
 
 
 def signing_with(seed: int | None, key: Path | None) -> SigningKey | int:

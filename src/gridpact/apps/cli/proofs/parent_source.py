@@ -1,16 +1,17 @@
-"""A parent chain as `verify` and `audit` name it: a server's address, or a validator's folder."""
+"""A parent chain as `verify` and `audit` name it: a server's address, or a validator's ledger."""
 
 from __future__ import annotations
 
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from gridpact.apps.cli.proofs.audit import open_ledger
 from gridpact.core.addresses import is_server_address
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.node.client.parent import ParentClient
+from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.anchor_history import (
     AnchorHistory,
     find_divergence,
@@ -31,10 +32,14 @@ class AnchorAudit:
     """History that the comparison does not cover, with the consent of the parent's validators."""
 
 
-def load_history(source: str, chains: list[bytes], option: str) -> AnchorHistory | None:
+def _open_ledger(ledger: Path) -> closing[LedgerStore]:
+    return closing(LedgerStore.open(ledger, writable=False))
+
+
+def load_history(source: Path | str, chains: list[bytes], option: str) -> AnchorHistory | None:
     """Return the history of the community that owns the first admitted one of some ledgers."""
-    if "://" not in source:
-        with open_ledger(Path(source)) as store, store.one_moment():
+    if isinstance(source, Path):
+        with _open_ledger(source) as store, store.one_moment():
             return next(filter(None, (find_history(store, chain) for chain in chains)), None)
     if not is_server_address(source):
         text = f"{source!r} is not a server's address; give one such as https://anchors.example.org"
@@ -42,10 +47,10 @@ def load_history(source: str, chains: list[bytes], option: str) -> AnchorHistory
     return ParentClient(source).fetch_history(chains)
 
 
-def audit_anchors(ledger: Path, source: str) -> AnchorAudit:
+def audit_anchors(ledger: Path, source: Path | str) -> AnchorAudit:
     """Compare a ledger with its anchors; raise InputError if the parent chain does not know it."""
-    if "://" not in source:
-        with open_ledger(ledger) as child, open_ledger(Path(source)) as parent:
+    if isinstance(source, Path):
+        with _open_ledger(ledger) as child, _open_ledger(source) as parent:
             if not is_parent_chain(parent.genesis):  # It anchors ranges of blocks.
                 height, difference = compare_anchors(child, parent)
                 return AnchorAudit(height, [difference] if difference else [])
@@ -57,7 +62,7 @@ def audit_anchors(ledger: Path, source: str) -> AnchorAudit:
             f"has not admitted the ledger {chains[0].hex()}. Either the community has another "
             "parent chain, or this is not the ledger that it anchors"
         )
-        raise InputError([Problem(source, text)])
+        raise InputError([Problem(str(source), text)])
     audit = AnchorAudit()
     for chain, store in zip(chains, open_ledgers(ledger), strict=False):
         label = f"ledger {chain.hex()[:16]}"

@@ -26,6 +26,8 @@ DECISION = b'"gridpact-decision"'
 """Marker at the start of files written by `prove --decision`."""
 ANCHORED = b'"gridpact-anchored"'
 """Marker at the start of files written by `prove --anchored`."""
+STATEMENT = b'"gridpact-certificates"'
+"""Marker at the start of a member's statement of certificates."""
 
 
 PAGE = b"%PDF-"
@@ -89,6 +91,14 @@ def verify(
         if validators is not None:
             _verify_decision(data, validators, as_json=as_json)
             return
+        if STATEMENT in data[: len(STATEMENT) * 4]:
+            from gridpact.apps.cli.proofs.certificate_text import print_verified_statement
+
+            if parent:
+                text = "statements are not anchored; give the statement's block hash with --root"
+                raise InputError([Problem("--parent", text)])
+            print_verified_statement(data, hash_from(root, "--root"), as_json=as_json)
+            return
         xml, sources, anchor = b"", list[bytes](), None
         if data.startswith(PAGE):
             files = _read_attachments(proof)
@@ -114,6 +124,7 @@ def verify(
 
 def _find_anchor(data: bytes, parent: str) -> tuple[str, dict[str, object]]:
     """Return the hash of a proof's block as the parent chain has it, and the anchor's facts."""
+    from gridpact.apps.cli.proofs.audit import locate_parent
     from gridpact.apps.cli.proofs.parent_source import load_history
     from gridpact.core.codec import CodecError
     from gridpact.ledger.kernel.blocks import read_record
@@ -127,7 +138,8 @@ def _find_anchor(data: bytes, parent: str) -> tuple[str, dict[str, object]]:
         record = read_record(read_proof(data).record)
     except CodecError as error:
         raise ProofError(f"the block record cannot be read: {error}") from error
-    history, anchor = require_anchor(load_history(parent, [record.genesis], "--parent"), record)
+    loaded = load_history(locate_parent(parent), [record.genesis], "--parent")
+    history, anchor = require_anchor(loaded, record)
     facts: dict[str, object] = {"community": history.community, "time": anchor.time}
     return anchor.record.hex(), facts | {"time_s": anchor.time_s, "parent": history.parent.hex()}
 

@@ -58,8 +58,10 @@ def anchor(
     Example: `gridpact anchor sonnfeld`, `gridpact anchor out/demo --to out/parent --seed 1`
     """
     if to is None:
-        if seed is not None or key or validators or deposit or party != "substation":
-            raise InputError([Problem("--to", "is needed with the options of a simulation")])
+        has_options = seed is not None or key or validators or deposit or party != "substation"
+        if has_options or not (ledger / "community.toml").is_file():
+            text = "is needed for a simulation; otherwise give only a community's folder"
+            raise InputError([Problem("--to", text)])
         _anchor_community(ledger, as_json=as_json)
         return
     from gridpact.ledger.anchoring.communities import is_parent_chain

@@ -107,37 +107,36 @@ def list_(
     Example: `gridpact parent list region`
     """
     from gridpact.apps.cli.proofs.audit import ledger_folder
-    from gridpact.ledger.anchoring.communities import COMMUNITY, is_parent_chain
+    from gridpact.ledger.anchoring.communities import is_parent_chain
     from gridpact.node.candidacy import require_started
-    from gridpact.node.verification.anchor_history import read_history
+    from gridpact.node.verification.anchor_history import summarize_ledgers
     from gridpact.operations.view import read_ledger
 
     require_started(folder)
     with read_ledger(ledger_folder(folder)) as view:
         if not is_parent_chain(view.genesis):
             raise InputError([Problem(str(folder), "is not a folder of `gridpact parent init`")])
-        histories = [read_history(view.store, name) for name in view.list_names(f"{COMMUNITY}/")]
-    pairs = [(history, ledger) for history in histories for ledger in history.ledgers]
+        ledgers = list(summarize_ledgers(view.store))
     if as_json:
         rows = [
             {
-                "community": history.community,
-                "active": history.is_active,
-                "chain": ledger.chain.hex(),
-                "anchors": len(ledger.anchors),
-                "height": ledger.anchors[-1].height if ledger.anchors else 0,
-                "time_s": ledger.anchors[-1].time_s if ledger.anchors else None,
-                "restores": ledger.restores,
+                "community": row.community,
+                "active": row.is_active,
+                "chain": row.chain.hex(),
+                "anchors": row.anchors,
+                "height": row.latest.height if row.latest else 0,
+                "time_s": row.latest.time_s if row.latest else None,
+                "restores": row.restores,
             }
-            for history, ledger in pairs
+            for row in ledgers
         ]
         print_json({"ledgers": rows})
         return
-    if not pairs:
+    if not ledgers:
         typer.echo("no communities; `gridpact proposal new --admit-community FILE` admits one")
-    for history, ledger in pairs:
-        facts = [f"block {last.height} anchored on {last.time}" for last in ledger.anchors[-1:]]
-        facts = facts or ["no anchor"]
-        facts += [f"restored to block {height}" for height in ledger.restores]
-        facts += [] if history.is_active else ["expelled"]
-        typer.echo(f"{history.community}, ledger {ledger.chain.hex()[:16]}: {'; '.join(facts)}")
+    for row in ledgers:
+        latest = row.latest
+        facts = [f"block {latest.height} anchored on {latest.time}" if latest else "no anchor"]
+        facts += [f"once restored to block {height}" for height in row.restores]
+        facts += [] if row.is_active else ["expelled"]
+        typer.echo(f"{row.community}, ledger {row.chain.hex()[:16]}: {'; '.join(facts)}")

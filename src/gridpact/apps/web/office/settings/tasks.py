@@ -76,7 +76,7 @@ def _check_anchors(snapshot: Snapshot) -> Iterator[Task]:
     findings = check_anchors(snapshot.office.folder, snapshot.office.settings)
     # New documents alone are no task, because the server anchors them within seconds.
     if any(item.level == "warning" and item.code != "documents_unanchored" for item in findings):
-        title, detail = Message("Anchoring is behind"), (item.message for item in findings)
+        title, detail = Message("Anchoring needs attention"), (item.message for item in findings)
         path = "/manual/how-to/child-chains.md"
         yield Task(title, join_messages(" ", *detail), Message("Read the manual"), path, "network")
 
