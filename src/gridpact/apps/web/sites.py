@@ -6,7 +6,6 @@ import time
 from functools import partial
 from pathlib import Path
 
-from gridpact.apps.web.api.anchors import build_anchor_parts
 from gridpact.apps.web.api.routes import build_api_parts
 from gridpact.apps.web.applications import APPLYING
 from gridpact.apps.web.auth import SIGNING_IN
@@ -27,6 +26,7 @@ from gridpact.apps.web.member.routes import build_member_parts
 from gridpact.apps.web.network.routes import NETWORK
 from gridpact.apps.web.office.routes import build_office_parts
 from gridpact.apps.web.office.task_board import TaskBoard
+from gridpact.apps.web.parent_chain import PARENT_CHAIN
 from gridpact.apps.web.passkeys.pages import PASSKEYS
 from gridpact.apps.web.password_reset import PASSWORD_RESET
 from gridpact.apps.web.restored_accounts import open_accounts
@@ -37,6 +37,7 @@ from gridpact.apps.web.words import language_for
 from gridpact.community.office import LEDGER, SETTINGS
 from gridpact.community.views.money import dues
 from gridpact.community.views.snapshot import CommunitySource
+from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.node.candidacy import CANDIDATE, read_candidate, require_started
 from gridpact.node.signer.keyfile import SigningKey
 
@@ -82,6 +83,7 @@ def build_site(
 ) -> Site:
     """Create the site of an opened folder."""
     board = TaskBoard(folder)
+    is_parent = folder.node is not None and is_parent_chain(folder.node.genesis)
     sources = (folder.node, folder.simulation)
     return Site(
         name=name,
@@ -96,12 +98,11 @@ def build_site(
         parts=[
             *(Part([], source.running) for source in sources if source is not None),
             Part([], partial(keep_current, folder.history, folder.community)),
-            *build_market_parts(folder),
+            *([PARENT_CHAIN] if is_parent else build_market_parts(folder)),
             NETWORK,
             *build_member_parts(folder),
             *build_office_parts(folder, board),
             *build_api_parts(folder),
-            *build_anchor_parts(folder),
             *build_demo_parts(folder),
             *([] if folder.community is None else [LAST_STEPS, SELF_SERVICE, LEGAL]),
             APPLYING,

@@ -13,6 +13,7 @@ from gridpact.community.periods.agreed_fees import read_fee_table
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import MICRO_PER_CENT, NANO_PER_CENT
 from gridpact.energy.tables.calendar import FIRST_DATE
+from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.governance.policy import (
     DEFAULT_LIMIT_NANO,
@@ -82,9 +83,9 @@ class PolicySummary:
 
 
 def summarize_policy(view: LedgerView) -> PolicySummary | None:
-    """Return the policy, or None on a ledger whose office decides alone."""
+    """Return the policy, or None on a ledger whose office decides alone, or that has none."""
     genesis = view.genesis
-    if not separates_duties(rules_of(genesis), view):
+    if is_parent_chain(genesis) or not separates_duties(rules_of(genesis), view):
         return None
     limit = Money(get_limit_nano(view), genesis.currency)
     return PolicySummary(
