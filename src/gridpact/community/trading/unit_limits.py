@@ -20,6 +20,7 @@ from gridpact.ledger.rules.device_limits import (
     read_power_range,
     unit_limits_key,
 )
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.operations.agents.contract import has_schedule
 
@@ -63,7 +64,7 @@ def plan_rating(office: Office, person: Person, site: Site) -> Iterator[Task | M
             "{name} cannot sell by contract. Give the plant's power in a column 'plant kW'.",
             name=name,
         )
-    if office.rules_version >= RATING_SINCE:
+    if _has_ratings(office):
         rating = _choose_rating(office, person, site)
         if rating != get_rating(office.view, person.id):
             yield Task(Kind.RATING, SetRating(person.id, 0), rating, f"power of {name}")
@@ -79,7 +80,7 @@ def plan_rating(office: Office, person: Person, site: Site) -> Iterator[Task | M
 def plan_unit_limits(office: Office, person: Person, plant_w: int) -> Iterator[Task]:
     """Yield the registration of a plant's new power on a ledger whose rules have no ratings."""
     # An empty cell keeps the registered power, so a table without the column stops nobody.
-    if office.rules_version >= RATING_SINCE or (not plant_w and _feeds_in(office, person)):
+    if _has_ratings(office) or (not plant_w and _feeds_in(office, person)):
         return
     if read_registered_w(office, person.id) not in {None, plant_w}:
         limits, what = UnitLimits(0, plant_w, 0, 0, PERMILLE), f"power of {person.member.name}"
@@ -98,6 +99,12 @@ def _choose_rating(office: Office, person: Person, site: Site) -> Rating:
     if is_plant_unknown or is_battery_unknown:
         return Rating(plant_w, battery_w, None)
     return Rating(plant_w, battery_w, min((plant_w or 0) + (battery_w or 0), QUANTITY_MAX))
+
+
+def _has_ratings(office: Office) -> bool:
+    """Return whether the rules have ratings, or get them with the office's next write."""
+    is_shared = len(get_seats(office.genesis, office.view).active) > 1
+    return office.rules_version >= RATING_SINCE or not is_shared
 
 
 def _feeds_in(office: Office, person: Person) -> bool:
