@@ -132,6 +132,8 @@ class ReplicaValidator(Validator):
         settings, voting = validator.settings, validator._genesis.voting
         if voting != FIXED and not ENGINES[settings.engine].weighted:
             _log.warning("all validators count alike", engine=settings.engine, voting=voting)
+        elif voting == FIXED and ENGINES[settings.engine].named_after_scores:
+            _log.info("votes are fixed and follow no scores", engine=settings.engine)
         try:
             await validator._network.start()
             metrics = settings.metrics_host, settings.metrics_port

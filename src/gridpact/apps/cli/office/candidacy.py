@@ -64,12 +64,15 @@ def join(
     Example: `gridpact community join node --genesis genesis.json`
     """
     from gridpact.ledger.app.genesis_files import genesis_hash
+    from gridpact.ledger.rules.elections import FIXED
     from gridpact.node.candidacy import join_network
     from gridpact.node.replica.folders import read_genesis
 
     is_founder = join_network(folder, genesis, like)
-    chain = genesis_hash(read_genesis(genesis)).hex()
-    typer.echo(f"chain {chain}: compare it with the other validators")
+    network = read_genesis(genesis)
+    typer.echo(f"chain {genesis_hash(network).hex()}: compare it with the other validators")
+    if network.voting != FIXED:
+        typer.echo("members decide on this validator's vote; see `gridpact manual elections`")
     if not is_founder:
         typer.echo(
             f"{folder}: not a founding validator; it takes part once a proposal has admitted it"
