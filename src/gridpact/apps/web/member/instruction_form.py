@@ -29,6 +29,7 @@ CERTIFICATE_KEYS = {
     "sell_certificates_above",
     "buy_certificates_below",
 }
+_ON_OTHER_PAGES = {*LIMITS, "buy_allowances_below", "sell_allowances_above"}
 _MONDAY = date(2024, 1, 1)
 Kind = Literal["flag", "number", "text", "choice", "weekdays", "numbers", "members"]
 
@@ -81,7 +82,7 @@ def list_groups(
                 _build_group(key, number, item, table, translator)
                 for number, table in enumerate(tables, 1)
             )
-        elif key not in LIMITS and (has_certificates or key not in CERTIFICATE_KEYS):
+        elif key not in _ON_OTHER_PAGES and (has_certificates or key not in CERTIFICATE_KEYS):
             groups[0].fields.append(_build_field(key, entry, values[key], translator))
     groups[0].fields.sort(key=lambda control: list(LABELS).index(control.key))
     return groups
