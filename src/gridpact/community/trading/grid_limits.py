@@ -13,6 +13,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.grid.handlers import DeclareGridRules, may_declare_grid_rules
 from gridpact.ledger.grid.limits import GridRules, grid_rules_key
+from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.rules.paths import Connection, Routes, RoutesPayload, SetRoutes, routes_key
 from gridpact.ledger.rules.transactions import Kind
@@ -113,7 +114,7 @@ def plan_routes(
     }
     routes = Routes(sorted(set(network.busbars.values())), list(map(astuple, network.branches)))
     stored = office.view.scan("connection/", Connection)
-    known = {key.split("/")[1]: connection.busbar for key, connection in stored.items()}
+    known = {owner_of(key): connection.busbar for key, connection in stored.items()}
     if (routes, members) != (office.value(routes_key(MARKET), Routes), known):
         payload = RoutesPayload(routes, sorted(members.items()))
         yield Task(Kind.ROUTES, SetRoutes(MARKET, 0), payload, "the grid's routes")
