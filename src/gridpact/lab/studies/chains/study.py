@@ -156,8 +156,8 @@ def _claims(rounds: Sequence[Round], collected: Sequence[CollectionResult]) -> l
             "altering a block requires altering all blocks anchored with it",
             "almost all data of the network",
             f"{QUORUM} of {OWN_VALIDATORS} validators can rewrite an unanchored ledger; with "
-            f"anchors, {QUORUM} of the {OWN_VALIDATORS} master validators must also rewrite all "
-            "later master blocks",
+            f"anchors, {QUORUM} of the {OWN_VALIDATORS} parent validators must also rewrite all "
+            "later parent blocks",
             "the ledgers of other communities need not be altered",
         ),
         Claim(
@@ -177,7 +177,7 @@ def _work_table(rounds: Sequence[Round]) -> Table:
     """Tabulate messages, traffic and CPU time per slot, one column per number of communities."""
     parts: dict[str, Callable[[Round], tuple[Work, int]]] = {
         "own chain": lambda slot: (slot.own, 1),
-        "share of master": lambda slot: (slot.master, slot.communities),
+        "share of parent": lambda slot: (slot.master, slot.communities),
         "one chain": lambda slot: (slot.one, 1),
     }
     rows = []
