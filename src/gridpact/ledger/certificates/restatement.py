@@ -11,51 +11,42 @@ withdrawn from the producer, as in `withdrawal`, and what is missing is issued.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 
 from msgspec.structs import replace
 
-from gridpact.core.model import BillLine, Metering, SlotState
+from gridpact.core.model import BillLine, SlotState
 from gridpact.core.model.certificates import (
     WITHDRAWAL,
     CorrectedUse,
     DailyUse,
-    Device,
-    FinalSlots,
     MeasuredDay,
-    Registers,
     SlotTrades,
     UseLine,
-    Zone,
     ZoneDay,
 )
 from gridpact.ledger.archive.types import has_day_ended
 from gridpact.ledger.certificates.bundles import count_by_slot
-from gridpact.ledger.certificates.devices import LOAD, devices_by_owner
-from gridpact.ledger.certificates.holdings import bundles_of, is_expired, put_bundles
+from gridpact.ledger.certificates.devices import devices_by_owner
+from gridpact.ledger.certificates.holdings import bundles_of, put_bundles
 from gridpact.ledger.certificates.issuance import issue_outputs, list_uncertified, put_register
 from gridpact.ledger.certificates.keys import (
     SLOT_TRADES,
-    final_slots_key,
     measured_key,
     use_key,
     zone_day_key,
 )
 from gridpact.ledger.certificates.measurements import (
     active_wh,
-    certifiable_wh,
-    lengths_of,
-    openings,
 )
 from gridpact.ledger.certificates.order_book import cut_to_holding, empty_books
 from gridpact.ledger.certificates.own_generation import own_counts, put_own
 from gridpact.ledger.certificates.premiums import premiums_on
 from gridpact.ledger.certificates.pro_rata import (
-    PRO_RATA_SINCE,
     CertifiedOutput,
     list_green_buyers,
     pair_pro_rata,
 )
+from gridpact.ledger.certificates.restatement_plan import Restatement, get_register, read_measured
 from gridpact.ledger.certificates.retirement import retire_certificates
 from gridpact.ledger.certificates.sales import MemberTrades, list_contracts, sum_by_member
 from gridpact.ledger.certificates.trade_records import (
@@ -68,94 +59,11 @@ from gridpact.ledger.certificates.transactions import Pick, RetireCertificates, 
 from gridpact.ledger.certificates.usage import NO_USE, write_use
 from gridpact.ledger.certificates.withdrawal import withdraw
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
-from gridpact.ledger.days.corrections import SlotShare
 from gridpact.ledger.days.records import read_by_member
 from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.interfaces import Claimed, Rules, rules_version
-from gridpact.ledger.rules.keys import metering_key, slot_key
+from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.postings import SlotPostings
-
-
-@dataclass(frozen=True, slots=True)
-class Restatement:
-    """A day whose certificates do not match its latest readings."""
-
-    rules: Rules
-    market: str
-    day: str
-    zone_name: str
-    zone: Zone
-    starts_s: list[int]
-    opened: list[int]
-    """Number of the phase that opened each slot."""
-    shares: dict[str, list[SlotShare]]
-    """Each member's corrected energy, in the order of `starts_s`."""
-    registers: dict[str, Registers]
-    """Each member's corrected readings, with the energy that is certified so far."""
-    plants: dict[str, tuple[str, Device]]
-    """The id and record of each producer's plant."""
-    due_wh: dict[str, list[int]]
-    """The energy that should be certified, by producer."""
-
-
-def plan_restatement(
-    rules: Rules,
-    draft: Draft,
-    market: str,
-    day: str,
-    slots_s: Sequence[int],
-    shares: Mapping[str, Sequence[SlotShare]],
-) -> Restatement | None:
-    """Compare a day's certificates with its latest energy; return None if nothing is to be done.
-
-    Args:
-        slots_s: the starts of the day's slots.
-        shares: each member's energy in these slots.
-    """
-    final, zones = draft.get(final_slots_key(day), FinalSlots), draft.group(f"zone/{market}")
-    if final is None or len(zones) != 1 or rules_version(rules, draft) < PRO_RATA_SINCE:
-        return None
-    zone, starts_s = draft.require(zones[0], Zone), final.starts_s
-    plants, measured = {}, _read_measured(draft, day)
-    for owner, devices in devices_by_owner(draft).items():
-        for name, device in devices.items():
-            if device.terms.submetered:
-                return None  # The daily files have no readings of a submeter.
-            if device.terms.technology != LOAD and owner in shares:
-                plants[owner] = name, device
-    if is_expired(rules, draft, zone, day) or not set(starts_s) <= set(slots_s):
-        return None
-    if any(len(m.registers) > 1 for m in measured.values()):
-        return None  # A member's energy is a sum, which cannot be divided among several meters.
-    opened, lengths_s = (
-        openings(draft, market, starts_s),
-        lengths_of(rules, draft, market, starts_s),
-    )
-    places = [slots_s.index(start_s) for start_s in starts_s]
-    ordered = {owner: [own[place] for place in places] for owner, own in shares.items()}
-    registers, due_wh, is_changed = {}, {}, False
-    for owner, own in ordered.items():
-        if (before := _get_register(draft, owner, measured.get(owner), len(starts_s))) is None:
-            continue
-        device = plants[owner][1] if owner in plants else None
-        after = registers[owner] = _correct_register(before, own, device)
-        is_changed |= after != before
-        is_changed |= bool(zone.scheme.with_trades) and _differs(measured.get(owner), own)
-        if device is not None and device.terms.meter == after.register:
-            output_wh = certifiable_wh(device, after.given_wh, opened, lengths_s)
-            is_estimated = any(share.energy.estimated and share.energy.export_wh for share in own)
-            due_wh[owner] = [
-                0 if is_estimated else max(0, energy_wh - official_wh)
-                for energy_wh, official_wh in zip(output_wh, after.elsewhere_wh, strict=True)
-            ]
-            is_changed |= due_wh[owner] != after.certified_wh
-    if not is_changed:
-        return None
-    plants = {owner: plants[owner] for owner in due_wh}
-    name = zones[0].rpartition("/")[2]
-    return Restatement(
-        rules, market, day, name, zone, starts_s, opened, ordered, registers, plants, due_wh
-    )
 
 
 def restate(draft: Draft, plan: Restatement, premiums: Mapping[str, Sequence[BillLine]]) -> None:
@@ -196,47 +104,6 @@ def restate(draft: Draft, plan: Restatement, premiums: Mapping[str, Sequence[Bil
         retire_certificates(Claimed(rules, draft, member, b""), RetireCertificates(0), payload)
 
 
-def _read_measured(draft: Draft, day: str) -> dict[str, MeasuredDay]:
-    return {
-        owner_of(key): draft.require(key, MeasuredDay) for key in draft.group(f"measured/{day}")
-    }
-
-
-def _get_register(
-    draft: Draft, owner: str, measured: MeasuredDay | None, slots: int
-) -> Registers | None:
-    """Return a member's stored readings, or zeros if its membership was entered after the day."""
-    if measured is not None and measured.registers:
-        return measured.registers[0]
-    metering = draft.get(metering_key(owner), Metering)
-    if metering is None or not metering.meters:
-        return None
-    return Registers(metering.meters[0].meter, *([0] * slots for _ in range(6)))
-
-
-def _correct_register(
-    before: Registers, shares: Sequence[SlotShare], device: Device | None
-) -> Registers:
-    given_wh = [share.energy.export_wh for share in shares]
-    # As for a single reading, a slot without earlier output is official if another of its day is.
-    is_official = bool(device and device.terms.official_go)
-    elsewhere_wh = [
-        energy_wh if is_official or (official_wh if old_wh else any(before.elsewhere_wh)) else 0
-        for energy_wh, old_wh, official_wh in zip(
-            given_wh, before.given_wh, before.elsewhere_wh, strict=True
-        )
-    ]
-    taken_wh = [share.energy.import_wh for share in shares]
-    return replace(before, taken_wh=taken_wh, given_wh=given_wh, elsewhere_wh=elsewhere_wh)
-
-
-def _differs(measured: MeasuredDay | None, shares: Sequence[SlotShare]) -> bool:
-    """Return whether a member's purchases or sales are not those that certificates followed."""
-    nothing = [0] * len(shares)
-    before = (measured.bought_wh, measured.sold_wh) if measured else (nothing, nothing)
-    return before != ([s.bought.total_wh for s in shares], [s.sold.total_wh for s in shares])
-
-
 def _can_reissue(
     draft: Draft,
     plan: Restatement,
@@ -263,7 +130,7 @@ def _store_readings(draft: Draft, plan: Restatement) -> None:
     market, day, nothing = plan.rules.markets[plan.market], plan.day, [0] * len(plan.starts_s)
     for owner, after in plan.registers.items():
         measured = draft.get(measured_key(owner, day), MeasuredDay)
-        before = _get_register(draft, owner, measured, len(nothing)) or after
+        before = get_register(draft, owner, measured, len(nothing)) or after
         measured = measured or MeasuredDay(plan.starts_s, [], nothing, nothing, [], [], [])
         draft.put(measured_key(owner, day), replace(measured, registers=[after]))
         if owner in plan.plants:
@@ -335,7 +202,7 @@ def _reverse_premiums(
 
 def _assign_sales(draft: Draft, plan: Restatement) -> None:
     """Pair the corrected purchases and sales, which decides who gets the new certificates."""
-    measured, green_buyers = _read_measured(draft, plan.day), list_green_buyers(draft)
+    measured, green_buyers = read_measured(draft, plan.day), list_green_buyers(draft)
     contracts, sales, certified_wh = list_contracts(measured), [], []
     for place in range(len(plan.starts_s)):
         certified = {

@@ -26,7 +26,8 @@ from gridpact.core.model import (
 from gridpact.core.units import floor_divide, split_by_largest_remainder
 from gridpact.ledger.allowances.corrections import follow_billed_day
 from gridpact.ledger.archive.types import has_day_ended, is_bill_closed
-from gridpact.ledger.certificates.restatement import plan_restatement, restate
+from gridpact.ledger.certificates.restatement import restate
+from gridpact.ledger.certificates.restatement_plan import plan_restatement
 from gridpact.ledger.days.corrections import DividedDay, SlotShare, divide_day
 from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
 from gridpact.ledger.days.intervals import DayReadings

@@ -185,6 +185,8 @@ def test_a_statement_verifies_offline_and_is_complete(sold, tmp_path):
     ((day, use, lines),) = verify_statement(path.read_bytes(), root).days
     retired_wh = sum(sum(line.retired.energy_wh) for line in lines if line.retired)
     assert (day, sum(use.retired_wh), retired_wh) == ("2026-11-29", 7_600, 7_600)
+    verified = json.loads(run("verify", path, "--root", written["root"], "--json"))
+    assert (verified["used_wh"], verified["matched_wh"]) == (24_000, 7_600)
     proofs = file["proofs"]
     for forgery in ({"proofs": proofs[1:]}, {"proofs": proofs[:1] * 30}, {"member": "m1"}):
         with pytest.raises(ProofError):
@@ -195,7 +197,7 @@ def test_a_statement_verifies_offline_and_is_complete(sold, tmp_path):
 
 def test_the_page_has_only_the_members_own_statement(sold):
     with browse(sold, "m3") as client:
-        assert client.get("/me/certificates").status_code == 200
+        assert 'href="/me/certificates"' in client.get("/me").text
         assert client.get("/me/certificates/2026-11").json()["member"] == "m3"
         for path in ("/2026-10", "/2026-13", "/m1", "?month=x"):
             assert client.get(f"/me/certificates{path}").status_code == 404
