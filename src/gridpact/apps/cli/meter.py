@@ -18,7 +18,15 @@ from gridpact.apps.cli.instructions import (
     apply_changes,
     print_instructions,
 )
-from gridpact.apps.cli.meter_investment import check_options, describe_earnings, replay_last_year
+from gridpact.apps.cli.meter_investment import (
+    FileOptions,
+    check_options,
+    describe_earnings,
+    is_settings_file,
+    replay_files,
+    replay_last_year,
+    replay_member,
+)
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, program
 from gridpact.apps.cli.schedule import print_schedule
@@ -153,7 +161,13 @@ def show(file: Settings) -> None:
 
 @meter.command()
 def invest(
-    file: Settings,
+    file: Annotated[
+        list[Path],
+        typer.Argument(
+            metavar="FILES...",
+            help="A meter's settings file, downloaded meter files, or a community's folder.",
+        ),
+    ],
     battery_kwh: Annotated[float, typer.Option(help="Usable capacity of a new battery.")] = 0,
     battery_kw: Annotated[
         float | None,
@@ -167,27 +181,60 @@ def invest(
         float, typer.Option("--yield", help="Annual generation of the panels, in kWh per kW.")
     ] = 1000,
     cost: Annotated[float | None, typer.Option(help="Total cost, after any subsidy.")] = None,
+    member: Annotated[
+        str | None, typer.Option(help="The community's member, by name or number.")
+    ] = None,
+    retail: Annotated[
+        float | None, typer.Option(help="For files: cents per kWh that you pay, with all taxes.")
+    ] = None,
+    feed_in: Annotated[
+        float | None, typer.Option(help="For files: cents per kWh that you get for feed-in.")
+    ] = None,
+    currency: Annotated[
+        str | None, typer.Option(help="For files: the currency. Default: EUR.")
+    ] = None,
+    time_zone: Annotated[
+        str | None, typer.Option(help="For files: your time zone. Default: Europe/Berlin.")
+    ] = None,
+    meters: Annotated[
+        list[str] | None, typer.Option("--meter", help="For files with several meters: yours.")
+    ] = None,
+    settings: Annotated[
+        list[str] | None,
+        typer.Option("--set", metavar="KEY=VALUE", help="For files: a detail such as unit=wh."),
+    ] = None,
     as_json: Json = False,
 ) -> None:
     """Estimate what a battery or more solar panels would earn, from your last year's readings.
 
-    Example: `gridpact meter invest meter.toml --battery-kwh 8 --cost 4500`
+    Example: `gridpact meter invest readings.csv --retail 32 --feed-in 8 --plant-kw 5 --cost 7000`
     """
     from gridpact.apps.meter.investment import Investment
-    from gridpact.apps.meter.settings import read_meter
 
     sizes = {"battery-kwh": battery_kwh, "battery-kw": battery_kw, "plant-kw": plant_kw}
-    check_options(sizes | {"efficiency": efficiency, "yield": annual_yield, "cost": cost})
+    money = {"cost": cost, "retail": retail, "feed-in": feed_in}
+    check_options(sizes | money | {"efficiency": efficiency, "yield": annual_yield})
     power_kw = battery_kw or battery_kwh / 2
     investment = Investment(battery_kwh, power_kw, efficiency / 100, plant_kw, annual_yield)
-    config = read_meter(file)
-    with _open_store(config, file) as store:
-        earnings = replay_last_year(investment, store, config)
+    options = FileOptions(retail, feed_in, currency, time_zone, meters, settings)
+    if member is not None:
+        options.require_none("a community has its own prices and readings")
+        earnings, currency = replay_member(investment, file, member)
+    elif len(file) == 1 and is_settings_file(file[0]):
+        from gridpact.apps.meter.settings import read_meter
+
+        options.require_none("a meter has its own settings")
+        config = read_meter(file[0])
+        with _open_store(config, file[0]) as store:
+            earnings = replay_last_year(investment, store, config)
+        currency = config.settings.currency
+    else:
+        earnings, currency = replay_files(investment, file, options), currency or "EUR"
     if as_json:
         years = None if cost is None else earnings.compute_payback_years(cost)
         print_json(earnings._asdict() | {"payback_years": years})
     else:
-        typer.echo("\n".join(describe_earnings(earnings, cost, config.settings.currency)))
+        typer.echo("\n".join(describe_earnings(earnings, cost, currency)))
 
 
 @meter.command()
