@@ -117,6 +117,7 @@ def plan_restatement(
 
 
 def read_measured(draft: Draft, day: str) -> dict[str, MeasuredDay]:
+    """Return every member's final readings of a day."""
     return {
         owner_of(key): draft.require(key, MeasuredDay) for key in draft.group(f"measured/{day}")
     }
