@@ -156,7 +156,7 @@ def test_a_member_counts_for_one_validator_and_not_after_leaving(bench):
 
 
 def test_a_closure_deletes_the_choice(bench):
-    bench.join("fay")
+    bench.join("fay", mode=AccountMode.POSTPAID)
     bench.accept(bench.phase(Phase.FINAL))
     bench.accept(bench.back("fay", "v1"))
     bench.accept(bench.write(OPERATOR, Kind.CLOSE_ACCOUNT, CloseAccount("fay", 0)))
