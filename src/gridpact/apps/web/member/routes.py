@@ -71,9 +71,9 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         ]
     else:
         handlers += [contracts.show_contracts, contracts.save_instructions]
+    if folder.node is not None:
         handlers += [certificates.show_certificates, certificates.save_certificate_instructions]
         handlers += [certificates.download_certificate_statement]
-    if folder.node is not None:
         handlers.append(schedule.show_schedule)
     if folder.community is not None:
         handlers += [invoices.list_invoices, invoices.show_invoice, invoices.send_document]
