@@ -5,6 +5,15 @@ from __future__ import annotations
 from gridpact.core.codec import Wire
 from gridpact.core.model import Side
 from gridpact.ledger.allowances.keys import REGISTER
+from gridpact.ledger.allowances.terms import (
+    AdvanceCycle,
+    AllowanceCorrections,
+    AllowancePlan,
+    AllowanceTerms,
+    CorrectedDay,
+    DatedTerms,
+    Refund,
+)
 from gridpact.ledger.allowances.types import (
     AllocateAllowances,
     Allocation,
@@ -35,6 +44,10 @@ from gridpact.ledger.rules.transactions import Kind
 SCHEME, MEMBER = "ets", "ann"
 FIRST, LAST = "2026-01-01", "2026-12-31"
 RULES = SchemeRules(10**12, Emissions.STATED, 10, 100_000_000, 3_000, 1_000, 500, 2**40, 0, 0)
+ALLOWANCE_VALUES = (
+    AllowancePlan([DatedTerms(FIRST, AllowanceTerms(3, 2500, 40, 1, 100, 10**11, 0, 5))], LAST, 9),
+    AllowanceCorrections([CorrectedDay(FIRST, 7), CorrectedDay(LAST, None)], [Refund(2, -5, 6)]),
+)
 ALLOWANCE_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.ALLOWANCE_RULES: (SetAllowanceRules(SCHEME, RULES, 1), None),
     Kind.ALLOCATION: (AllocateAllowances(SCHEME, 1, MEMBER, 1), AllocationPayload(70)),
@@ -45,6 +58,7 @@ ALLOWANCE_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.EMISSIONS: (StateEmissions(SCHEME, 1, MEMBER, 1), EmissionsPayload(71 * 10**12)),
     Kind.VERIFY_CYCLE: (VerifyCycle(SCHEME, 1, 1), None),
     Kind.CLOSE_CYCLE: (CloseCycle(SCHEME, 1, 1), None),
+    Kind.ADVANCE_CYCLE: (AdvanceCycle(1), None),
     Kind.SURRENDER: (SurrenderAllowances(SCHEME, 1), SurrenderPayload(70)),
     Kind.ALLOWANCE_CANCEL: (CancelAllowances(SCHEME), AllowancesPayload(1, "for good")),
     Kind.ALLOWANCE_TRANSFER: (TransferAllowances(SCHEME, "bob", 1), AllowancesPayload(5, "")),

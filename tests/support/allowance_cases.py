@@ -14,6 +14,7 @@ from tests.support.ledger_harness import OPERATOR, Bench, Signed
 from gridpact.core.codec import Wire
 from gridpact.core.model import Role, Side
 from gridpact.core.units import QUANTITY_MAX
+from gridpact.ledger.allowances.terms import AdvanceCycle
 from gridpact.ledger.allowances.types import (
     AllocateAllowances,
     Allocation,
@@ -322,4 +323,12 @@ def table(
         ("goods_order", orders(row(Kind.GOODS_ORDER), odd, auditor, guest)),
         ("goods_cancel", withdrawals(row(Kind.GOODS_CANCEL), auditor)),
         ("goods_matching", matchings(row(Kind.GOODS_MATCHING), auditor)),
+    ]
+
+
+def list_advance_rows(make: Make, auditor: str) -> list[object]:
+    """Return the cases of `advance_cycle`, for a ledger under the latest rules."""
+    return [
+        make("no role", auditor, AdvanceCycle(0)),
+        make("no scheme of a real market", OPERATOR, AdvanceCycle(0)),
     ]

@@ -83,7 +83,7 @@ def policy_changes(
     removes_deputy: int = 0,
 ) -> PolicyChanges:
     values = ([] if value is None else [value] for value in (fees, limit_nano, deputy))
-    return PolicyChanges(OfficePolicy(*values), removes_deputy)
+    return PolicyChanges(OfficePolicy(*values), removes_deputy, [])
 
 
 def propose_policy(bench: Bench, sender: str, time_s: int = 0, **values) -> Signed:

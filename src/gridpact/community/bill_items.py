@@ -6,6 +6,7 @@ from datetime import UTC, date, datetime
 from typing import TYPE_CHECKING
 
 from gridpact.core.model import BillLine, LineKind
+from gridpact.ledger.allowances.keys import REGISTER as ALLOWANCES
 
 if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Item, Purpose
@@ -32,8 +33,16 @@ def classify_line(line: BillLine) -> tuple[Purpose, Item] | None:
         return None
     if line.kind == LineKind.PREMIUM:
         sells = line.reference.endswith("-received")
-        return "self_billed" if sells else "invoice", "certificates"
+        item: Item = "allowances" if get_subject(line) == ALLOWANCES else "certificates"
+        return "self_billed" if sells else "invoice", item
     return _FIXED.get(line.kind)
+
+
+def get_subject(line: BillLine) -> str:
+    """Return the thing that a line between members pays for, such as `allowances`; else ""."""
+    if line.kind not in (LineKind.PREMIUM, LineKind.DAMAGES):
+        return ""
+    return line.reference.rpartition(".")[2].rpartition("-")[0]
 
 
 def get_purpose(line: BillLine) -> Purpose | None:

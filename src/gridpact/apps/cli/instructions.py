@@ -64,7 +64,7 @@ def print_instructions(mechanism: str, given: Mapping[str, Any], *, as_json: boo
     from rich.text import Text
 
     from gridpact.operations.agents.contract import load_agent
-    from gridpact.operations.agents.instructions import Cents, list_keys_of_type
+    from gridpact.operations.agents.instructions import Cents, CentsPerKg, list_keys_of_type
 
     schema = load_agent(mechanism).instructions
     defaults, prices = msgspec.to_builtins(schema()), list_keys_of_type(schema, Cents)
@@ -81,6 +81,10 @@ def print_instructions(mechanism: str, given: Mapping[str, Any], *, as_json: boo
         shown = "automatic" if value is None else msgspec.json.encode(value).decode()
         if key in prices and value is not None:
             shown += " cents per kWh"
+        elif key in list_keys_of_type(schema, CentsPerKg):
+            if key not in given:  # Most communities have no allowances.
+                continue
+            shown += " cents per kg"
         # Keys come from the member, who could put control characters into them.
         name = ascii(key)[1:-1]
         table.add_row(

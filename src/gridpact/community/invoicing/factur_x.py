@@ -9,7 +9,7 @@ from gridpact.community.invoicing.labels import REHEARSAL, describe_organiser, n
 from gridpact.community.invoicing.types import Document, Line, Party, Vat
 from gridpact.core.text.translation import Translator
 
-UNITS = {"kWh": "KWH", "month": "MON", "piece": "C62"}
+UNITS = {"kWh": "KWH", "kg": "KGM", "month": "MON", "piece": "C62"}
 TYPES = {
     ("invoice", False): "380",
     ("invoice", True): "381",

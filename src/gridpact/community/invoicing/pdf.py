@@ -212,6 +212,9 @@ def _row(line: Line, translator: Translator) -> list[str]:
     if line.unit == "kWh":
         quantity = translator.format_energy(line.quantity_milli)
         price = translator.format_cents_per_kwh(line.price_micro)
+    elif line.unit == "kg":
+        quantity = f"{translator.render(Decimal(line.quantity_milli).scaleb(-3))} kg"
+        price = f"{translator.format_price(line.price_micro, translator.currency)}/kg"
     else:
         count = Decimal(line.quantity_milli).scaleb(-3)
         months = Message("{count} month", "{count} months", count=count)

@@ -16,7 +16,9 @@ from msgspec import UNSET, UnsetType
 
 from gridpact.core.units import NANO_PER_CENT, floor_divide
 
-Item = Literal["energy", "certificates", "grid-energy", "network-fee", "handling-fee", "penalty"]
+Item = Literal[
+    "energy", "certificates", "allowances", "grid-energy", "network-fee", "handling-fee", "penalty"
+]
 """The kinds of charge that a market bills, in the order in which an invoice lists them."""
 RowType = Item | Literal["recurring-fee", "one-off-fee", "manual", "vat-correction"]
 """The thing that a row bills: an item of the ledger, or one of the office's own amounts."""
@@ -95,7 +97,7 @@ class Line:
     what: str
     quantity_milli: int
     """Quantity in thousandths of `unit`, so in Wh if the unit is kWh."""
-    unit: Literal["kWh", "month", "piece"] = "kWh"
+    unit: Literal["kWh", "kg", "month", "piece"] = "kWh"
     price_micro: int
     """Net price of one `unit` in millionths of the currency; never negative, unlike quantities."""
     net_cents: int
@@ -142,7 +144,7 @@ class Line:
         """Whether the line is part of the price of energy, as a premium for certificates is."""
         if self.adjustment:
             return (self.adjustment.kind, self.adjustment.key) == ("vat", "supply")
-        return self.type in ("energy", "certificates", "grid-energy")
+        return self.type in ("energy", "certificates", "allowances", "grid-energy")
 
     @property
     def energy_wh(self) -> int:

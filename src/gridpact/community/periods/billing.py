@@ -89,12 +89,12 @@ class Row(NamedTuple):
 
     what: str
     quantity_milli: int
-    """Quantity in Wh, or in thousandths of a month or piece."""
+    """Quantity in Wh or grams, or in thousandths of a month or piece."""
     price_micro: int
     first_day: date | None = None
     """First day of delivery. If it and `last_day` are None, the document's period applies."""
     last_day: date | None = None
-    unit: Literal["kWh", "month", "piece"] = "kWh"
+    unit: Literal["kWh", "kg", "month", "piece"] = "kWh"
     vat: Vat = NO_VAT
     one_off_fee: str | UnsetType = UNSET
     item: Item | UnsetType = UNSET

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from itertools import groupby
-from typing import TYPE_CHECKING, get_args
+from itertools import groupby, product
+from typing import TYPE_CHECKING, Literal, get_args
 
-from gridpact.community.bill_items import classify_line, get_day, get_energy_wh
+from gridpact.community.bill_items import classify_line, get_day, get_energy_wh, get_subject
 from gridpact.community.invoicing.types import Item
 from gridpact.community.periods.billing import Row
 from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT, floor_divide, money_nano
+from gridpact.ledger.allowances.fines import FINES, MG_PER_ALLOWANCE, REFUNDS, SHARES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -26,6 +27,8 @@ _TEXTS: dict[tuple[Purpose, Item], Message] = {
     ("self_billed", "energy"): Message("Energy sold", context="invoice row"),
     ("invoice", "certificates"): Message("Green certificates bought"),
     ("self_billed", "certificates"): Message("Green certificates sold"),
+    ("invoice", "allowances"): Message("Carbon allowances bought"),
+    ("self_billed", "allowances"): Message("Carbon allowances sold"),
     ("invoice", "grid-energy"): Message("Energy from the grid"),
     ("self_billed", "grid-energy"): Message("Energy fed into the grid"),
     ("invoice", "network-fee"): Message("Network fee"),
@@ -33,6 +36,14 @@ _TEXTS: dict[tuple[Purpose, Item], Message] = {
     ("penalties", "penalty"): Message("Penalties and damages, less those owed to you"),
 }
 _LUMP_SUMS = {"handling-fee", "penalty"}
+_CARBON_PENALTIES = {
+    FINES: Message("Fine for CO2 without allowances"),
+    REFUNDS: Message("Refund of a fine for CO2, after a correction"),
+    SHARES: Message("Share of the fines, for unused carbon allowances"),
+}
+_OWN_ROWS = {"premiums": Message("Premiums for green certificates"), **_CARBON_PENALTIES}
+"""The subjects of bill lines that would distort the other rows of their item."""
+ROW_TEXTS = (*_TEXTS.values(), *_OWN_ROWS.values())
 
 
 def sum_market_rows(
@@ -55,13 +66,14 @@ def sum_market_rows(
     rows: list[Row] = []
     corrections: list[Row] = []
     for (name, vat), span in groupby(sorted(lines, key=get_day), get_span):
-        by_item: dict[tuple[Purpose, Item] | None, list[BillLine]] = defaultdict(list)
+        groups: dict[tuple[tuple[Purpose, Item] | None, str], list[BillLine]] = defaultdict(list)
         for line in span:
-            by_item[classify_line(line)].append(line)
-        for item in get_args(Item):
-            if not (group := by_item[purpose, item]):
+            subject = get_subject(line)
+            groups[classify_line(line), subject if subject in _OWN_ROWS else ""].append(line)
+        for item, subject in product(get_args(Item), ("", *_OWN_ROWS)):
+            if not (group := groups[(purpose, item), subject]):
                 continue
-            text = _TEXTS[purpose, item]
+            text = _OWN_ROWS[subject] if subject else _TEXTS[purpose, item]
             if name == period:
                 for label, part in _split_shared(group, text, item):
                     rows += _price(part, label, purpose, item, vat, translator)
@@ -124,13 +136,18 @@ def _price(
         return
     sign = 1 if purpose == "self_billed" else -1
     amount_nano = sign * sum(line.amount_nano for line in lines)
-    energy_wh = 0 if item in _LUMP_SUMS else sum(map(get_energy_wh, lines))
+    quantity_milli = 0 if item in _LUMP_SUMS else sum(map(get_energy_wh, lines))
+    unit: Literal["kWh", "kg"] = "kWh"
+    if item == "allowances" or get_subject(lines[0]) in _CARBON_PENALTIES:
+        unit, quantity_milli = "kg", floor_divide(sum(map(get_energy_wh, lines)), MG_PER_ALLOWANCE)
+        if get_subject(lines[0]) in (REFUNDS, SHARES):  # They are credits on an invoice.
+            quantity_milli = -quantity_milli
     span = get_day(lines[0]), get_day(lines[-1])
-    if energy_wh:
+    if quantity_milli:
         # EN 16931 has no negative prices, so a negative mean price becomes a lump sum below.
-        price_micro = max(0, _divide_to_nearest(amount_nano, energy_wh))
-        yield Row(translator.render(text), energy_wh, price_micro, *span, vat=vat, item=item)
-        amount_nano -= money_nano(price_micro, energy_wh)
+        price_micro = max(0, _divide_to_nearest(amount_nano, quantity_milli))
+        yield Row(translator.render(text), quantity_milli, price_micro, *span, unit, vat, item=item)
+        amount_nano -= money_nano(price_micro, quantity_milli)
         text = Message("{item}: difference to the printed price", item=text)
     if cents := floor_divide(abs(amount_nano) + NANO_PER_CENT // 2, NANO_PER_CENT):
         count_milli = 1000 if amount_nano > 0 else -1000

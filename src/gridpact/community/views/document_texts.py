@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.contracts.seller_invoices import CORRECTED, GIFT, MIXED_PAYMENT
 from gridpact.community.invoicing.tax_rules import choose_text
 from gridpact.community.periods import billing
+from gridpact.community.periods.market_rows import ROW_TEXTS
 from gridpact.community.periods.office_rows import UNTAXED
 from gridpact.core.text.formatting import MINUS
 from gridpact.core.text.translation import DayRange, Energy, Message, Money, Translator
@@ -36,15 +37,7 @@ _ROWS = (
     *billing.ENERGY_LINES.values(),
     billing.MEMBERSHIP_FEE,
     Message("Organiser's fee"),
-    Message("Energy bought", context="invoice row"),
-    Message("Energy sold", context="invoice row"),
-    Message("Green certificates bought"),
-    Message("Green certificates sold"),
-    Message("Energy from the grid"),
-    Message("Energy fed into the grid"),
-    Message("Network fee"),
-    Message("Fees for contracts"),
-    Message("Penalties and damages, less those owed to you"),
+    *ROW_TEXTS,
     Message("Correction of VAT: net amount as invoiced"),
     Message("Correction of VAT: net amount with the right VAT"),
     # A wording that can contain another one comes before it.

@@ -11,9 +11,11 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Office
 from gridpact.community.periods.issue_log import list_unreplaced, plans
 from gridpact.community.readings.copies import list_remaining
+from gridpact.community.views.allowances import list_allowance_obstacles
 from gridpact.community.views.corrections import list_waiting_rows
 from gridpact.core.model import Phase, SlotState
 from gridpact.core.text.translation import Message, Money
+from gridpact.ledger.days.goods import GOODS_DAY, goods_day_key
 from gridpact.ledger.days.trading import traded_key
 from gridpact.ledger.days.types import energy_key, member_day_key
 from gridpact.ledger.kernel import Account, account_key
@@ -85,8 +87,8 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
         )
     if days := [
         day
-        for day in office.entries.list_days("energy", "member-day", "traded-day")
-        for make_key in (energy_key, member_day_key, traded_key)
+        for day in office.entries.list_days("energy", "member-day", "traded-day", GOODS_DAY)
+        for make_key in (energy_key, member_day_key, traded_key, goods_day_key)
         if make_key(person.id, MARKET, day.isoformat()) in office.entries
     ]:
         last_day = days[-1]
@@ -96,6 +98,7 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
             day=last_day,
             end=last_day + timedelta(days=office.settings.correction_days + 1),
         )
+    yield from list_allowance_obstacles(view, person.id)
     closed = plans(office)
     for period in closed:
         for bill, document in list_unreplaced(closed, period):

@@ -49,16 +49,17 @@ class Counter(NamedTuple):
         statement = self.state.get(carbon_key(member, day), CarbonStatement)
         if statement is None or (import_wh := imports_wh.get(day, statement.load_wh)) is None:
             return Count()
-        emitted_ug = statement.load_ug
+        emitted_ug, known_wh = statement.load_ug, statement.load_wh
         if self.terms.is_market_based:
             use = self.state.get(use_key(member, day), DailyUse)
             emitted_ug = contractual_of_day_ug(statement, use)
+            known_wh = sum(use.used_wh) if use else known_wh  # It may be corrected already.
         # Power flows are not checked, but no mix is dirtier than its dirtiest source.
         factor = max(self.carbon.supplier_mg_per_kwh, self.carbon.generation_mg_per_kwh)
         highest_ug = import_wh * factor
         # Carbon is not traced again after a correction, so the day keeps its mean intensity.
-        if statement.load_wh:
-            emitted_ug = min(highest_ug, floor_divide(emitted_ug * import_wh, statement.load_wh))
+        if known_wh:
+            emitted_ug = min(highest_ug, floor_divide(emitted_ug * import_wh, known_wh))
         else:
             emitted_ug = highest_ug
         allocated = self.terms.per_day_g + ceil_divide(self.terms.per_kwh_g * import_wh, WH_PER_KWH)

@@ -28,7 +28,7 @@ def bill_amount(
 def bill_fine(
     draft: Draft, member: str, booking: BookingDay, part: str, terms: AllowanceTerms, nano: int
 ) -> None:
-    """Note a fine (negative) or a refund, with the allowances for which it pays at the full rate."""
+    """Note a fine (negative) or a refund, with the allowances that it pays at the full rate."""
     if nano:
         units = floor_divide(abs(nano), terms.fine_micro * NANO_PER_MICRO)
         bill_amount(

@@ -120,7 +120,7 @@ def find_terms_problem(genesis: Genesis, state: StateReader, terms: AllowanceTer
     if terms.cycle_months and not (terms.per_day_g or terms.per_kwh_g):
         return "nobody would get allowances; set per_day or per_kwh"
     if _change_history(genesis, state, terms) == get_plan(state).history:
-        return "the proposal changes nothing"
+        return "these terms are decided already; change at least one"
     return ""
 
 

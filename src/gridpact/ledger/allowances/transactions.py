@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from gridpact.core.model import Role
-from gridpact.ledger.allowances import cycle_close, emissions, schemes, transfers
+from gridpact.ledger.allowances import automatic, cycle_close, emissions, schemes, transfers
+from gridpact.ledger.allowances.terms import AUTOMATIC_SINCE
 from gridpact.ledger.rules.interfaces import KindRule
 from gridpact.ledger.rules.transactions import Kind
 
@@ -33,6 +34,13 @@ ALLOWANCE_KINDS: dict[int, KindRule] = {
     ),
     Kind.CLOSE_CYCLE: KindRule(
         _AUTHORITY, cycle_close.close_cycle, effect=cycle_close.apply_close_cycle, rank=95, since=5
+    ),
+    Kind.ADVANCE_CYCLE: KindRule(
+        Role.OPERATOR,
+        automatic.advance_cycle,
+        effect=automatic.apply_advance_cycle,
+        rank=111,  # after transfers and matchings
+        since=AUTOMATIC_SINCE,
     ),
     Kind.SURRENDER: KindRule(Role.MEMBER, transfers.surrender, since=5),
     Kind.ALLOWANCE_CANCEL: KindRule(Role.MEMBER, transfers.cancel, since=5),

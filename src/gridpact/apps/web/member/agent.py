@@ -48,8 +48,8 @@ class Agent(NamedTuple):
     """The reason why the web app cannot change the instructions; None if it can."""
 
 
-def read_agent(context: RequestContext) -> Agent | None:
-    """Return the member's agent; None in a market without agents, and after the member has left."""
+def read_agent(context: RequestContext, *, after_leaving: bool = False) -> Agent | None:
+    """Return the member's agent; None in a market without agents, and by default after leaving."""
     person = find_person(context)
     if not context.folder.has_market:
         return None
@@ -64,7 +64,7 @@ def read_agent(context: RequestContext) -> Agent | None:
         instructions = parse_instructions(schema, decode_instructions(stored))
     if person is None:
         return Agent(instructions, _OWN_KEY)
-    if find_last_day(person) < context.today:
+    if find_last_day(person) < context.today and not after_leaving:
         return None
     office = context.community.read().office
     if holds_own_key(office, person) or not person.sealed_key:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.office.settings import (
+    allowances,
     backups,
     entries,
     general,
@@ -24,6 +25,7 @@ def build_part(_: Community) -> Part:
         *(general.show_sender, general.save_sender, general.show_payments, general.save_payments),
         *(prices.show_prices, prices.save_prices, prices.withdraw_change),
         *(entries.show_entry, entries.save_entry, market.show_terms, market.save_terms),
+        *(allowances.show_allowance_terms, allowances.save_allowance_terms),
         *(mail.show_mail, mail.save_mail, mail.send_test_mail),
         *(mailbox.show_mailbox, mailbox.save_mailbox, mailbox.fetch_now),
         *(backups.show_backups, backups.save_schedule, backups.back_up_now),
