@@ -12,6 +12,7 @@ from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.ledger.succession.types import IMPORT
 from gridpact.node.client.submitter import Author
+from gridpact.operations.allowances import advance_cycles
 from gridpact.operations.carbon import allocate_carbon
 from gridpact.operations.certificates import expire_certificates, issue_certificates
 from gridpact.operations.duty import Assignment, Context, Duty, Step
@@ -59,6 +60,7 @@ def list_duties(folder: Path, market: Market) -> list[RoleDuty]:
     if market.carbon is not None:
         carbon = partial(allocate_carbon, folder)
         duties.append(RoleDuty("carbon", "grid operator", Role.GRID_COMPANY, carbon))
+        duties.append(RoleDuty("allowances", "operator", Role.OPERATOR, advance_cycles))
     duties = [
         *duties,
         RoleDuty("certificates", "issuer", Role.ISSUER, issue_certificates),

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import msgspec
 from nacl.bindings import crypto_sign_open, crypto_sign_seed_keypair
-from tests.support.allowance_bodies import ALLOWANCE_BODIES, RULES
+from tests.support.allowance_bodies import ALLOWANCE_BODIES, ALLOWANCE_VALUES, RULES
 from tests.support.certificate_cases import CERTIFICATE_BODIES
 from tests.support.certificate_harness import ROOF
 from tests.support.chain_harness import CHAIN_BODIES, VALIDATORS
@@ -750,6 +750,7 @@ for stored in (
     *LIFECYCLE_VALUES,
     *GOVERNANCE_VALUES,
     *PARENT_VALUES,
+    *ALLOWANCE_VALUES,
     *SEAT_KEY_VALUES,
     *GOODS_VALUES,
     *ELECTION_VALUES,

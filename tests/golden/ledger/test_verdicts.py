@@ -780,6 +780,7 @@ TABLE: list[tuple[str, list[Row]]] = [
     *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in grid_cases.ROWS.items()),
     ("rating", lifecycle_cases.list_rating_rows(row(Kind.RATING), Odd(1))),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in goods_cases.ROWS.items()),
+    ("advance_cycle", allowance_cases.list_advance_rows(row(Kind.ADVANCE_CYCLE), AUDITOR)),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in parent_cases.ROWS.items()),
 ]
 BY_KIND = (lifecycle_cases, grid_cases, certificate_cases, path_cases, chain_cases, community_cases)
@@ -791,7 +792,7 @@ WORLDS["participation"] = participation_cases.world
 WORLDS |= dict.fromkeys(("grant_role", "raise_rules", "market_terms"), world_with_one_seat)
 WORLDS |= dict.fromkeys(("propose_policy", "declare_fees"), governance_cases.world)
 WORLDS |= dict.fromkeys(("rotate_seat_key", "confirm_election"), governance_cases.world)
-WORLDS |= dict.fromkeys(("suspend_key", "back_validator"), lifecycle_cases.world)
+WORLDS |= dict.fromkeys(("suspend_key", "back_validator", "advance_cycle"), lifecycle_cases.world)
 WORLDS |= {kind.name.lower(): goods_cases.world for kind in goods_cases.ROWS}
 WORLDS |= {kind.name.lower(): parent_cases.world for kind in parent_cases.ROWS}
 WORLDS["barrier"] = community_cases.world

@@ -42,6 +42,7 @@ from gridpact.community.actions import (
     terms,
 )
 from gridpact.community.actions.account_tables import SaveAccountTable
+from gridpact.community.actions.allowances import ChangeAllowances
 from gridpact.community.actions.backups.schedule import Schedule, save_schedule
 from gridpact.community.actions.bookings import book as book_statements
 from gridpact.community.actions.contracts import SignContractStep
@@ -91,6 +92,7 @@ OF_ONE_MODE = {
         member_devices.IssueMeterKey,
         member_devices.RevokeMeterKey,
         terms.ChangeTerms,
+        ChangeAllowances,
     },
     "contracts": {SignContractStep, payments.MarkDirectInvoice, payments.MarkForSellers},
 }
@@ -104,7 +106,7 @@ def build_sharing(parent):
 
 
 def build_trading(parent):
-    folder = trading_invoices.start(parent)
+    folder = trading_invoices.start(parent, "auction", "--carbon", 200)
     for number in (29, 30):
         trading_invoices.trade(folder, number + 1)
         trading_invoices.report(folder, number)
@@ -484,6 +486,11 @@ def run_market(user):
         ["terms", "retail=31", "--from", first_day, "--json"],
         lambda pages: pages.submit(path, path, retail="31", since=str(first_day)),
     )
+    user.do(
+        ChangeAllowances({"per_day": "2.5"}),
+        ["allowances", "--set", "per_day=2.5", "--json"],
+        lambda pages: pages.submit(*["/office/settings/allowances"] * 2, per_day="2,5"),
+    )
 
 
 def run_contracts(user):
@@ -575,10 +582,10 @@ def compare_results(results):
         assert [result[name] for result in results[1:]] == [expected] * 2, name
 
 
-def prepare_real_files(office, now):
+def prepare_real_files(office, now, **options):
     """Write SEPA files even for the trading community, whose stepped clock makes it a rehearsal."""
     with patch.object(Office, "is_rehearsal", new=False):
-        return prepare(office, now)
+        return prepare(office, now, **options)
 
 
 @pytest.fixture

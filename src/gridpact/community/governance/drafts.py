@@ -168,7 +168,7 @@ class ProposalDraft:
         if self.communities and is_combined:
             problems.append(Problem("--admit-community and --expel", text))
         elif self.policy != _NO_POLICY and (has_others or self.terms):
-            problems.append(Problem("--fees, --limit and --deputy", text))
+            problems.append(Problem("--fees, --limit, --deputy and --allowances", text))
         elif self.terms and has_others:
             problems.append(Problem("--term", text))
         if problems:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
+from gridpact.community.governance.allowance_terms import build_allowance_terms
 from gridpact.community.governance.fee_checks import find_table_problem
 from gridpact.community.membership.keys import parse_public_key
 from gridpact.community.office import SETTINGS
@@ -30,6 +31,7 @@ from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, separates_duties
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
     from pathlib import Path
 
     from gridpact.operations.view import StoreView
@@ -37,7 +39,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PolicyDraft:
-    """The choices of a proposal on fees, limit and deputy."""
+    """The choices of a proposal on fees, limit, deputy and allowances."""
 
     fees_of: Path | None = None
     """The community's folder whose configured fees are proposed."""
@@ -46,10 +48,13 @@ class PolicyDraft:
     deputy: tuple[str, str] | None = None
     """A validator's name and its deputy key in hexadecimal."""
     removes_deputy: bool = False
+    allowances: Mapping[str, str] | None = None
+    """Terms of carbon allowances that change, by the names in `allowance_terms.KEYS`."""
 
     def build(self, view: StoreView) -> PolicyChanges:
         """Return the changes; raise InputError if one is wrong or the ledger would reject it."""
-        require_policy(view)
+        if self != PolicyDraft(allowances=self.allowances):  # One validator can choose allowances.
+            require_policy(view)
         if self.removes_deputy and get_deputy(view.genesis, view) is None:
             raise InputError([Problem("--no-deputy", Message("No deputy is named"))])
         values = OfficePolicy(
@@ -57,7 +62,8 @@ class PolicyDraft:
             [] if self.limit is None else [_parse_limit(self.limit)],
             [_parse_deputy(view, *self.deputy)] if self.deputy else [],
         )
-        changes = PolicyChanges(values, int(self.removes_deputy))
+        terms = [build_allowance_terms(view, self.allowances)] if self.allowances else []
+        changes = PolicyChanges(values, int(self.removes_deputy), terms)
         if obstacle := find_policy_obstacle(view.genesis, view, changes):
             raise InputError([Problem("proposal", obstacle.text)])
         return changes

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from gridpact.community.governance.allowance_terms import describe_allowance_terms
 from gridpact.community.periods.agreed_fees import read_fee_table
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import MICRO_PER_CENT, NANO_PER_CENT
@@ -105,6 +106,9 @@ def describe_former_deputy(name: str) -> Message:
 def describe_policy_changes(proposal: PolicyProposal, currency: str) -> Iterator[Message]:
     """Describe how a proposal differs from the policy that it replaces."""
     new, old = proposal.changes.values, proposal.replaced
+    for terms in proposal.changes.allowances:
+        yield Message("Set these terms of carbon allowances, from the next cycle on:")
+        yield from describe_allowance_terms(terms, currency)
     for table in new.fees:
         changes = list(describe_fee_changes(next(iter(old.fees), None), table, currency))
         yield from changes or [

@@ -531,6 +531,10 @@ class Verdict(IntEnum):
     GRID_LIMITS_WRONG = 357
     """Limits are unsorted, overlap, miss the day's slots or are below the guaranteed power."""
 
+    # 370: a real market's allowances.
+    NOTHING_DUE = 370
+    """The market has no scheme of allowances, or its cycle's next step is not due yet."""
+
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193
     """A member may set only its own preference; the operator may set anyone's."""

@@ -251,7 +251,7 @@ class _Run:
     def _sign_limit(self) -> Iterator[Signed]:
         """Yield the transactions of a first proposal, whose limit allows the initial deposits."""
         first, *others = (validator.party for validator in self._genesis.validators)
-        changes = PolicyChanges(OfficePolicy([], [DEPOSIT_NANO], []), 0)
+        changes = PolicyChanges(OfficePolicy([], [DEPOSIT_NANO], []), 0, [])
         yield self._load.sign(first, Kind.PROPOSE_POLICY, ProposePolicy(changes, 0, INT64_MAX, ""))
         yield from (self._load.sign(name, Kind.VOTE, Vote(1, 1)) for name in others)
         yield self._load.sign(first, Kind.ENACT, Enact(1, NO_CHANGES))

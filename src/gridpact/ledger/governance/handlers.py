@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from gridpact.core.codec import Wire
 from gridpact.core.model import Clock, Party, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.allowances.plan import store_allowance_terms
 from gridpact.ledger.anchoring.communities import (
     COMMUNITIES_SINCE,
     CommunityChange,
@@ -149,7 +150,7 @@ def declare_fees(call: Call, body: DeclareFees, _: None) -> Verdict:
         return Verdict.PROPOSAL_REQUIRED
     if any(list_fee_problems(body.table)):
         return Verdict.FEES_WRONG
-    changes = PolicyChanges(OfficePolicy([body.table], [], []), 0)
+    changes = PolicyChanges(OfficePolicy([body.table], [], []), 0, [])
     # This takes no proposal's number, because scripts count on the first proposal being number 1.
     draft.put(POLICY, change_policy(get_policy(draft), changes))
     return Verdict.ACCEPTED
@@ -272,6 +273,8 @@ def _enact_policy(call: Call, proposal: ChangeProposal, changes: PolicyChanges) 
     if obstacle := find_policy_obstacle(call.rules.genesis, draft, changes):
         return obstacle.verdict
     draft.put(POLICY, change_policy(get_policy(draft), changes))
+    for terms in changes.allowances:
+        store_allowance_terms(call.rules.genesis, draft, terms)
     _store(draft, replace(proposal, outcome=Outcome.ENACTED))
     # A table replaces all fees, so a rival that was drafted earlier would undo this one.
     rivals = {item.number for item in list_policy_proposals(draft) if item.changes.values.fees}

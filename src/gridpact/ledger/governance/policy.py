@@ -14,6 +14,7 @@ from msgspec import Meta
 
 from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Wire
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT
+from gridpact.ledger.allowances.terms import AllowanceTerms
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import StateReader
@@ -91,6 +92,8 @@ class PolicyChanges(Wire, frozen=True):
 
     values: OfficePolicy
     removes_deputy: Annotated[int, Meta(ge=0, le=1)]
+    allowances: Annotated[list[AllowanceTerms], Meta(max_length=1)]
+    """New terms of carbon allowances, which are stored with their registry."""
 
 
 class ProposePolicy(Wire, frozen=True):

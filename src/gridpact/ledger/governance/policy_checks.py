@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from gridpact.core.model import Party, Verdict
+from gridpact.ledger.allowances.plan import find_terms_problem
 from gridpact.ledger.governance.policy import (
     FEE_POINTS_MAX,
     FOUNDING_FEES_MAX_MICRO,
@@ -28,12 +29,15 @@ def find_policy_obstacle(
 ) -> Obstacle | None:
     """Return the first reason why a change of the policy cannot take effect, or None.
 
-    Rejections: PROPOSAL_WRONG, FEES_WRONG, DEPUTY_WRONG.
+    Rejections: PROPOSAL_WRONG, SCHEME_WRONG, FEES_WRONG, DEPUTY_WRONG.
     """
     policy, values = get_policy(state), changes.values
     if changes.removes_deputy and values.deputy:
         return Obstacle(Verdict.PROPOSAL_WRONG, "the proposal both names and removes the deputy")
-    if change_policy(policy, changes) == policy:
+    for terms in changes.allowances:
+        if text := find_terms_problem(genesis, state, terms):
+            return Obstacle(Verdict.SCHEME_WRONG, text)
+    if change_policy(policy, changes) == policy and not changes.allowances:
         return Obstacle(Verdict.PROPOSAL_WRONG, "the proposal changes nothing")
     for table in values.fees:
         if text := next(list_fee_problems(table), ""):

@@ -175,6 +175,7 @@ DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     Kind.SLOT_CARBON: _is_due_slot_carbon,
     Kind.ISSUE_CERTIFICATES: _is_measured_output,
     Kind.EXPIRE_CERTIFICATES: None,
+    Kind.ADVANCE_CYCLE: None,
     Kind.MATCH_BOOKS: None,
     # Votes and approvals, of which one changes nothing.
     Kind.PROPOSE: None,

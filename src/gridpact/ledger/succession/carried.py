@@ -44,6 +44,8 @@ _COMMUNITY_NAMESPACES = PARTIES | {
     *("energy", "marks", "member-day", "day", "timed-prices", "traded-day", "day-prices"),
     *("slot", "shared", "lapse", "bill", "credit", "issued", "documents"),
     *("slot-carbon", "carbon", "carbon-store", "score", "rounds", "archive", "archived-days"),
+    *("allowance-plan", "allowance-scheme", "allowance-cycle", "allowance-statement"),
+    *("allowances", "allowance-corrections"),
     *("composite", "backing"),
     *("grid-rules", "grid-limits", "grid-check"),
 }

@@ -20,6 +20,9 @@ from gridpact.ledger.rules.standing_instructions import DOCUMENT_BYTES_MAX, Stor
 
 Cents = Annotated[float, Meta(ge=0, le=200)]
 """A price in hundredths of the currency per kWh."""
+ALLOWANCE_CENTS_MAX = 200
+CentsPerKg = Annotated[float, Meta(ge=0, le=ALLOWANCE_CENTS_MAX, description="cents per kg")]
+"""A price of carbon allowances in hundredths of the currency per kg of CO2."""
 
 
 class Instructions(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -37,6 +40,10 @@ class Instructions(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fie
     """Lowest price in cents per kWh for spare certificates; by default, none are sold."""
     buy_certificates_below: Cents | None = None
     """Highest price in cents per kWh for missing certificates; by default, none are bought."""
+    buy_allowances_below: CentsPerKg | None = None
+    """Highest price in cents per kg for missing carbon allowances; by default, none are bought."""
+    sell_allowances_above: CentsPerKg | None = None
+    """Lowest price in cents per kg for spare carbon allowances; by default, none are sold."""
     annual_kwh: Annotated[float, Meta(ge=0, le=10**8)] | None = None
     """Annual consumption in kWh, for forecasts until there are readings."""
     plant_kw: Annotated[float, Meta(ge=0, le=10**5)] | None = None

@@ -32,6 +32,7 @@ from gridpact.operations.agents.instructions import (
 from gridpact.operations.agents.ledger_history import LedgerHistory
 from gridpact.operations.agents.preferences import plan_preferences
 from gridpact.operations.agents.standard_profile import ANNUAL_KWH, StandardProfile
+from gridpact.operations.allowances import plan_allowance_orders, watch_allowances
 from gridpact.operations.certificate_orders import plan_certificate_orders, watch_certificates
 from gridpact.operations.certificates import find_last_final_day, plan_retirements
 from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
@@ -117,6 +118,7 @@ class MemberAgent:
         self._ledger_history = LedgerHistory()
         self._history: History | None = None
         self._trading, self._retiring = _Task(), _Task()
+        self._allowances = _Task()
 
     def __call__(self, context: Context) -> Iterator[Step]:
         """Yield the member's due transactions.
@@ -139,6 +141,9 @@ class MemberAgent:
                 partial(self._plan_trades, context, stored),
                 agent.polls and agent.watch is None,
             )
+            if position := watch_allowances(context):
+                trade = partial(self._plan_allowances, context, stored)
+                yield from self._allowances.run(context, (stored, position), trade, polls=False)
         if schedule.last_day:
             day = find_last_final_day(schedule)
             inputs = (stored, day, watch_certificates(context, day))
@@ -153,6 +158,11 @@ class MemberAgent:
         if instructions.retire_certificates:
             yield from plan_retirements(context.view, context.party, last_day)
         yield from plan_certificate_orders(context, instructions, last_day)
+
+    def _plan_allowances(
+        self, context: Context, stored: StoredInstructions | None
+    ) -> Iterable[Step]:
+        return plan_allowance_orders(context, self._read_instructions(context, stored))
 
     def _read_instructions(self, context: Context, stored: StoredInstructions | None) -> Any:
         schema = load_agent(context.market.mechanism).instructions

@@ -11,6 +11,7 @@ import typer
 from gridpact.apps.cli.interpretations import read_with_questions
 from gridpact.apps.cli.office.accountant import accountant
 from gridpact.apps.cli.office.advance import advance
+from gridpact.apps.cli.office.allowances import allowances
 from gridpact.apps.cli.office.amounts import print_amounts
 from gridpact.apps.cli.office.backup import backup, confirm_restore, rebuild
 from gridpact.apps.cli.office.billing import cancel, close
@@ -111,6 +112,7 @@ community.command()(takeover)
 community.command()(key)
 community.command()(advance)
 community.command()(terms)
+community.command()(allowances)
 community.command()(meter)
 community.command()(candidate)
 community.command()(join)

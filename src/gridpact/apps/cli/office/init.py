@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 from gridpact.apps.cli.office import market_options as options
+from gridpact.apps.cli.office.allowances import check_first_terms, start_scheme
 from gridpact.apps.cli.office.commands import Folder, Passphrase, SharingKey, ask_twice, tell_code
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS
@@ -54,6 +55,7 @@ def init(
     rule: options.Rules = None,
     certificates: options.Certificates = None,
     carbon: options.Carbon = None,
+    allowances: options.Allowances = None,
     grid: options.Grid = None,
     grid_limits: options.GridLimits = False,
     rehearsal: options.Rehearsal = None,
@@ -94,6 +96,7 @@ def init(
     if market not in {SHARING, CONTRACTS}:
         founding = options.read_founding(command, market)
         problems += founding.list_problems()
+        problems += check_first_terms(folder, founding, allowances)
     if problems:
         raise InputError(problems)
     passphrase = None
@@ -128,7 +131,8 @@ def init(
         genesis = create_trading_community(*arguments)
         validators = options.describe_validators(founding.consortium)
         nodes = options.describe_nodes(folder, founding.consortium, genesis)
-        for line in (*options.describe_market(genesis), *validators, *nodes):
+        scheme = start_scheme(folder, allowances)
+        for line in (*options.describe_market(genesis), *scheme, *validators, *nodes):
             typer.echo(line)
     typer.echo(
         f"{folder}: edit {folder / SETTINGS}, then `{command_line('members', folder, 'FILE')}`"

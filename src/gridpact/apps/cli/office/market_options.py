@@ -74,6 +74,15 @@ Carbon = Annotated[
         rich_help_panel=_TRADING,
     ),
 ]
+Allowances = Annotated[
+    str | None,
+    typer.Option(
+        metavar="KG",
+        help="Give each member carbon allowances for this much CO2 per day; needs --carbon. "
+        "See `community allowances`.",
+        rich_help_panel=_TRADING,
+    ),
+]
 Grid = Annotated[
     str | None,
     typer.Option(

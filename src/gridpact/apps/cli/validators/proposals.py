@@ -62,6 +62,10 @@ def new(
         typer.Option(metavar="NAME=KEY", help="The office's deputy, with its public deputy key."),
     ] = None,
     no_deputy: Annotated[bool, typer.Option("--no-deputy", help="Remove the deputy.")] = False,
+    allowances: Annotated[
+        Texts,
+        typer.Option(metavar="KEY=VALUE", help="A term of carbon allowances, such as per_day=2.5."),
+    ] = None,
     hand_over: Annotated[
         bool, typer.Option("--hand-over", help="Hand the office to the deputy.")
     ] = False,
@@ -117,6 +121,7 @@ def new(
         limit=limit,
         deputy=next(iter(deputies), None),
         removes_deputy=no_deputy,
+        allowances=parse_assignments(allowances or []) or None,
     )
     draft = ProposalDraft(
         terms=parse_assignments(term or []),

@@ -19,6 +19,7 @@ from gridpact.apps.web.member.access import (
     find_person,
     require_person,
 )
+from gridpact.apps.web.member.allowances import offers_allowances
 from gridpact.apps.web.member.best_time import find_best_time
 from gridpact.apps.web.member.certificates import offers_certificates
 from gridpact.apps.web.member.daily_bills import list_daily_bills
@@ -74,6 +75,7 @@ def show_overview(
         best_time=find_best_time(context) if consumes and not has_left else None,
         limits=read_limits(context),
         has_certificates=offers_certificates(context),
+        has_allowances=offers_allowances(context),
         grid=summarize_grid_limits(context, view.period.day if view and period == "day" else None),
         meters=list_meters(context.folder.path, person) if person else [],
         invoices=_select_latest(rows),

@@ -11,6 +11,7 @@ from litestar.types import ExceptionHandlersMap
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.member import (
     account,
+    allowances,
     certificates,
     contracts,
     daily_bills,
@@ -75,6 +76,7 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers += [certificates.show_certificates, certificates.save_certificate_instructions]
         handlers += [certificates.download_certificate_statement]
         handlers.append(schedule.show_schedule)
+        handlers += [allowances.show_allowances, allowances.save_allowance_prices]
     if folder.community is not None:
         handlers += [invoices.list_invoices, invoices.show_invoice, invoices.send_document]
         handlers += [statements.show_statements, statements.download_own_statement]
