@@ -4,8 +4,10 @@ import json
 import os
 import re
 import socket
+import sqlite3
 import subprocess
-from contextlib import contextmanager, suppress
+import time
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
 import httpx
@@ -44,8 +46,12 @@ template:
         state: "{{ states('input_number.stored') }}"
         availability: "{{ states('input_number.stored') | float(-1) >= 0 }}"
         unit_of_measurement: "%"
+      - {name: Power photovoltaics, state: "5500", unit_of_measurement: W}
+      - {name: Power load no var loads, state: "1000", unit_of_measurement: W}
+recorder: {commit_interval: 0}
+history:
 """
-"""The entities that an inverter's integration would provide."""
+"""The entities that an inverter's integration would provide, and the history that EMHASS reads."""
 
 
 def read_recipe(name):
@@ -59,8 +65,24 @@ def read_recipe(name):
 class HomeAssistant:
     """A running Home Assistant, through its REST API."""
 
-    def __init__(self, http):
-        self.http = http
+    def __init__(self, folder, http):
+        self.folder, self.http = folder, http
+
+    def add_history(self):
+        """Record the power sensors for the last hours too, without which EMHASS does not plan."""
+        select = (
+            "SELECT metadata_id, state, attributes_id FROM states JOIN states_meta "
+            "USING (metadata_id) WHERE states_meta.entity_id LIKE 'sensor.power_%' "
+            "AND state GLOB '[0-9]*' GROUP BY metadata_id"
+        )
+        insert = (
+            "INSERT INTO states (metadata_id, state, attributes_id, last_updated_ts) "
+            "VALUES (?, ?, ?, ?)"
+        )
+        with closing(sqlite3.connect(self.folder / "home-assistant_v2.db", timeout=60)) as db, db:
+            wait_until(lambda: len(db.execute(select).fetchall()) == 2)
+            rows = db.execute(select).fetchall()
+            db.executemany(insert, [(*r, time.time() - 900 * n) for r in rows for n in range(1, 9)])
 
     def read(self, entity):
         """Return an entity's state, as a number if it is one; None if it does not exist."""
@@ -106,7 +128,7 @@ def run_home_assistant(folder, recipes, *, broker=None, secrets=None):
         http.headers["authorization"] = f"Bearer {token}"
         wait_until(lambda: "RUNNING" in http.get("/api/core/state").text.split('"'), pause_s=0.5)
         assert not http.get("/api/config").json()["recovery_mode"], folder / "output.log"
-        yield HomeAssistant(http)
+        yield HomeAssistant(folder, http)
 
 
 def _write_storage(folder, port, broker):
@@ -148,10 +170,11 @@ def _write_storage(folder, port, broker):
 
 @contextmanager
 def run_emhass(folder, port, home, settings):
-    """Run EMHASS for a home that takes 1 kW and generates 8 kW, without a weather service."""
+    """Run EMHASS for a home that takes 1 kW and generates 5.5 kW, without a weather service."""
     folder.mkdir()
+    home.add_history()
     forecasts = {"weather_forecast_method": "csv", "load_forecast_method": "csv"}
-    for name, power_w in (("weather", 8000), ("load", 1000)):
+    for name, power_w in (("weather", 5500), ("load", 1000)):
         (folder / f"data_{name}_forecast.csv").write_text(
             "".join(f"{row},{power_w}\n" for row in range(200))
         )

@@ -4,7 +4,7 @@ The market's clock is stepped, and the server is stopped while it moves.
 """
 
 import re
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 import pytest
 from tests.home.programs import run_emhass, run_home_assistant
@@ -99,13 +99,15 @@ def test_a_battery_follows_http_and_its_charge_changes_the_bid(tmp_path, port):
     advance(folder, "10:20")
     secrets = create_secrets(folder, "m1", port, may_report="on")
     recipes = ["http", "schedule", "charge", "limits"]
-    with run_home_assistant(tmp_path / "ha", recipes, secrets=secrets) as home:
-        with serve(folder, port):
+    with ExitStack() as server:
+        server.enter_context(serve(folder, port))
+        with run_home_assistant(tmp_path / "ha", recipes, secrets=secrets) as home:
             home.wait_for(BATTERY, POWER_KW)
             percent = simulate_charging(home, folder, 30, 20 / 60)
-        home.call("homeassistant.update_entity", entity_id=SETPOINT)
-        home.wait_for(BATTERY, 0)
-        assert home.read("number.inverter_export_limit") == 30
+            server.close()
+            home.call("homeassistant.update_entity", entity_id=SETPOINT)
+            home.wait_for(BATTERY, 0)
+            assert home.read("number.inverter_export_limit") == 30
     advance(folder, "10:55")
     assert read_bid_percents(folder)[12] == expect_percent(percent, 40 / 60 + 1)
 
@@ -116,7 +118,7 @@ def test_emhass_stores_the_surplus_that_exceeds_the_export_limit(tmp_path, broke
     noon = weak_feeder.locate_hour(weak_feeder.FIRST, 12)
     limits = list_limits(Office.open(folder).view, MARKET, "m8")
     limit_kw = find_limit_wh(limits, noon, Side.OFFER) / 1000
-    assert limit_kw < 7
+    assert limit_kw < 4.5
     battery = {
         "set_use_pv": True,
         "set_use_battery": True,
@@ -124,6 +126,8 @@ def test_emhass_stores_the_surplus_that_exceeds_the_export_limit(tmp_path, broke
         "battery_nominal_energy_capacity": 100_000,
         "battery_charge_power_max": 8000,
         "battery_discharge_power_max": 8000,
+        "battery_target_state_of_charge": 0.4,
+        "lp_solver_mip_rel_gap": 0,
         "set_nodischarge_to_grid": False,
     }
     (emhass_port,) = free_ports("127.0.0.1", 1)
@@ -135,8 +139,8 @@ def test_emhass_stores_the_surplus_that_exceeds_the_export_limit(tmp_path, broke
         home.set_charge(40)
         with run_meter(set_up_meter(folder, "m8", port, broker)), serve(folder, port):
             home.wait_for("number.inverter_export_limit", limit_kw)
-            # The home has 7 kW to spare, and storing more than necessary only adds losses.
-            home.wait_for(BATTERY, pytest.approx(7 - limit_kw, abs=0.01))
+            # The home has 4.5 kW to spare, and storing more than necessary only adds losses.
+            home.wait_for(BATTERY, pytest.approx(4.5 - limit_kw, abs=0.01))
             assert home.read("sensor.unit_load_cost") == 0.32
             assert home.read("sensor.unit_prod_price") == 0.08
         home.wait_for(BATTERY, 0)

@@ -11,7 +11,7 @@ from gridpact.apps.web import passwords, read_tokens
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.api.household import PATH
 from gridpact.apps.web.data.expected_prices import ExpectedPrices
-from gridpact.apps.web.data.forecast import ForecastHour, find_best_hours, forecast
+from gridpact.apps.web.data.forecast import ForecastHour, find_best_hours, forecast, forecast_prices
 from gridpact.apps.web.sites import open_site
 from gridpact.core.model import Phase, SlotState, SlotTariff
 from gridpact.ledger.kernel import Entry
@@ -36,6 +36,18 @@ def test_the_price_blends_the_agreed_and_the_retail_price(office, open_folder):
     # Three members are too few for any public sum.
     assert {hour.surplus_wh for hour in hours} == {None}
     assert forecast(folder, NOW) is None
+
+
+def test_the_export_price_blends_the_selling_price_and_the_feed_in_tariff(office, open_folder):
+    folder = open_folder(office.folder)
+    hours, prices = forecast_prices(folder, NOW, "m2"), office.settings.get_comparison(NOW.date())
+    assert hours[3].export_micro_per_kwh == prices.feed_in
+    assert hours[8].export_micro_per_kwh == 100_000  # Neighbours take all of it.
+    assert hours[12].neighbours_micro_per_kwh == 73_000 + prices.network_fee
+    noon = folder.history.read_days("m2", [DAYS[5]], hourly=True)[DAYS[5]][12]
+    assert 0 < noon.sold_wh < noon.export_wh
+    earned = noon.earned_nano + (noon.export_wh - noon.sold_wh) * prices.feed_in
+    assert hours[12].export_micro_per_kwh == pytest.approx(earned / noon.export_wh, rel=0.01)
 
 
 def test_too_few_or_too_old_days_give_no_forecast(office, open_folder):

@@ -4,18 +4,22 @@ from __future__ import annotations
 
 import re
 import shutil
+import tomllib
+from datetime import datetime, timedelta
+from functools import partial
 
 import pytest
+from tests.support import community_folder, weak_feeder
 from tests.support.home_battery import advance, expect_percent, found_microgrid, read_bid_percents
 from tests.support.trading_community import found, run
 from tests.unit.apps.web.member.member_client import browse, switch_member
 
 from gridpact.apps.client.messages import compute_request_digest
-from gridpact.apps.meter.settings import read_device
 from gridpact.community.membership.battery_reports import read_battery_report, save_battery_report
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import Office
+from gridpact.community.office import MARKET, Office
 from gridpact.community.views.member_export import export_member
+from gridpact.ledger.grid.limits import list_limits
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.agents.battery import BatteryReport
 
@@ -115,21 +119,32 @@ def test_a_report_needs_its_own_token_a_percentage_and_a_battery(own):
     assert not (own / "batteries.sqlite").exists()
 
 
+def send_as_device(client, device, path, signed=None):
+    """Send a request that a device has signed, and return the status."""
+    genesis = client.get("/api/market").json()["genesis"]
+    challenge = client.post("/api/member/challenge").json()["challenge"]
+    digest = compute_request_digest(genesis, signed or path, device["device"], challenge)
+    signature = SigningKey(bytes.fromhex(device["key"])).sign(digest).hex()
+    body = {"member": device["device"], "challenge": challenge, "signature": signature}
+    status = client.post(path, json=body).status_code
+    assert client.post(path, json=body).status_code == 403  # The challenge is used.
+    return status
+
+
+def test_a_sharing_communitys_device_reads_until_it_is_disconnected(tmp_path):
+    with browse(community_folder.new_office(tmp_path).folder) as client:
+        send = partial(send_as_device, client, tomllib.loads(client.post("/me/device").text))
+        assert send("/api/device/outlook?owner=m1") == 200
+        assert send("/api/device/outlook?owner=m2") == 403
+        client.post("/me/device/end")
+        assert send("/api/device/outlook?owner=m1") == 403
+
+
 def test_a_device_speaks_only_for_its_owner_and_signs_its_value(own, morning):
-    device = read_device(morning.parent / "device.toml")
-
-    def send(path, signed=None):
-        genesis = client.get("/api/market").json()["genesis"]
-        challenge = client.post("/api/member/challenge").json()["challenge"]
-        digest = compute_request_digest(genesis, signed or path, device.device, challenge)
-        signature = SigningKey(bytes.fromhex(device.key)).sign(digest).hex()
-        body = {"member": device.device, "challenge": challenge, "signature": signature}
-        status = client.post(path, json=body).status_code
-        assert client.post(path, json=body).status_code == 403  # The challenge is used.
-        return status
-
+    device = tomllib.loads((morning.parent / "device.toml").read_text())
     path = "/api/device/battery?owner=m1&percent="
     with browse(own) as client:
+        send = partial(send_as_device, client, device)
         assert send("/api/device/outlook?owner=m1") == 200
         assert send("/api/device/outlook?owner=m2") == 403
         assert send(f"{path}90", signed=f"{path}10") == 403
@@ -137,6 +152,21 @@ def test_a_device_speaks_only_for_its_owner_and_signs_its_value(own, morning):
         assert read_battery_report(own, "m1") is None
         assert send(f"{path}10") == 200
     assert read_battery_report(own, "m1").charge_permille == 100
+
+
+def test_the_api_and_the_page_give_the_grid_limits(tmp_path):
+    folder = weak_feeder.found_on_feeder(tmp_path)
+    run("community", "advance", folder, f"{weak_feeder.FIRST - timedelta(days=1)}T13:00")
+    limits = list_limits(Office.open(folder).view, MARKET, "m8")
+    with browse(folder, "m8") as client:
+        home = client.get("/api/household", headers=create_token(client)).json()
+        assert 'id="grid-limits"' in client.get("/me/schedule").text
+    assert limits
+    assert [
+        (datetime.fromisoformat(item["start"]).timestamp(), item["direction"], item["power_kw"])
+        for item in home["limits"]
+    ] == [(limit.start_s, "export", limit.limit_w / 1000) for limit in limits]
+    assert (home["schedule"], home["now"]["export_limit_kw"]) == (None, None)
 
 
 def test_a_report_is_exported_and_erased(tmp_path):
