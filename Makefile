@@ -7,6 +7,8 @@ GO_IS_RECENT := go version 2>/dev/null | grep -Eq ' go1\.(2[5-9]|[3-9][0-9])'
 ANVIL := 1.7.1
 ETHEREUM := .venv/ethereum
 ASSUME := .venv/assume
+HOME_PROGRAMS := .venv/home
+HA_PYTHON ?= python3.14
 INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 LOCKED := $(INSTALL) --constraint constraints.txt
 PYTEST := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder --maxprocesses 4
@@ -14,7 +16,7 @@ SEEDS ?= 0:200
 SEED ?= 1
 COUNT ?= 100
 SHIPPED := .venv/shipped
-.PHONY: demo test test-services test-rest test-others test-all test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
+.PHONY: demo test test-services test-rest test-others test-all test-home test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
 
 # Without bytecode, every test worker and every validator would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -33,6 +35,11 @@ test-others: .venv/.test cometbft ethereum ## all tests that `make test` leaves 
 test-all: test            ## every test, with a check that none was left out
 	$(MAKE) test-others
 	$(BIN)/python -m tests.support.suite count
+# A network namespace with only loopback keeps both programs from reaching any other host.
+# Home Assistant's HTTP client fails without a route for multicast, which it needs for .local names.
+test-home: .venv/.test $(HOME_PROGRAMS)/.made ## the manual's recipes in real Home Assistant and EMHASS; needs Linux, mosquitto and HA_PYTHON=python3.14
+	PATH="$$PATH:/usr/sbin" GRIDPACT_HOME_PROGRAMS=$(HOME_PROGRAMS) GRIDPACT_REQUIRE_SERVICES=1 unshare --map-root-user --net \
+	  sh -c 'ip link set lo up && ip route add multicast 224.0.0.0/4 dev lo && exec "$$@"' sh $(BIN)/python -m pytest tests/home/recipes.py $(ARGS)
 test-long: .venv/.test cometbft ## searches and soaks at their full size
 	GRIDPACT_FULL_SEARCH=1 $(PYTEST) -n auto -m "search or hypothesis" $(ARGS)
 durations: test-all       ## record what each test file costs, which decides what `make test` runs
@@ -118,6 +125,12 @@ clean:                    ## remove everything that make made
 $(ASSUME)/.made: | .venv/.made
 	$(PYTHON) -m venv $(ASSUME)
 	$(ASSUME)/bin/python -m pip install --quiet --disable-pip-version-check assume-framework==0.6.0
+	touch $@
+$(HOME_PROGRAMS)/.made: tests/home/home-assistant.txt tests/home/emhass.txt | .venv/.made
+	$(HA_PYTHON) -m venv $(HOME_PROGRAMS)/ha
+	$(HOME_PROGRAMS)/ha/bin/python -m pip install --quiet --disable-pip-version-check --no-compile --requirement tests/home/home-assistant.txt
+	$(PYTHON) -m venv $(HOME_PROGRAMS)/emhass
+	$(HOME_PROGRAMS)/emhass/bin/python -m pip install --quiet --disable-pip-version-check --no-compile --requirement tests/home/emhass.txt
 	touch $@
 $(ETHEREUM)/.made: src/gridpact/lab/studies/ethereum/requirements.txt | .venv/.made
 	$(PYTHON) -m venv $(ETHEREUM)
