@@ -57,7 +57,11 @@ def read_household(
     rows = np.array([data.starts_s, import_wh - own_wh, export_wh]).T
     days = np.split(rows, data.first_slots[1:])
     recent = (days[index].tolist() for index in complete if index > complete[-1] - _DAYS_MAX)
-    return data, [SlotEnergy(*row, Quality.MEASURED) for day in recent for row in day]
+    return data, [
+        SlotEnergy(start_s, taken_wh, given_wh, Quality.MEASURED)
+        for day in recent
+        for start_s, taken_wh, given_wh in day
+    ]
 
 
 def _choose_series(series: Sequence[MeterSeries], meters: Sequence[str]) -> list[MeterSeries]:

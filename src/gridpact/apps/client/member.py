@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import date, datetime
+from functools import partial
 from os import PathLike
 from pathlib import Path
 from typing import Any, TypeVar
@@ -116,12 +117,12 @@ class MemberClient:
     def back_validator(self, validator: str) -> None:
         """Choose the validator for which the member's score counts; an empty name withdraws it."""
         backing = Backing(_check_validators([validator])[0] if validator else "")
-        self._call(lambda *to: _send(*to, Kind.BACK_VALIDATOR, BackValidator(), backing))
+        self._call(partial(_send, kind=Kind.BACK_VALIDATOR, body=BackValidator(), payload=backing))
 
     def cast_ballot(self, validators: Sequence[str]) -> None:
         """Name the validators to elect; an empty ballot withdraws the previous one."""
         ballot = Ballot(_check_validators(validators))
-        self._call(lambda *to: _send(*to, Kind.BALLOT, CastBallot(), ballot))
+        self._call(partial(_send, kind=Kind.BALLOT, body=CastBallot(), payload=ballot))
 
     def place_order(
         self, start: datetime, side: SideName, energy_wh: int, price_micro_per_kwh: int

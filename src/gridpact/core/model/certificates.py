@@ -320,7 +320,7 @@ class CorrectedUse(Wire, frozen=True):
 
 
 class UseLine(Wire, frozen=True):
-    """Line of a member's statement of certificate use: a retirement, a correction or `WITHDRAWAL`."""
+    """Line of a statement of certificate use: a retirement, a correction or `WITHDRAWAL`."""
 
     retired: Retired | None
     corrected: CorrectedUse | None

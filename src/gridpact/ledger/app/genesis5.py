@@ -53,10 +53,10 @@ def list_problems(genesis: now.Genesis) -> list[str]:
             )
     markets = {market.market: market for market in genesis.markets}
     for terms in genesis.terms:
-        market = markets.pop(terms.market, None)
-        if market is None:
+        if terms.market not in markets:
             problems.append(f"terms: {terms.market!r} is no market or has terms twice; remove them")
             continue
+        market = markets.pop(terms.market)
         texts = list_terms_problems(terms, market, MECHANISMS[market.mechanism])
         problems += [f"terms of {terms.market}: {text}" for text in texts]
     return problems

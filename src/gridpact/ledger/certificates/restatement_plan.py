@@ -76,11 +76,11 @@ def plan_restatement(
     zone, starts_s = draft.require(zones[0], Zone), final.starts_s
     plants, measured = {}, read_measured(draft, day)
     for owner, devices in devices_by_owner(draft).items():
-        for name, device in devices.items():
-            if device.terms.submetered:
+        for name, unit in devices.items():
+            if unit.terms.submetered:
                 return None  # The daily files have no readings of a submeter.
-            if device.terms.technology != LOAD and owner in shares:
-                plants[owner] = name, device
+            if unit.terms.technology != LOAD and owner in shares:
+                plants[owner] = name, unit
     if is_expired(rules, draft, zone, day) or not set(starts_s) <= set(slots_s):
         return None
     if any(len(m.registers) > 1 for m in measured.values()):

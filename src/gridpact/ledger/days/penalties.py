@@ -55,7 +55,7 @@ def reassess_penalties(
     The amounts depend on no earlier correction, so the first readings bring back the first amounts.
     """
     stored = read_by_member(draft, FULFILMENT_LEAF.name, market.market, prices.day, Fulfilment)
-    excused = {}
+    excused: dict[Shortfall, Shortfall] = {}
     for owner, record in stored.items():
         own = [item for item in record.shortfalls if item.debtor == owner]
         excused |= _excuse(own, _find_added_wh(owner, prices, divided) if own else {})

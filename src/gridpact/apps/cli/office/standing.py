@@ -146,7 +146,7 @@ def _encode_score(score: Score) -> dict[str, object]:
 def _encode_penalty(
     office: Office, penalty: Penalty, names: Mapping[str, str]
 ) -> dict[str, object]:
-    encoded = {
+    encoded: dict[str, object] = {
         "kind": penalty.kind,
         "amount_nano": penalty.amount_nano,
         "corrected": penalty.is_corrected,

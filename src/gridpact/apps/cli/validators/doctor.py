@@ -77,9 +77,12 @@ def _check_anchors(folder: Path) -> list[Finding]:
         findings = check_anchors(folder, read_settings(folder / SETTINGS))
     except GridpactError:  # The checks of the ledger, and every office command, name the cause.
         return []
-    levels: dict[str, Literal["ok", "error"]] = {"note": "ok", "anchors_diverged": "error"}
+    levels: dict[str, Literal["ok", "warning", "error"]] = {
+        "note": "ok",
+        "anchors_diverged": "error",
+    }
     return [
-        Finding(item.code, levels.get(item.code) or levels.get(item.level, "warning"), str(item))
+        Finding(item.code, levels.get(item.code, levels.get(item.level, "warning")), str(item))
         for item in findings
     ]
 

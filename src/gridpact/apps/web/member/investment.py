@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import date
+from decimal import Decimal
 from urllib.parse import urlencode
 
 from litestar import Response, get
@@ -62,7 +63,7 @@ def _read_values(form: Form) -> dict[str, float]:
     for name in _FIELDS:
         if (value := form.read_decimal(name, 2)) is None:
             continue
-        low, high = RANGES[name]
+        low, high = (Decimal(str(bound)) for bound in RANGES[name])
         if not low <= value <= high:
             form.reject(name, Message("Enter a number from {low} to {high}.", low=low, high=high))
         values[name] = float(value)

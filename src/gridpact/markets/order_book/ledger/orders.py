@@ -88,7 +88,7 @@ def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
     side, start_s = payload.side, body.slot_start_s
     if limit := read_limit(call.draft, market, call.sender, start_s, side):
         total_wh = sum_contracts_wh(call.draft, call.sender, body.market, start_s, side)
-        total_wh += sum(order.energy_wh for order in (*orders, payload) if order.side == side)
+        total_wh += payload.energy_wh + sum(item.energy_wh for item in orders if item.side == side)
         if total_wh > limit.energy_wh:
             return limit.verdict
     call.draft.post(Leg(account_key(call.sender), -escrow, escrow))
