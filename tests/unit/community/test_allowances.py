@@ -33,6 +33,7 @@ from gridpact.community.agents import read_instructions
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.views.allowances import list_allowance_obstacles
+from gridpact.community.views.erasure import list_obstacles
 from gridpact.core.model import Verdict
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.kernel import Account, account_key
@@ -144,7 +145,11 @@ def test_a_correction_before_the_close_changes_the_count(story, tmp_path):
 
 def test_only_an_unclosed_cycle_keeps_a_leaver_from_being_erased(story):
     assert list(list_allowance_obstacles(Office.open(story.trading).view, "m3"))
-    view = Office.open(story.folder).view
+    office = Office.open(story.folder)
+    # The day of Ben's purchase lies after his membership, and must end first too.
+    obstacles = list_obstacles(office, read_people(story.folder)[2])
+    assert day(32) in [obstacle.parameters.get("day") for obstacle in obstacles]
+    view = office.view
     assert not list(list_allowance_obstacles(view, "m3"))
     assert view.keys("allowances/m3/") == view.keys("goods-orders/") == []
 

@@ -34,7 +34,7 @@ from gridpact.ledger.allowances.types import (
     CycleState,
     Scheme,
 )
-from gridpact.ledger.goods.trading import empty_book
+from gridpact.ledger.goods.books import empty_book
 from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of, system_key
 from gridpact.ledger.rules.interfaces import Call, Claimed
 from gridpact.ledger.settlement.score_parts import first_parts
