@@ -224,8 +224,9 @@ def _compute_billing(
         shares = corrected.get(owner, [])
         lines = sum_energy_lines(name, prices, shares)
         lines += sum_other_lines(name, day, _read_daily_bills(draft, owner, day), settled_lines)
-        lines += sum_goods_lines(name, day, goods.get(owner, GoodsDay([])))
         lines = add_refund(name, day, lines, penalties.get(owner))
+        # These come last, so that fines for carbon are not merged with a contract's penalties.
+        lines += sum_goods_lines(name, day, goods.get(owner, GoodsDay([])))
         points = _split_by_point(readings, owner, shares)
         previous = before.get(owner)
         now = MemberDay(1, readings.versions.get(owner, 0), lines, points)

@@ -12,10 +12,8 @@ from msgspec.structs import replace
 
 from gridpact.core.model import Role, Side, TieRule, Verdict
 from gridpact.ledger.goods.books import (
-    BOOK_LEAVES,
     BOOKS_SINCE,
     books_key,
-    empty_book,
     mark_changed,
     orders_key,
     release_orders,
@@ -39,8 +37,6 @@ from gridpact.ledger.goods.types import (
 from gridpact.ledger.kernel import Account, Draft, Leg, account_key
 from gridpact.ledger.rules.interfaces import Call, Claimed, KindRule, Rules
 from gridpact.ledger.rules.transactions import Kind
-
-__all__ = ["BOOK_LEAVES", "book_kinds", "empty_book"]
 
 
 def book_kinds(registers: Mapping[str, Register]) -> dict[int, KindRule]:
