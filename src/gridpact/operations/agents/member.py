@@ -141,7 +141,7 @@ class MemberAgent:
                 partial(self._plan_trades, context, stored),
                 agent.polls and agent.watch is None,
             )
-            if position := watch_allowances(context):
+            if (position := watch_allowances(context)) is not None:
                 trade = partial(self._plan_allowances, context, stored)
                 yield from self._allowances.run(context, (stored, position), trade, polls=False)
         if schedule.last_day:
