@@ -9,6 +9,8 @@ from pathlib import Path
 
 from gridpact.core.model import Metering, SlotTariff
 from gridpact.energy.tables.calendar import day_bounds, parse_zone
+from gridpact.ledger.grid.limits import has_grid_limits
+from gridpact.ledger.rules.paths import routes_key
 from gridpact.ledger.rules.schedule import DAY_MAX_S, DAY_MIN_S, find_next_day
 from gridpact.ledger.rules.terms import get_terms_on
 from gridpact.ledger.rules.timetable import find_next_tariff
@@ -43,7 +45,7 @@ def set_tariffs(context: Context) -> Iterator[Step]:
     start_s, due_s = upcoming
     # On validators, members can be admitted only once the nodes run, and a day counts only for
     # those who were admitted before it opened.
-    if start_s == terms.start_s and not _has_meters(view):
+    if start_s == terms.start_s and not _are_members_admitted(view, market.market):
         due_s = start_s
     if context.now_s < due_s:
         yield Wake(due_s)
@@ -59,7 +61,10 @@ def set_tariffs(context: Context) -> Iterator[Step]:
     yield from price_day(context, tariffs, end_s, due_s)
 
 
-def _has_meters(view: LedgerView) -> bool:
+def _are_members_admitted(view: LedgerView, market: str) -> bool:
+    # The routes are the member table's last transaction, and the grid check needs them.
+    if has_grid_limits(view, market) and view.value(routes_key(market)) is None:
+        return False
     return any(metering.meters for metering in view.scan("metering/", Metering).values())
 
 
