@@ -96,11 +96,17 @@ def check_settings(office: Office, new: SettingsText) -> Office:
     """Return the community as it would be with a new text, without changing anything.
 
     Raises:
-        InputError: the file has changed since, or the text is invalid or contradicts the records.
+        InputError: the file has changed since, or the text is invalid, contradicts the records or
+            changes the parent chain.
     """
     if read_settings_text(office.folder).version != new.version:
         raise InputError([Problem("", CONFLICT)])
-    return office.with_settings(parse_settings(new.text, office.folder))
+    settings = parse_settings(new.text, office.folder)
+    # A web account must not make the server call an address, nor end the anchoring of its work.
+    if settings.parent != office.settings.parent:
+        message = Message("Only the server's administrator can change this, in the file itself.")
+        raise InputError([Problem("parent", message)])
+    return office.with_settings(settings)
 
 
 def save_settings(
