@@ -40,7 +40,7 @@ def parse_codes(lists: list[str]) -> set[Verdict]:
 def test_every_kind_has_complete_lists_of_rejections(rejections):
     assert set(rejections) == set(Kind)
     # An empty list, or a gap where the list of another function should have been included.
-    gap = re.compile(r"^[.,]|[ ,][.,]|those of")
+    gap = re.compile(r"^[.,]|[ ,][.,]|those of|`find_")
     assert [kind for kind, lists in rejections.items() if any(map(gap.search, lists))] == []
 
 
