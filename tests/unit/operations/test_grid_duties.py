@@ -20,7 +20,7 @@ from tests.unit.apps.web.office_client import words_of
 
 from gridpact.community.actions.issuance.close import end_days
 from gridpact.community.office import KEY, MARKET, Office
-from gridpact.core.model import Side, SlotContracts, SlotState
+from gridpact.core.model import Phase, Side, SlotContracts, SlotState
 from gridpact.ledger.grid.limits import (
     Cause,
     find_limit_wh,
@@ -107,6 +107,17 @@ def test_the_market_goes_on_without_the_check(tmp_path, monkeypatch, fault):
     view = Office.open(folder).view
     assert view.value(grid_check_key(MARKET, str(FIRST))) is None
     assert view.get(slot_key(MARKET, NOON.start), SlotState).traded_wh
+
+
+def test_the_first_day_waits_for_the_whole_member_table(tmp_path, monkeypatch):
+    with monkeypatch.context() as patch:  # A node can act between the transactions of one table.
+        patch.setattr("gridpact.community.modes.trading.plan_routes", lambda *_: ())
+        folder = found_on_feeder(tmp_path)
+    run("community", "advance", folder, f"{FIRST - DAY}T20:00")
+    admit(folder, TABLE)
+    run("community", "advance", folder, f"{FIRST - DAY}T20:01")
+    assert Office.open(folder).view.get(slot_key(MARKET, NOON.start), SlotState).phase == Phase.OPEN
+    assert read_limit_wh(folder, "m8") is not None
 
 
 def test_a_grid_model_alone_changes_nothing_until_limits_are_chosen(tmp_path):

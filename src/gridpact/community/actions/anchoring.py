@@ -57,7 +57,7 @@ _log = get_logger(__name__)
 
 
 def anchor_now(folder: Path) -> AnchorStatus:
-    """Anchor everything that is new. A failure of the parent chain is part of the result.
+    """Anchor all new blocks. A failure of the parent chain is part of the result.
 
     Raises:
         InputError: the community has no parent chain, or cannot be read.
@@ -68,7 +68,7 @@ def anchor_now(folder: Path) -> AnchorStatus:
 
 
 def anchor_if_due(folder: Path, *, in_background: bool = False) -> AnchorStatus | None:
-    """Anchor what is due, and return the result if the parent was asked. It never fails."""
+    """Anchor any due blocks, and return the result if the parent was asked. It never fails."""
     try:
         if not (folder / ANCHOR_KEY).is_file() or is_moving(folder):
             return None

@@ -103,7 +103,7 @@ def _count_documents(db: Connection) -> dict[tuple[bytes, Block], int]:
 
 
 def compare_with_anchors(folder: Path, contact: Contact) -> AnchorStatus:
-    """Compare a community's ledgers and documents with what the parent chain last answered."""
+    """Compare a community's ledgers and documents with the parent chain's latest answer."""
     status, history, documents = AnchorStatus(contact), contact.history, _count_documents(folder)
     key = public_key(folder / ANCHOR_KEY) if (folder / ANCHOR_KEY).is_file() else None
     is_admitted = history is not None and history.is_active and history.public_key == key

@@ -88,14 +88,15 @@ class Ways:
     def _cached_tree(self, begin: int, full: frozenset[int]) -> dict[int, Way]:
         """Return the shortest-path tree from `begin`, using the cache if possible."""
         key = begin, full
-        if key not in self._trees:
+        # One lookup only: a node's duties share this cache with its replica, in another thread.
+        if (tree := self._trees.get(key)) is None:
             tree = self._build_tree(begin, full)
             if self._cached_count + len(tree) > CACHED_PATHS_MAX:
                 self._trees.clear()
                 self._cached_count = 0
             self._trees[key] = tree
             self._cached_count += len(tree)
-        return self._trees[key]
+        return tree
 
     def _build_tree(self, begin: int, full: frozenset[int]) -> dict[int, Way]:
         """Compute the cheapest path to each reachable busbar with Dijkstra's algorithm.

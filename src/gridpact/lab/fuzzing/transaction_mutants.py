@@ -89,7 +89,7 @@ FAULTS = (
 BAD_NAMES = ("", "Upper", "a/b", "-a", "a b", "a\n", "\u00e4", "\x00", "x" * 49)
 FIELD_FAULTS: tuple[tuple[int, Verdict, Callable[[Random], object]], ...] = (
     (VERSION, Verdict.UNKNOWN_VERSION, lambda rng: rng.choice([0, 2, 255, INT64_MAX])),
-    (KIND, Verdict.UNKNOWN_KIND, lambda rng: rng.choice([250, 22_000, INT64_MAX])),
+    (KIND, Verdict.UNKNOWN_KIND, lambda rng: rng.choice([max(Kind) + 1, 22_000, INT64_MAX])),
     (SENDER, Verdict.MALFORMED_ENVELOPE, lambda rng: rng.choice(BAD_NAMES)),
     (SENDER, Verdict.UNKNOWN_SENDER, lambda rng: f"nobody-{rng.randrange(10**6)}"),
     (NONCE, Verdict.MALFORMED_ENVELOPE, lambda rng: rng.choice([0, -1, 2**62 + 1])),

@@ -50,7 +50,7 @@ class ChildLedger(Wire, frozen=True):
     chain: Hash
     """Genesis hash."""
     restores: Annotated[list[Natural], Meta(max_length=100)]
-    """For each restore, oldest first, the height above which it discarded all anchors.
+    """Heights above which restores have discarded all anchors, oldest restore first.
 
     The anchors that follow restore number n belong to branch n; the first branch is 0.
     """
@@ -154,7 +154,8 @@ def block_anchor_key(chain: bytes, height: int, branch: int) -> str:
 
 def is_parent_chain(genesis: Genesis) -> bool:
     """Return whether a chain was founded to anchor communities."""
-    return genesis.chain == PARENT
+    # A simulation's chain may have any name, and has older rules.
+    return genesis.chain == PARENT and genesis.app_version >= COMMUNITIES_SINCE
 
 
 def find_community_proposal(state: StateReader, number: int) -> CommunityProposal | None:

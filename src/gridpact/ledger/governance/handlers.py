@@ -222,9 +222,11 @@ def vote(call: Call, body: Vote, _: None) -> Verdict:
 def enact(call: Call, body: Enact, _: None) -> Verdict:
     """Apply a proposal that the current validators have approved.
 
+    Its changes are checked again, since the state may have changed after the proposal was made.
+
     Rejections: NOT_A_VALIDATOR, PROPOSAL_CLOSED, PROPOSAL_WRONG, TOO_EARLY, APPROVALS_MISSING,
-    and those of `find_obstacle`, `find_policy_obstacle` or `find_community_obstacle`, since the
-    state may have changed after the proposal was made.
+    and those of `find_obstacle`; for the office's policy those of `find_policy_obstacle`; for a
+    parent chain's community those of `find_community_obstacle`.
     """
     draft, changes = call.draft, body.changes
     seats = get_seats(call.rules.genesis, draft)

@@ -28,7 +28,7 @@ _Response = TypeVar("_Response")
 
 
 class ParentError(GridpactError):
-    """The parent chain is unreachable, or did not do what was requested."""
+    """The parent chain is unreachable, or did not fulfil a request."""
 
 
 class HistoryResponse(msgspec.Struct, frozen=True):

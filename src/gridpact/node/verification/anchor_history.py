@@ -1,4 +1,4 @@
-"""What a parent chain has recorded of one community, and its comparison with a ledger."""
+"""A community's anchors on its parent chain, and their comparison with a ledger."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ class LedgerAnchors(msgspec.Struct, frozen=True):
     chain: Hash
     """The ledger's genesis hash."""
     restores: list[Natural]
-    """For each restore, the height above which the parent's validators discarded the anchors."""
+    """Heights above which the parent's validators discarded the anchors, one per restore."""
     anchors: list[AnchoredBlock]
     """The anchors in force, by height."""
     discarded: list[AnchoredBlock]

@@ -76,28 +76,28 @@ def compute_limits(
             for envelope in solver.solve(wanted_w, rules.guaranteed_w)
         ]
 
-    found: list[tuple[Limit, Envelope]] = []
+    spans: list[tuple[Limit, Envelope]] = []
     latest: dict[tuple[Side, Envelope], int] = {}
     for number, period in enumerate(periods):
         for side in Side:
             for envelope in solve(side, tuple(peaks_w[name][side][number] for name in members)):
                 index = latest.get((side, envelope))
-                if index is not None and found[index][0].end_s == period.start:
-                    found[index] = replace(found[index][0], end_s=period.stop), envelope
+                if index is not None and spans[index][0].end_s == period.start:
+                    spans[index] = replace(spans[index][0], end_s=period.stop), envelope
                     continue
                 cause = Cause.TRANSFORMER if envelope.element in transformers else Cause.LINE
                 cause = cause if envelope.kind == LimitKind.LOADING else Cause.VOLTAGE
                 limit_w = min(envelope.limit_w, QUANTITY_MAX)
-                latest[side, envelope] = len(found)
-                found.append((Limit(period.start, period.stop, side, limit_w, cause), envelope))
+                latest[side, envelope] = len(spans)
+                spans.append((Limit(period.start, period.stop, side, limit_w, cause), envelope))
     # Only limited members are named, since erasing any of them erases the payload.
-    limited = sorted({index for _, envelope in found for index in envelope.connections})
+    limited = sorted({index for _, envelope in spans for index in envelope.connections})
     positions = {index: position for position, index in enumerate(limited)}
     bottlenecks = [
         Bottleneck(
             limit, envelope.element, pack_members(positions[i] for i in envelope.connections)
         )
-        for limit, envelope in found
+        for limit, envelope in spans
     ]
     return LimitsPayload([members[index] for index in limited], bottlenecks)
 

@@ -25,6 +25,7 @@ from gridpact.ledger.anchoring.communities import (
     ChildLedger,
     CommunityChange,
     block_anchor_key,
+    is_parent_chain,
 )
 from gridpact.ledger.governance.types import NO_CHANGES, Enact, Outcome, list_proposals
 from gridpact.ledger.rules.transactions import Kind
@@ -123,3 +124,9 @@ def test_a_community_has_a_daily_number_of_anchors():
     [receipt] = bench.decide(anchor(bench, (8, RECORD)), time_s=0).receipts
     assert receipt.verdict == Verdict.TOO_MANY_ANCHORS
     bench.accept(anchor(bench, (8, RECORD)), time_s=SECONDS_PER_DAY)
+
+
+def test_an_older_chain_is_no_parent_chain_whatever_its_name():
+    genesis = world().genesis
+    assert is_parent_chain(genesis)
+    assert not is_parent_chain(replace(genesis, app_version=6))

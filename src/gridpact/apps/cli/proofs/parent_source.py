@@ -26,10 +26,10 @@ class AnchorAudit:
     """The comparison of a ledger and its predecessors with their anchors."""
 
     height: int = 0
-    """Height of the ledger's highest anchor."""
+    """Height of the highest anchor with which the ledger was compared."""
     violations: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
-    """History that the comparison does not cover, with the consent of the parent's validators."""
+    """The parts of the history that the comparison does not cover."""
 
 
 def _open_ledger(ledger: Path) -> closing[LedgerStore]:
@@ -69,8 +69,17 @@ def audit_anchors(ledger: Path, source: Path | str) -> AnchorAudit:
         if (anchored := history.find_ledger(chain)) is None:
             audit.notes.append(f"{label} is not admitted yet, so none of its blocks is anchored")
             continue
-        if chain == chains[0] and anchored.anchors:
-            audit.height = anchored.anchors[-1].height
+        # A ledger that began with a snapshot proves nothing about the blocks before it.
+        base = store.base()
+        first = base.first - 1 if base else 0
+        compared = [anchor.height for anchor in anchored.anchors if anchor.height >= first]
+        if chain == chains[0]:
+            audit.height = max(compared, default=0)
+        if skipped := len(anchored.anchors) - len(compared):
+            audit.notes.append(
+                f"{label} begins with a snapshot of block {first}, so {skipped} of its anchors "
+                "were not compared; audit a copy that has the earlier blocks"
+            )
         if divergence := find_divergence(store, anchored):
             audit.violations.append(f"{label}: {divergence.describe()}")
         audit.notes += [

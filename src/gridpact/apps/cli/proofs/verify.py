@@ -28,6 +28,9 @@ ANCHORED = b'"gridpact-anchored"'
 """Marker at the start of files written by `prove --anchored`."""
 STATEMENT = b'"gridpact-certificates"'
 """Marker at the start of a member's statement of certificates."""
+_ANCHOR_TEXT = """\
+anchored by {community} on {time}, on the parent chain {parent}
+this is the unsigned answer of {source}, and counts only if {community} is your community"""
 
 
 PAGE = b"%PDF-"
@@ -69,6 +72,13 @@ def verify(
             "proof's block must be anchored there. Only the ledger's id is sent.",
         ),
     ] = None,
+    community: Annotated[
+        str,
+        typer.Option(
+            help="With --parent: your community's name there. Without it, a proof of any "
+            "community on that parent chain is valid."
+        ),
+    ] = "",
     as_json: Json = False,
 ) -> None:
     """Verify a proof without its ledger, and print its contents.
@@ -83,6 +93,8 @@ def verify(
     if [bool(root), bool(parent), validators is not None].count(True) != 1:
         text = "give either --root, --parent or, for a proof from `prove --decision`, --validators"
         raise InputError([Problem("verify", text)])
+    if community and not parent:
+        raise InputError([Problem("--community", "is a name on a parent chain; add --parent")])
     data = file_bytes(proof, LARGEST_PROOF_BYTES)
     if validators is None and DECISION in data[: len(DECISION) * 4]:
         text = f"{proof} is a commit proof; verify it with --validators instead of --root"
@@ -112,7 +124,7 @@ def verify(
                 return
             data, root, xml, sources = _extract_from_pdf(proof, files, root)
         if parent:
-            root, anchor = _find_anchor(data, parent)
+            root, anchor = _find_anchor(data, parent, community)
         _verify_entry(data, hash_from(root, "--root"), xml, sources, anchor, as_json=as_json)
     except ProofError as error:
         if as_json:
@@ -122,7 +134,7 @@ def verify(
         sys.exit(EXIT_FAILED_CHECK)
 
 
-def _find_anchor(data: bytes, parent: str) -> tuple[str, dict[str, object]]:
+def _find_anchor(data: bytes, parent: str, community: str) -> tuple[str, dict[str, object]]:
     """Return the hash of a proof's block as the parent chain has it, and the anchor's facts."""
     from gridpact.apps.cli.proofs.audit import locate_parent
     from gridpact.apps.cli.proofs.parent_source import load_history
@@ -140,8 +152,15 @@ def _find_anchor(data: bytes, parent: str) -> tuple[str, dict[str, object]]:
         raise ProofError(f"the block record cannot be read: {error}") from error
     loaded = load_history(locate_parent(parent), [record.genesis], "--parent")
     history, anchor = require_anchor(loaded, record)
-    facts: dict[str, object] = {"community": history.community, "time": anchor.time}
-    return anchor.record.hex(), facts | {"time_s": anchor.time_s, "parent": history.parent.hex()}
+    if community not in {"", history.community}:
+        raise ProofError(f"it was anchored by {history.community}, and not by {community}")
+    return anchor.record.hex(), {
+        "community": history.community,
+        "time": anchor.time,
+        "time_s": anchor.time_s,
+        "parent": history.parent.hex(),
+        "source": parent,
+    }
 
 
 def _read_attachments(path: Path) -> dict[str, bytes]:
@@ -252,9 +271,7 @@ def _verify_entry(
         return
     typer.echo(f"proof ok: under record {root.hex()} (block {height})")
     if anchor:
-        typer.echo(
-            "anchored by {community} on {time}, on the parent chain {parent}".format(**anchor)
-        )
+        typer.echo(_ANCHOR_TEXT.format(**anchor))
     if "chain" in facts:
         typer.echo(
             f"which anchors block {facts['anchored_height']} of the chain {facts['chain']}, "

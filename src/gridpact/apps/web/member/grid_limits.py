@@ -61,20 +61,21 @@ class GridSummary(NamedTuple):
 
 def summarize_grid_limits(context: RequestContext, day: date | None) -> GridSummary | None:
     """Return the start page's entry; None if the member has nothing to do with grid limits."""
-    if (found := _list_days(context)) is None:
+    if (listed := _list_days(context)) is None:
         return None
-    coming = [_read_day(context, other) for other in found[1] if other >= context.today]
+    _, days = listed
+    coming = [_read_day(context, other) for other in days if other >= context.today]
     count = sum(row.end > context.now for limited in coming for row in limited.rows)
-    return GridSummary(count, _read_day(context, day) if day in found[1] else None)
+    return GridSummary(count, _read_day(context, day) if day in days else None)
 
 
 @get("/me/grid", guards=MEMBERS_ONLY, sync_to_thread=True)
 def show_grid_limits(request: WebRequest, day: FromQuery[date | None] = None) -> Response[str]:
     """Show the member's limits of today and tomorrow, or those of another day."""
     context = get_context(request)
-    if (found := _list_days(context)) is None or (day is not None and day not in found[1]):
+    if (listed := _list_days(context)) is None or (day is not None and day not in listed[1]):
         raise NotFoundException
-    rules, days = found
+    rules, days = listed
     shown = [day] if day else sorted({context.today, *(d for d in days if d > context.today)})
     return render(
         request,

@@ -21,6 +21,11 @@ from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.sites import open_site
 from gridpact.community.actions import anchoring
 from gridpact.community.actions.backups.records import is_record
+from gridpact.community.actions.settings_file import (
+    SettingsText,
+    check_settings,
+    read_settings_text,
+)
 from gridpact.community.actions.succession.rehearsal import make_copy
 from gridpact.community.office import Office
 from gridpact.community.settings import read_settings
@@ -28,7 +33,7 @@ from gridpact.community.views.anchoring import ANCHOR_KEY, check_anchors
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, write_atomically
-from gridpact.node import LedgerStore
+from gridpact.node import LedgerStore, restore_ledger, snapshot_ledger
 from gridpact.node.rpc.server import door_path, is_listening
 from gridpact.node.signer.keyfile import PASSPHRASE
 
@@ -134,6 +139,30 @@ def test_closing_anchors_the_invoices_and_shows_the_parent_only_hashes(parent, f
     assert json.loads(call("anchor", folder, "--json").out)["state"] == "not_admitted"
     assert list_anchored(parent, folder)["community"] in httpx.get(parent.address).text
     assert verify(folder, parent.address)["ok"]
+
+
+def test_verify_rejects_an_invoice_of_another_community(parent, folder):
+    run("community", "close", folder, PERIOD)
+    command = "verify", folder / INVOICE, "--parent", parent.address
+    assert parent.address in run(*command)
+    run(*command, "--community", list_anchored(parent, folder)["community"])
+    assert call(*command, "--community", "talheim").code == 1
+    assert call("verify", folder / INVOICE, "--root", "0" * 64, "--community", "x").code == 2
+
+
+def test_an_audit_reports_anchors_that_precede_a_snapshot(parent, folder, tmp_path):
+    add_member(folder)
+    restore_ledger(snapshot_ledger(folder / "ledger")[0], tmp_path / "restored", where="copy")
+    report = audit(tmp_path / "restored", parent.address)
+    assert (report["ok"], report["anchored_height"], len(report["anchor_notes"])) == (True, 0, 1)
+
+
+def test_saving_the_settings_cannot_change_the_parent(parent, folder):
+    office, (text, version) = Office.open(folder), read_settings_text(folder)
+    check_settings(office, SettingsText(text + "# A comment\n", version))
+    for address in ("https://anchors.example.org", ""):
+        with pytest.raises(InputError):
+            check_settings(office, SettingsText(text.replace(parent.address, address), version))
 
 
 def test_an_invoice_from_an_outage_verifies_later(parent, folder, monkeypatch):
