@@ -30,7 +30,7 @@ LIMIT_VALUES = (
         [ManualBooking(6, Purpose.WRITE_OFF, 30, 0, ["val-2"])],
         [(5, 20)],
         10,
-        Tally([-60, 5, 0, 0, 0, 0], -70, 15, 1),
+        Tally([-60, 5, 0, 0, 0, 0], -70, 15, 1, 4),
     ),
 )
 

@@ -45,7 +45,7 @@ RETAIL, FEED_IN, FEE = 300_000, 80_000, 20_000
 class RealBench(Bench):
     """A real market without a timetable, with members and the open slots of one day."""
 
-    def __init__(self, *members, market=None, slots=1, **terms):
+    def __init__(self, *members, market=None, slots=1, rules=None, **terms):
         self.members, self.slots = members, slots
         self.lines = defaultdict(list)
         self.versions = defaultdict(int)
@@ -55,7 +55,7 @@ class RealBench(Bench):
         genesis = with_one_seat(
             genesis_with(SimulatedKeys(7), parties=[("gridco", Role.GRID_COMPANY)])
         )
-        super().__init__(with_terms(replace(genesis, markets=[self.market]), terms))
+        super().__init__(with_terms(replace(genesis, markets=[self.market]), terms), rules=rules)
         for name in members:
             self.accept(
                 self.register(name, AccountMode.POSTPAID, 10**12),

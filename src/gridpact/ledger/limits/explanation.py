@@ -14,12 +14,12 @@ from gridpact.core.model import Bill
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.types import Issued
 from gridpact.ledger.limits.tally import (
-    ROUNDING_NANO,
     add_to_tally,
     add_vat,
     begin_tally,
     list_sums,
     split_sums,
+    take_rounding,
 )
 from gridpact.ledger.limits.types import BookingHistory, Item
 
@@ -126,9 +126,12 @@ def explain_documents(
     VAT and rounding on the bills, documents that were cancelled, and agreed fees explain a
     difference, in this order.
     """
-    history, credit_nano, debit_nano, items = _compare(history, bill, totals, seller, time_s)
+    tally, rounding_nano = take_rounding(history.tally, bill, time_s)
+    history, credit_nano, debit_nano, items = _compare(
+        history, bill, totals, seller, time_s, rounding_nano=rounding_nano
+    )
     tally, over_nano, under_nano = add_to_tally(
-        history.tally, bill, sum(totals), credit_nano, debit_nano
+        tally, bill, sum(totals), credit_nano + rounding_nano, debit_nano + rounding_nano
     )
     # A fee that passed as VAT shows again once the energy is refunded, so fees explain both parts.
     debit_nano += under_nano
@@ -137,7 +140,13 @@ def explain_documents(
 
 
 def _compare(
-    history: BookingHistory, bill: Bill | None, totals: Sequence[int], seller: str, time_s: int
+    history: BookingHistory,
+    bill: Bill | None,
+    totals: Sequence[int],
+    seller: str,
+    time_s: int,
+    *,
+    rounding_nano: int,
 ) -> Explanation:
     """Return the part of documents that neither their own bill nor cancellations explain."""
     if bill is None and len(totals) == 1 and (after := _cancel(history, -totals[0], seller)):
@@ -151,7 +160,6 @@ def _compare(
         ]
         return Explanation(replace(history, items=[*history.items, *moved]), items=moved)
     charged_nano = sum(totals) - (credits_nano - debits_nano)
-    rounding_nano = ROUNDING_NANO if bill is not None and bill.lines else 0
     unexplained, rebilled = {}, {}
     for sign, billed_nano in ((1, credits_nano), (-1, debits_nano)):
         # Each side is checked on its own, or a huge invoice and credit note could cancel out.

@@ -109,6 +109,8 @@ class Tally(Wire, frozen=True):
     other_debits_nano: Natural
     """Agreed fees, rounding, and the debits that counted against the limit or were approved."""
     other_credits_nano: Natural
+    rounded_until_s: Natural
+    """Time up to which the allowance for rounding, one bill a day, is used."""
 
 
 class BookingHistory(Wire, frozen=True):
