@@ -210,8 +210,8 @@ COMMUNITY_VALUES = (
     DayMarks([PointMarks("ann.point", [0], [1, 2])]),
     TradedDay(1, [TradedSlot(900, 9, 0, 8, 0, 1, 0, 5, -650_000, 0, 0)]),
     Fulfilment(
-        [Shortfall(900, 0, "sun", "ann", Side.OFFER, 9, 4, 150_000, 0, 1)],
-        RoundResult(9, 5, 0, 0, 90, 50, 10),
+        [Shortfall(900, 0, "sun", "ann", Side.OFFER, 9, 4, 150_000, 0, 0, 1)],
+        RoundResult(9, 5, 0, 0, 250, 90, 50, 10),
         Fines(8, 0),
         Fines(4, 0),
     ),

@@ -17,7 +17,13 @@ from gridpact.core.text.amounts import rounded_parts
 from gridpact.core.text.translation import Energy, Message, join_messages
 from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.kernel import Account, account_key
-from gridpact.ledger.rules.fulfilment import Fulfilment, RoundResult, Shortfall, fulfilment_key
+from gridpact.ledger.rules.fulfilment import (
+    NO_FULFILMENT,
+    Fulfilment,
+    RoundResult,
+    Shortfall,
+    fulfilment_key,
+)
 from gridpact.ledger.rules.keys import credit_key, slot_key
 from gridpact.markets.bilateral.terms import SlotDeals
 
@@ -51,7 +57,7 @@ class Penalty:
     """End of the last of these slots, in Unix seconds."""
 
     def explain(self, names: Mapping[str, str]) -> Message:
-        """Say what the amount is for. Members without a name are called by their id."""
+        """Return the reason for the amount. Members without a name are called by their id."""
         if (item := self.shortfall) is None:
             return _DAY_REASONS[self.kind]
         debtor, creditor = (names.get(party, party) for party in (item.debtor, item.creditor))
@@ -74,11 +80,11 @@ class Penalty:
             )
         if not item.excused_wh:
             return reason
-        found = Message(
+        correction = Message(
             "Corrected readings have since confirmed {energy} of that.",
             energy=Energy(item.excused_wh),
         )
-        return join_messages(" ", reason, found)
+        return join_messages(" ", reason, correction)
 
 
 _DAY_REASONS = {
@@ -197,20 +203,25 @@ def _list_days(view: LedgerView) -> list[date]:
 
 
 def _read_day(view: LedgerView, member: str, day: date) -> StandingDay | None:
-    record = view.get(fulfilment_key(member, MARKET, day.isoformat()), Fulfilment)
-    if record is None:  # Rules 6 charge penalties too, but keep only their sum.
-        note = view.get(credit_key(member, day.isoformat()), CreditNote)
-        if note is None or not (amount_nano := note.change.lost_deposits_nano):
-            return None
-        return StandingDay(day, True, None, [Penalty("unrecorded", amount_nano)])
-    penalties = list(_merge_shortfalls(member, record, view.genesis.markets[0].slot_length_s))
+    market, name = view.genesis.markets[0], day.isoformat()
+    record = view.get(fulfilment_key(member, market.market, name), Fulfilment) or NO_FULFILMENT
+    is_final = record == NO_FULFILMENT or record.result is not None
+    # Rules 6 keep only the sum of penalties, also for the earlier slots on the day of an upgrade.
+    note = view.get(credit_key(member, name), CreditNote)
+    billed_nano = note.change.lost_deposits_nano if note else 0
+    unrecorded_nano = billed_nano - record.undo_corrections().sum_nano(member) if is_final else 0
+    if record == NO_FULFILMENT and not unrecorded_nano:
+        return None
+    penalties = list(_merge_shortfalls(member, record, market.slot_length_s))
     charged, due = record.charged, record.due
     if charged.fine_nano:
         penalties.append(Penalty("fines", -due.fine_nano, due.fine_nano != charged.fine_nano))
     if charged.share_nano:
         is_corrected = due.share_nano != charged.share_nano
         penalties.append(Penalty("fine_shares", due.share_nano, is_corrected))
-    return StandingDay(day, record.result is not None, record.result, penalties)
+    if unrecorded_nano:
+        penalties.append(Penalty("unrecorded", unrecorded_nano))
+    return StandingDay(day, is_final, record.result, penalties)
 
 
 def _merge_shortfalls(member: str, record: Fulfilment, length_s: int) -> Iterator[Penalty]:

@@ -215,7 +215,7 @@ def _compute_billing(
 ) -> _Billing:
     name, prices, day = market.market, readings.prices, readings.prices.day
     settled, corrected = divided
-    penalties = reassess_penalties(draft, market, prices, divided)
+    penalties = reassess_penalties(draft, name, prices, divided)
     before = read_by_member(draft, "member-day", name, day, MemberDay)
     goods = read_by_member(draft, GOODS_DAY, name, day, GoodsDay)
     members, posted = {}, {}

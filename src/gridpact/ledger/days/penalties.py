@@ -13,10 +13,10 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from gridpact.core.model import BillLine, LineKind, Side
-from gridpact.core.units import floor_divide, money_nano, split_by_largest_remainder
-from gridpact.ledger.days.corrections import DividedDay
+from gridpact.core.units import floor_divide, split_by_largest_remainder
+from gridpact.ledger.days.corrections import DividedDay, SlotShare
 from gridpact.ledger.days.records import read_by_member
-from gridpact.ledger.days.trading import DayPrices
+from gridpact.ledger.days.trading import NO_ENERGY, BillableEnergy, DayPrices
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.fulfilment import (
     FULFILMENT_LEAF,
@@ -25,7 +25,6 @@ from gridpact.ledger.rules.fulfilment import (
     Shortfall,
     fulfilment_key,
 )
-from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import score_key
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO, ScoreParts
@@ -42,35 +41,37 @@ class Reassessment(NamedTuple):
     @property
     def refund_nano(self) -> int:
         """The difference from the penalties on the daily bill; + = the member receives it."""
-        shortfalls = [replace(item, excused_wh=0) for item in self.stored.shortfalls]
-        charged = replace(self.stored, shortfalls=shortfalls, due=self.stored.charged)
+        charged = self.stored.undo_corrections()
         return self.corrected.sum_nano(self.owner) - charged.sum_nano(self.owner)
 
 
 def reassess_penalties(
-    draft: Draft, market: Market, prices: DayPrices, divided: DividedDay
+    draft: Draft, market: str, prices: DayPrices, divided: DividedDay
 ) -> dict[str, Reassessment]:
     """Return the members' records of a final day by the latest readings.
 
     The amounts depend on no earlier correction, so the first readings bring back the first amounts.
     """
-    stored = read_by_member(draft, FULFILMENT_LEAF.name, market.market, prices.day, Fulfilment)
+    stored = read_by_member(draft, FULFILMENT_LEAF.name, market, prices.day, Fulfilment)
+    if all(record.result is None for record in stored.values()):
+        return {}  # The day is not final, so its readings still replace the shortfalls themselves.
     excused: dict[Shortfall, Shortfall] = {}
     for owner, record in stored.items():
         own = [item for item in record.shortfalls if item.debtor == owner]
-        excused |= _excuse(own, _find_added_wh(owner, prices, divided) if own else {})
-    rules = ScoreRules(tolerance_permille=market.scores.tolerance_permille if market.scores else 0)
+        excused |= _excuse(own, prices, divided)
     corrected = {}
     for owner, record in stored.items():
         shortfalls = [excused[item] for item in record.shortfalls]
-        corrected[owner] = _reduce_fine(owner, replace(record, shortfalls=shortfalls), rules)
+        corrected[owner] = _reduce_fine(owner, replace(record, shortfalls=shortfalls))
     # A refunded fine comes out of all shares alike, because a record does not name their sources.
-    charged_nano = sum(_sum_fines_nano(record, is_corrected=False) for record in corrected.values())
-    due_nano = sum(_sum_fines_nano(record, is_corrected=True) for record in corrected.values())
+    charged_nano = sum(_sum_fines_nano(record.undo_corrections()) for record in stored.values())
+    refund_nano = charged_nano - sum(map(_sum_fines_nano, corrected.values()))
+    # On the day of an upgrade, the shares may include joint fines that are in no record.
+    pool_nano = max(charged_nano, sum(record.charged.share_nano for record in stored.values()))
     for owner, record in corrected.items():
         share_nano = record.charged.share_nano
-        if charged_nano:
-            share_nano = floor_divide(share_nano * due_nano, charged_nano)
+        if refund_nano:
+            share_nano = floor_divide(share_nano * (pool_nano - refund_nano), pool_nano)
         corrected[owner] = replace(record, due=Fines(record.due.fine_nano, share_nano))
     return {owner: Reassessment(owner, stored[owner], corrected[owner]) for owner in stored}
 
@@ -93,47 +94,59 @@ def post_refunds(
             draft.put(key, replace(parts, credit_micro=min(SCORE_MAX_MICRO, credit_micro)))
 
 
-def _find_added_wh(
-    owner: str, prices: DayPrices, divided: DividedDay
-) -> dict[tuple[int, Side], int]:
-    """Return the export and import that corrections have added to a member's slots."""
-    added_wh = {}
-    for slot, settled, latest in zip(
-        prices.slots, divided.settled.get(owner, ()), divided.corrected.get(owner, ()), strict=False
-    ):
-        added_wh[slot.start_s, Side.OFFER] = latest.energy.export_wh - settled.energy.export_wh
-        added_wh[slot.start_s, Side.BID] = latest.energy.import_wh - settled.energy.import_wh
-    return added_wh
-
-
 def _excuse(
-    own: Sequence[Shortfall], added_wh: Mapping[tuple[int, Side], int]
+    own: Sequence[Shortfall], prices: DayPrices, divided: DividedDay
 ) -> dict[Shortfall, Shortfall]:
-    """Split a debtor's added energy among its shortfalls; return the new one for each."""
+    """Return each of a debtor's shortfalls with its part of the energy that corrections found."""
     groups: dict[tuple[int, Side], list[Shortfall]] = defaultdict(list)
     for shortfall in own:
         groups[shortfall.start_s, shortfall.side].append(shortfall)
+    index_of = {slot.start_s: index for index, slot in enumerate(prices.slots)} if own else {}
     excused = {}
-    for register, group in groups.items():
-        missing_wh = [shortfall.missing_wh for shortfall in group]
-        found_wh = min(max(0, added_wh.get(register, 0)), sum(missing_wh))
-        parts_wh = split_by_largest_remainder(found_wh, missing_wh)
+    for (start_s, _), group in groups.items():
+        index, missing_wh = index_of[start_s], [shortfall.missing_wh for shortfall in group]
+        before_wh = _compute_surplus_wh(group, divided.settled, index)
+        added_wh = _compute_surplus_wh(group, divided.corrected, index) - before_wh
+        parts_wh = split_by_largest_remainder(min(max(0, added_wh), sum(missing_wh)), missing_wh)
         for shortfall, part_wh in zip(group, parts_wh, strict=True):
             excused[shortfall] = replace(shortfall, excused_wh=part_wh)
     return excused
 
 
-def _reduce_fine(owner: str, record: Fulfilment, rules: ScoreRules) -> Fulfilment:
+def _compute_surplus_wh(
+    group: Sequence[Shortfall], shares: Mapping[str, Sequence[SlotShare]], index: int
+) -> int:
+    """Return a debtor's metered energy in a slot, less any that microgrids sent it.
+
+    A microgrid's buyer owes only for energy that was sent, so its seller's readings count too.
+    """
+
+    def get_energy(owner: str) -> BillableEnergy:
+        return shares[owner][index].energy if owner in shares else NO_ENERGY
+
+    own = get_energy(group[0].debtor)
+    energy_wh = own.export_wh if group[0].side == Side.OFFER else own.import_wh
+    for item in group:
+        if item.offered_wh:
+            export_wh = min(get_energy(item.creditor).export_wh, item.offered_wh)
+            energy_wh -= floor_divide(item.contracted_wh * export_wh, item.offered_wh)
+    return energy_wh
+
+
+def _reduce_fine(owner: str, record: Fulfilment) -> Fulfilment:
     """Return a record whose fine and lost credit match the shortfall that remains."""
     own = [item for item in record.shortfalls if item.debtor == owner]
-    missing_wh = sum(item.missing_wh for item in own)
-    left_wh = missing_wh - sum(item.excused_wh for item in own)
-    if (result := record.result) is None or left_wh == missing_wh:
+    excused_wh = sum(item.excused_wh for item in own)
+    if (result := record.result) is None or not excused_wh:
         return replace(record, due=record.charged)
-    # Scores may count only a part of a large contract, so their shortfall shrinks in proportion.
     contracted_wh = result.sold_wh + result.bought_wh
     unmet_wh = contracted_wh - result.supplied_wh - result.consumed_wh
+    # On the day of an upgrade, the score also counts slots whose shortfalls are in no record.
+    missing_wh = max(unmet_wh, sum(item.missing_wh for item in own))
+    left_wh = missing_wh - excused_wh
+    # Scores may count only a part of a large contract, so their shortfall shrinks in proportion.
     delivered_wh = contracted_wh - floor_divide(unmet_wh * left_wh, missing_wh)
+    rules = ScoreRules(tolerance_permille=result.tolerance_permille)
     if not is_default(contracted_wh, delivered_wh, rules):
         left_wh = 0
     # A fine is the loss times the lost credit, and both are proportional to the shortfall.
@@ -145,10 +158,6 @@ def _reduce_fine(owner: str, record: Fulfilment, rules: ScoreRules) -> Fulfilmen
     return replace(record, result=result, due=Fines(fine_nano, record.charged.share_nano))
 
 
-def _sum_fines_nano(record: Fulfilment, *, is_corrected: bool) -> int:
-    """Return all that a member pays to those who fulfilled their contracts."""
-    joint = [item for item in record.shortfalls if item.joint]
-    if is_corrected:
-        return record.due.fine_nano + sum(item.due_nano for item in joint)
-    joint_nano = sum(money_nano(item.price_micro_per_kwh, item.missing_wh) for item in joint)
-    return record.charged.fine_nano + joint_nano
+def _sum_fines_nano(record: Fulfilment) -> int:
+    """Return the sum of a member's fine and its payments for joint defaults."""
+    return record.due.fine_nano + sum(item.due_nano for item in record.shortfalls if item.joint)

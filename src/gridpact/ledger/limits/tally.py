@@ -11,12 +11,14 @@ from collections.abc import Iterable, Sequence
 from msgspec.structs import replace
 
 from gridpact.core.model import Bill
-from gridpact.core.units import NANO_PER_CENT, floor_divide
+from gridpact.core.units import NANO_PER_CENT, SECONDS_PER_DAY, floor_divide
 from gridpact.ledger.limits.types import Tally
 
 VAT_MAX_PERCENT = 27
 """The highest standard rate in Europe."""
 ROUNDING_NANO = 5 * NANO_PER_CENT
+ROUNDED_BILLS_MAX = 60
+"""Bills that can be rounded at once. After them, one more can be rounded each day."""
 _FEES, _PENALTIES = 2, 5
 """Indices in the result of `list_sums`."""
 
@@ -78,7 +80,18 @@ def _sum_energy_nano(sums: Sequence[int]) -> int:
 def begin_tally(earlier_totals: Iterable[int]) -> Tally:
     """Return a tally that takes the documents from before the limit as correct."""
     totals = list(earlier_totals)
-    return Tally(list_sums(None), sum(totals), *split_sums(totals))
+    return Tally(list_sums(None), sum(totals), *split_sums(totals), 0)
+
+
+def take_rounding(tally: Tally, bill: Bill | None, time_s: int) -> tuple[Tally, int]:
+    """Return the new tally, and the amount by which a bill's documents may be rounded.
+
+    The office can close any number of tiny bills, so the rounding must be limited by time.
+    """
+    used_s = max(tally.rounded_until_s, time_s - ROUNDED_BILLS_MAX * SECONDS_PER_DAY)
+    if bill is None or not bill.lines or used_s + SECONDS_PER_DAY > time_s:
+        return tally, 0
+    return replace(tally, rounded_until_s=used_s + SECONDS_PER_DAY), ROUNDING_NANO
 
 
 def add_to_tally(
@@ -91,12 +104,12 @@ def add_to_tally(
         with VAT. The new tally accepts these amounts, so that they count only once.
     """
     sums = [old + new for old, new in zip(tally.bills_nano, list_sums(bill), strict=True)]
-    rounding_nano = ROUNDING_NANO if bill is not None and bill.lines else 0
     tally = Tally(
         sums,
         tally.documents_nano + total_nano,
-        tally.other_debits_nano + debit_nano + rounding_nano,
-        tally.other_credits_nano + credit_nano + rounding_nano,
+        tally.other_debits_nano + debit_nano,
+        tally.other_credits_nano + credit_nano,
+        tally.rounded_until_s,
     )
     debits_nano, credits_nano = map(add_vat, split_sums(sums))
     over_nano = max(0, tally.documents_nano - credits_nano - tally.other_credits_nano)

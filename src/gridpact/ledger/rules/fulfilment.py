@@ -1,4 +1,4 @@
-"""A real market's record of how each member fulfilled a day's contracts, and what that cost.
+"""A real market's daily record of each member's fulfilled contracts, damages and fines.
 
 Contracts and readings leave the state at `final`. This record stays until the day ends, so that
 members can see what each penalty was for, and a corrected reading can still refund it.
@@ -45,6 +45,8 @@ class Shortfall(Wire, frozen=True):
     """Amount that the debtor pays for each missing kWh."""
     joint: Flag
     """1 if the creditor fell short too. It then gets nothing, and any payment is a fine."""
+    offered_wh: Natural
+    """For unused energy that a microgrid sent, all of the creditor's sales in the slot; else 0."""
     excused_wh: Natural
     """Part of `missing_wh` that a later correction has found."""
 
@@ -63,6 +65,8 @@ class RoundResult(Wire, frozen=True):
     bought_wh: Natural
     consumed_wh: Natural
     """Part of `bought_wh` that the member's meter confirmed."""
+    tolerance_permille: Natural
+    """The day's tolerance, which corrections keep even after a move to another market."""
     before_micro: PartMicro
     after_micro: PartMicro
     restored_micro: PartMicro
@@ -98,6 +102,11 @@ class Fulfilment(Wire, frozen=True):
             for shortfall in self.shortfalls
         )
         return damages_nano + self.due.share_nano - self.due.fine_nano
+
+    def undo_corrections(self) -> Fulfilment:
+        """Return the record with the amounts that are on the daily bill."""
+        shortfalls = [replace(item, excused_wh=0) for item in self.shortfalls]
+        return replace(self, shortfalls=shortfalls, due=self.charged)
 
 
 _START: Callable[[Shortfall], int] = attrgetter("start_s")

@@ -134,7 +134,7 @@ def _end_round(
     rules.mechanism(market.market).end_round(draft, market, ended)
     if records_fulfilment(draft, market.market):
         for owner, deals in dealt.items():
-            result = _sum_round(deals, ended.before[owner], ended.after[owner])
+            result = _sum_round(deals, ended.before[owner], ended.after[owner], scoring)
             update_fulfilment(draft, owner, market.market, tariff.billing_day, result=result)
     rounds = draft.get(rounds_key(market.market), Rounds)
     number = 1 if rounds is None else rounds.ended + 1
@@ -151,7 +151,9 @@ def _end_round(
         draft.delete(key)
 
 
-def _sum_round(deals: Sequence[RoundDeal], before: ScoreParts, after: ScoreParts) -> RoundResult:
+def _sum_round(
+    deals: Sequence[RoundDeal], before: ScoreParts, after: ScoreParts, scoring: Scoring
+) -> RoundResult:
     sales = [deal for deal in deals if deal.side == Side.OFFER]
     purchases = [deal for deal in deals if deal.side == Side.BID]
     return RoundResult(
@@ -159,6 +161,7 @@ def _sum_round(deals: Sequence[RoundDeal], before: ScoreParts, after: ScoreParts
         supplied_wh=sum(deal.kept_wh for deal in sales),
         bought_wh=sum(deal.contracted_wh for deal in purchases),
         consumed_wh=sum(deal.kept_wh for deal in purchases),
+        tolerance_permille=scoring.tolerance_permille,
         before_micro=before.credit_micro,
         after_micro=after.credit_micro,
         restored_micro=0,

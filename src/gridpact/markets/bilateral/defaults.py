@@ -144,6 +144,7 @@ def _list_shortfalls(
                 missing_wh=default.missing_wh,
                 price_micro_per_kwh=0 if is_free else default.loss_micro_per_kwh,
                 joint=default.joint,
+                offered_wh=0,
                 excused_wh=0,
             )
 

@@ -47,6 +47,9 @@ def list_shortfalls(
     estimated = list_estimated(readings)
     for owner in estimated & metered.keys():  # A guess must not use up a buyer's import either.
         metered[owner] = metered_in([])
+    offered_wh = {
+        owner: sum(flow.energy_wh for flow in own.sales) for owner, own in agreements.items()
+    }
     for number, (seller, flow, sent_wh, received_wh) in enumerate(meter_flows(agreements, metered)):
         buyer = flow.counterparty
         if seller in estimated or buyer in estimated:
@@ -61,9 +64,18 @@ def list_shortfalls(
             (buyer, seller, Side.BID, sent_wh - received_wh, price - resale),
         ):
             if missing_wh:
-                energies_wh = flow.energy_wh, missing_wh
                 yield Shortfall(
-                    start_s, number, debtor, creditor, side, *energies_wh, max(0, loss), 0, 0
+                    start_s=start_s,
+                    number=number,
+                    debtor=debtor,
+                    creditor=creditor,
+                    side=side,
+                    contracted_wh=flow.energy_wh,
+                    missing_wh=missing_wh,
+                    price_micro_per_kwh=max(0, loss),
+                    joint=0,
+                    offered_wh=offered_wh[seller] if side == Side.BID else 0,
+                    excused_wh=0,
                 )
 
 

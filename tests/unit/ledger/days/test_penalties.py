@@ -1,22 +1,31 @@
 """Damages, fines and scores of a real market under estimates and corrections, computed by hand."""
 
+from datetime import date
+from random import Random
+from types import SimpleNamespace
+
 import pytest
 from msgspec.structs import replace
 from tests.support.bargain_harness import RULES, TRANSFERS, bids_of, certified
 from tests.support.bilateral_harness import deal, set_limits, terms_of
 from tests.support.ledger_harness import DAY, LENGTH_S, MARKET
-from tests.support.real_market import NEXT_PERIOD, PERIOD, RealBench
+from tests.support.real_market import NEXT_PERIOD, PERIOD, RealBench, slot_start
 
+from gridpact.community.views.standing import _read_day
 from gridpact.core.errors import InputError
 from gridpact.core.model import Phase, Verdict
 from gridpact.ledger.app.conservation import balance_violations
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_to_json
+from gridpact.ledger.days.corrections import divide_day
+from gridpact.ledger.days.intervals import DayReadings
+from gridpact.ledger.days.penalties import reassess_penalties
+from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import EndDay
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules import scoring
 from gridpact.ledger.rules.fulfilment import Fulfilment, fulfilment_key
 from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, Deviations, Market
-from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.rules.transactions import Kind, RaiseRules
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
 from gridpact.markets.bilateral.rules import bilateral_market
 
@@ -32,13 +41,13 @@ def _start_with_credit(monkeypatch):
     monkeypatch.setattr(scoring, "NEW_MEMBER", parts)
 
 
-def sign_contracts():
+def sign_contracts(slots=1, rules=None):
     """Sun sells 4 kWh to Ada at 0.13, so a missing kWh costs 0.15. Mill sells one to Ben."""
-    bench = RealBench("ada", "ben", "mill", "sun", market=BILATERAL)
+    bench = RealBench("ada", "ben", "mill", "sun", market=BILATERAL, slots=slots, rules=rules)
     bench.accept(set_limits(bench, "sun"), set_limits(bench, "mill"))
     bench.pass_barrier()
-    bench.accept(deal(bench, "sun", terms_of("sun", "ada", 4_000, price=130_000)))
-    bench.accept(deal(bench, "mill", terms_of("mill", "ben", 1_000, price=130_000)))
+    bench.accept(deal(bench, "sun", terms_of("sun", "ada", *[4_000] * slots, price=130_000)))
+    bench.accept(deal(bench, "mill", terms_of("mill", "ben", *[1_000] * slots, price=130_000)))
     return bench
 
 
@@ -80,6 +89,12 @@ def correct(bench, **net_wh):
     return bill_penalties(bench, NEXT_PERIOD)
 
 
+def reassess(bench):
+    prices = bench.view.get(day_prices_key(MARKET, DAY), DayPrices)
+    divided = divide_day(bench.view, BILATERAL, DayReadings.read(bench.view, MARKET, prices))
+    return reassess_penalties(bench.view, MARKET, prices, divided)
+
+
 def test_a_correction_gives_the_penalties_that_the_right_reading_would_have():
     right, late = sign_contracts(), sign_contracts()
     right.deliver(OTHERS | {"sun": [2_000]})
@@ -104,6 +119,68 @@ def test_a_correction_creates_no_penalty():
     bench.deliver(OTHERS | {"sun": [4_000]})
     assert bill_penalties(bench) == correct(bench, sun=0, ada=0) == {}
     assert get_credit(bench, "sun") > 80
+
+
+def test_nothing_is_refunded_before_it_is_charged():
+    bench = sign_contracts()
+    bench.deliver(OTHERS | {"sun": [0]}, last=Phase.SETTLED)
+    bench.import_file({"sun": [4_000]})
+    assert not any(item.refund_nano for item in reassess(bench).values())
+
+
+def test_a_day_keeps_its_tolerance_after_a_move_to_a_market_without_scores():
+    bench = sign_contracts()
+    bench.deliver(OTHERS | {"sun": [0]})
+    bench.application.rules.markets[MARKET] = book_market(MARKET, LENGTH_S)
+    assert correct(bench, sun=3_000) == {"sun": -15, "ada": 15}
+
+
+def test_a_shortfall_from_before_an_upgrade_keeps_its_part_of_the_fine():
+    bench = sign_contracts(slots=2, rules=6)
+    others = {name: values * 2 for name, values in OTHERS.items()}
+    bench.deliver(others | {"sun": [0, 0]}, last=Phase.SETTLED)
+    bench.move(Phase.FINAL)
+    assert bench.apply(Kind.RAISE_RULES, RaiseRules(7, 0)) == Verdict.ACCEPTED
+    bench.move(Phase.FINAL, first_s=slot_start(1))
+    bench.import_file({"sun": [0, 4_000]})
+    assert bench.bill_day() == Verdict.ACCEPTED
+    assert balance_violations(bench.application.state) == []
+    cents = {name: bench.summarize(name)["damages penalties"][1] / CENT for name in bench.members}
+    assert cents == {"sun": -60 - 24, "ada": 60, "ben": 12, "mill": 12}
+    assert get_credit(bench, "sun") == 40
+    view = SimpleNamespace(get=bench.view.get, genesis=bench.genesis)
+    assert _read_day(view, "sun", date.fromisoformat(DAY)).total_nano == -84 * CENT
+
+
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("begin", [sign_contracts, agree])
+def test_bills_depend_only_on_the_first_and_the_last_readings(begin, seed):
+    rng, winding, direct = Random(seed), begin(), begin()
+
+    def draw():
+        return {
+            name: (1 if name in {"sun", "mill"} else -1) * rng.choice([0, rng.randrange(5_000)])
+            for name in direct.members
+        }
+
+    def list_balances(bench):
+        return [*map(bench.account, bench.members), bench.system("fund")]
+
+    first = draw()
+    for bench in (winding, direct):
+        bench.deliver({name: [wh] for name, wh in first.items()})
+    charged, balances = bill_penalties(winding), list_balances(winding)
+    records = {name: get_record(winding, name) for name in winding.members}
+    for _ in range(3):
+        last = draw()
+        cents = correct(winding, **last)  # It also checks that the books balance.
+        # The fund may keep a fine, but it pays no share.
+        assert round(sum(cents.values()) * CENT) <= 0
+        for name, record in records.items():
+            assert get_record(winding, name).due.fine_nano <= record.charged.fine_nano
+    assert correct(direct, **last) == cents
+    assert list_balances(direct) == list_balances(winding)
+    assert (correct(winding, **first), list_balances(winding)) == (charged, balances)
 
 
 def test_a_joint_default_is_refunded_by_those_who_shared_it():
@@ -152,6 +229,14 @@ def test_a_microgrid_pays_for_sent_energy_that_it_does_not_use():
     assert bill_penalties(bench) == {"ann": -2 * (22 - 8), "sun": 2 * (22 - 8)}
     assert get_credit(bench, "ann") < 80 < get_credit(bench, "bob")
     assert correct(bench, ann=-3_000) == {}
+
+
+def test_a_microgrid_does_not_pay_for_unused_energy_that_was_never_sent():
+    bench = agree()
+    bench.deliver({"sun": [4_000], "ann": [-1_000], "bob": [-1_000]})
+    # Ann now got 1.5 kWh, and used one of them.
+    assert correct(bench, sun=2_000) == {"ann": -7, "sun": 7}
+    assert (correct(bench, sun=0), get_credit(bench, "ann")) == ({}, 80)
 
 
 @pytest.mark.parametrize("late", [{"estimated": ["sun"]}, {}])

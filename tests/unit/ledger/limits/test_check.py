@@ -388,3 +388,15 @@ def test_the_handling_fees_of_contracts_are_limited_like_penalties(ledger):
     markets = [replace(ledger.genesis.markets[0], mechanism="bilateral")]
     check = LimitCheck(replace(ledger.genesis, markets=markets), ledger.read(), SLOT, lambda _: ())
     assert issue_bill(check, bill) == [-300]
+
+
+def test_many_tiny_bills_cannot_add_up_their_rounding(ledger):
+    check, bill = ledger.check_limit(), replace(NO_BILL, lines=2)
+
+    def overcharge():
+        return check.book_documents("ann", "", bill, [-UNIT // 20])
+
+    assert issue(check, -LIMIT) == []
+    assert 12 <= next(number for number in range(999) if overcharge()) < 100
+    check.time_s += DAY_S
+    assert overcharge() == []
