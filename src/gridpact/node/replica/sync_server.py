@@ -30,6 +30,8 @@ from gridpact.node.storage.snapshot_writer import write_snapshot
 BLOCKS_MOST = 64
 BLOCKS_BYTES = 512 * 2**10
 """Maximum number and size of the blocks in one message."""
+PROOFS_BYTES = 2**20
+"""Maximum size of the commit proofs in one message."""
 RECORDS_MAX = 1_000
 """Maximum number of records in one message."""
 GAP_MAX = 2_000
@@ -141,13 +143,16 @@ class SyncServer:
         self._send(peer, RecordsSent([store.record(at) for at in heights] if is_stored else []))
 
     def serve_proofs(self, peer: str, first: int, count: int) -> None:
-        """Send the commit proofs of consecutive blocks."""
+        """Send the commit proofs of consecutive blocks, as far as they fit into one message."""
         store, tip = self._ledger.store, self._ledger.application.height
         proofs: list[bytes] = []
         for height in range(first, min(first + min(count, BLOCKS_MOST), tip + 1)):
             proof = store.decision_proof(height)
             if proof and not any(proofs):
                 proof = protocol_of(self._ledger.engine).completed(height, store.next_proof)
+            # The first proof has every change of the weights since the genesis.
+            if len(proof) + sum(map(len, proofs)) > PROOFS_BYTES:
+                break
             proofs.append(proof)
         self._send(peer, ProofsSent(proofs))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
@@ -20,6 +21,7 @@ from gridpact.consensus.state_machine import Decide, Finality
 from gridpact.core.codec import Wire, encode
 from gridpact.core.errors import StoreError
 from gridpact.ledger.kernel.snapshots import read_snapshot, snapshot_bytes
+from gridpact.node.p2p.connection import Limits
 from gridpact.node.replica import sync, sync_server
 from gridpact.node.replica.blocks import (
     Block,
@@ -129,6 +131,17 @@ def test_an_invalid_commit_proof_is_not_stored(world, blocks, view):
     lie(world, ProofsSent, lambda _: ProofsSent([proof_bytes(Proof(certificate, []))]))
     assert catch_up(world, point) == [(NEAR, "a commit proof is invalid")]
     assert on_disk(world.here) == on_disk(world.ledgers[NEAR])
+
+
+def test_a_proof_with_years_of_weight_changes_is_left_out(world, blocks, monkeypatch):
+    """A message above the frame limit would stop its sender."""
+    world.decide(blocks, NEAR)
+    ledger, sent, limit = world.ledgers[NEAR], [], Limits().frame_bytes_max
+    protocol = SimpleNamespace(completed=lambda *_: bytes(limit))
+    monkeypatch.setattr(type(ledger.store), "decision_proof", lambda *_: b"proof")
+    monkeypatch.setattr(sync_server, "protocol_of", lambda _: protocol)
+    sync_server.SyncServer(ledger, lambda _, message: sent.append(message)).serve_proofs(HERE, 1, 3)
+    assert len(encode(*sent)) < limit
 
 
 def test_blocks_of_a_fork_are_not_executed(world, blocks):
