@@ -11,8 +11,8 @@ from pathlib import Path
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.model import Phase
+from gridpact.ledger.rules.elections import get_weights
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.keys import VOTING, VotingWeights
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.timetable import DayPlan
 from gridpact.node.engine.identity import COMETBFT
@@ -38,9 +38,7 @@ def distrusts_results(context: Context) -> bool:
 
 def list_leaders(view: LedgerView, market: Market, start_s: int) -> list[str]:
     """Return the voting validators in the order in which they lead a slot."""
-    voting = view.get(VOTING, VotingWeights)
-    founders = sorted(validator.party for validator in view.genesis.validators)
-    names = founders if voting is None else [name for name, _ in voting.weights]
+    names = sorted(get_weights(view.genesis, view)[1])
     first = start_s // market.slot_length_s % len(names)
     return names[first:] + names[:first]
 

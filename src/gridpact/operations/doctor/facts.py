@@ -9,8 +9,9 @@ from typing import NamedTuple
 
 from gridpact.core.model import Party
 from gridpact.ledger.governance.types import ChangeProposal, list_proposals
+from gridpact.ledger.rules.elections import get_weights
 from gridpact.ledger.rules.genesis import Genesis
-from gridpact.ledger.rules.keys import RULES, VOTING, RulesInForce, VotingWeights
+from gridpact.ledger.rules.keys import RULES, RulesInForce
 from gridpact.ledger.rules.seats import Seats, get_seats
 from gridpact.node import replica
 from gridpact.node.cometbft import folders as cometbft
@@ -78,7 +79,6 @@ def read_ledger_facts(folder: Path) -> LedgerFacts:
     with read_ledger(folder / LEDGER) as view:
         genesis, store, now_s = view.genesis, view.store, read_market_time_s(view)
         height, rules = store.height(), view.get(RULES, RulesInForce)
-        voting = view.get(VOTING, VotingWeights)
         parties = view.scan("party/", Party)
         return LedgerFacts(
             genesis,
@@ -89,7 +89,7 @@ def read_ledger_facts(folder: Path) -> LedgerFacts:
             store.last_writer,
             [proposal for proposal in list_proposals(view) if proposal.is_open(now_s)],
             get_seats(genesis, view),
-            dict(voting.weights) if voting else {v.party: v.weight for v in genesis.validators},
+            get_weights(genesis, view)[1],
             {key.partition("/")[2]: party.public_key for key, party in parties.items()},
             find_exposure(view),
         )
