@@ -132,6 +132,12 @@ def _engine_ignores_weights(setup: _Setup) -> str:
     return explain_unused_voting(setup.engine)
 
 
+def _engine_promises_scores(setup: _Setup) -> str:
+    if setup.engine is None or not ENGINES[setup.engine].named_after_scores:
+        return ""
+    return f'{setup.engine} uses no scores unless it is "{BY_SCORE}"'
+
+
 def _engine_ignores_participation(setup: _Setup) -> str:
     if setup.engine is None or ENGINES[setup.engine].reports_participation:
         return ""
@@ -164,6 +170,7 @@ SETTINGS = (
             ),
         ),
     ),
+    _Row("market.voting", lambda s: s.voting == FIXED, (_engine_promises_scores,), " is fixed: "),
     _Row("market.voting", lambda s: s.voting == DELEGATED, (_CONTRACTS,), " elects by name: "),
     _Row(
         "market.participation_permille",

@@ -156,6 +156,12 @@ def test_engine_warnings_agree_with_the_simulated_protocol(path: Path, engine: s
     assert bool(acknowledged) != ("market.participation_permille" in warned)
 
 
+def test_an_engine_that_is_named_after_scores_warns_of_fixed_votes(path: Path) -> None:
+    scenario = build_scenario(path, "auction", {})
+    warned = {engine for engine in ENGINES if list_ineffective_settings(scenario, engine)}
+    assert warned == {"score-dpos", "weighted-raft"}
+
+
 @pytest.mark.parametrize("engine", ENGINES)
 def test_the_report_shows_weights_only_if_the_engine_votes_by_them(run: Run, engine: str) -> None:
     result = run("auction", BY_SCORE)
