@@ -7,6 +7,7 @@ from itertools import count, takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from gridpact.ledger.rules.seats import compute_threshold
 from gridpact.node.guard.statements import Statement
 from gridpact.node.monitoring import has_quorum
 from gridpact.node.signer.client import Ed25519Verifier
@@ -58,9 +59,14 @@ class RosterValidators:
         The seats count too, because a newcomer knows only the founders' votes until it has caught
         up, and they may have left.
         """
+        if (weights := self._read_weights()) and has_quorum(self._engine, weights, names):
+            return True
         seats = {seat.name: 1 for seat in self._roster.list_live()}
-        groups = (self._read_weights(), seats)
-        return any(weights and has_quorum(self._engine, weights, names) for weights in groups)
+        if self._roster.elects_voters:
+            # Unelected validators witness no votes. Only this many seats contain a quorum of every
+            # set that can be elected.
+            return len(seats.keys() & names) >= compute_threshold(len(seats))
+        return bool(seats) and has_quorum(self._engine, seats, names)
 
     def list_unanimous(self) -> list[str]:
         """Return the sorted voters if every quorum needs them all, and otherwise nothing."""

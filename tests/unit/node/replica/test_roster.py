@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 from structlog.testing import capture_logs
 from tests.support.governance import adopt, changes
-from tests.support.ledger_harness import OPERATOR, VALIDATORS, Bench, genesis_with
+from tests.support.ledger_harness import OPERATOR, VALIDATORS, Bench, decided_by, genesis_with
 from tests.support.lifecycle_cases import apply
 
 from gridpact.core.errors import InputError
@@ -17,6 +17,7 @@ from gridpact.ledger.governance.types import Admission
 from gridpact.ledger.rules.transactions import Kind, RaiseRules
 from gridpact.node import SimulatedKeys
 from gridpact.node.candidacy import ValidatorKeys, join_network
+from gridpact.node.guard.validators import RosterValidators
 from gridpact.node.replica import admit, read_peers, read_settings, write_homes, write_settings
 from gridpact.node.replica.folders import GENESIS
 from gridpact.node.replica.known_seats import KNOWN_SEATS, is_removal_recorded
@@ -158,3 +159,16 @@ def test_damaged_or_foreign_seats_are_refused(chain, tmp_path):
     (chain.home / KNOWN_SEATS).write_bytes(b"{")
     with pytest.raises(InputError, match="copy of another validator"):
         chain.start()
+
+
+@pytest.mark.parametrize(("engine", "seats"), [("pbft", "abcdef"), ("sdbft", "abcde")])
+def test_the_guard_does_not_take_unelected_validators_for_witnesses(tmp_path, engine, seats):
+    """Of the voters a to d, c and d may have committed a block with a vote that a has forgotten."""
+    genesis = replace(decided_by(seats, SimulatedKeys(7)), voting="elected")
+    home = write_homes(tmp_path / "net", genesis, engine=engine)[0]
+    roster, weights = Roster(home, read_settings(home), genesis), dict.fromkeys("abcd", 1)
+    validators = RosterValidators("a", engine, home, roster, lambda: weights)
+    assert not validators.is_quorum(set(seats) - {"c", "d"})
+    assert validators.is_quorum("abc")
+    weights = dict.fromkeys("wxyz", 1)  # A newcomer knows only founders, who may have left.
+    assert validators.is_quorum(seats[:-1])
