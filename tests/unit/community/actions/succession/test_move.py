@@ -252,7 +252,7 @@ def test_an_unfinished_move_takes_other_validators_and_no_other_options(folder, 
     balances = read_balances(folder)
     old, new = (apply(tmp_path / home, "werk", "--port", 7102) for home in ("old", "new"))
     require_rejected(folder, "only to an unfinished move", *AUCTION, "--replace-validators")
-    run("community", "move", folder, *AUCTION, "--validator", old)
+    run("community", "move", folder, *AUCTION, "--validator", old, "--voting", "scores")
     require_rejected(folder, "started without --validator werk", *AUCTION, "--validator", new)
     replacing = "--replace-validators", "--validator", new
     require_rejected(folder, "started without --slot-minutes 60", *replacing, "--slot-minutes", 60)
@@ -263,5 +263,6 @@ def test_an_unfinished_move_takes_other_validators_and_no_other_options(folder, 
         run("community", "join", home, "--genesis", folder / "genesis.json")
     (folder / "node.json").unlink()  # the embedded engine imports faster than two validators
     assert "the move is finished" in run("community", "move", folder, "--validator", new)
+    assert '"scores"' in run("community", "election", folder, "--json")
     assert read_balances(folder) == balances
     assert not audit_ledger(folder / LEDGER).violations
