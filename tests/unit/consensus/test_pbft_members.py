@@ -7,6 +7,7 @@ from tests.support.raft_harness import CHAIN, KeyedHash
 from tests.unit.consensus.pbft_world import SECOND_US, framing, propose, world_of
 
 from gridpact.consensus.configuration import configuration_of
+from gridpact.consensus.pbft import state_transfer
 from gridpact.consensus.pbft.certificates import proof_bytes, read_proof
 from gridpact.consensus.pbft.messages import Proof, Question
 from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
@@ -14,6 +15,7 @@ from gridpact.consensus.pbft.reconfiguration import Change, change_bytes, read_c
 from gridpact.consensus.pbft.state import PATIENCE
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.state_machine import (
+    Compact,
     Decide,
     Keys,
     Overdue,
@@ -22,6 +24,7 @@ from gridpact.consensus.state_machine import (
     Received,
     Reconfigure,
     Refused,
+    Send,
     TimerFired,
 )
 from gridpact.lab.simulator.faults import links_between
@@ -208,3 +211,32 @@ def test_the_first_certified_key_of_a_newcomer_replaces_the_hosts() -> None:
 @pytest.mark.parametrize("keys", [(("x", b"k"),), (("a", b"k"), ("a", b"l"))])
 def test_a_change_certifies_one_key_for_each_member_at_most(keys: Keys) -> None:
     assert read_change(change_bytes(Change([("a", 1)], keys=keys))) is None
+
+
+def measure_transfer(known: int, missed: int) -> int:
+    """Let a replica catch up after changes of weights; return the longest message's size."""
+    world, watch = world_of("abcd")
+    first, late = world.hosts[0], world.hosts[3]
+    for day in range(known):
+        change(world, a=5 + day % 2, b=5, c=5, d=6)
+    question = Question(late.replica.state.view, late.replica.state.height + 1, waits=False)
+    world.crash(late)
+    for day in range(missed):
+        change(world, a=6 + day % 2, b=6, c=6, d=5)
+    compact = Compact(first.replica.state.height, watch.snapshot(first))
+    for host in world.up():
+        world.step(host, compact)
+    world.run(world.now_us + SECOND_US)
+    effects = first.replica.step(Received("d", framing("d").seal(question, "a")), world.now_us)
+    world.start(late)
+    world.run(world.now_us + 5 * SECOND_US)
+    assert len(late.replica.state.history.new_members) == known + missed
+    assert late.replica.state.height == late.replica.state.base.height == compact.height
+    return max(len(effect.data) for effect in effects if isinstance(effect, Send))
+
+
+def test_no_message_of_a_state_transfer_grows_with_the_history(monkeypatch) -> None:
+    """Weights by score change daily, and all changes of some years would exceed a frame."""
+    assert measure_transfer(known=12, missed=1) < measure_transfer(known=2, missed=1) + 100
+    monkeypatch.setattr(state_transfer, "CHANGES_MAX", 3)
+    assert measure_transfer(known=0, missed=10) < measure_transfer(known=0, missed=3) + 100

@@ -73,7 +73,7 @@ class CastVote(Action[Person, None]):
                 yield Problem(where, text)
 
     def apply(self, session: Session, preview: Person) -> Outcome[None]:
-        """Sign the choices with the member's key. The history does not say what they are."""
+        """Sign the choices with the member's key, and keep them out of the office's history."""
         author, written = open_author(preview, session.key), []
         if self.backed is not None:
             backing = Backing(self.backed)

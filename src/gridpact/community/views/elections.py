@@ -77,7 +77,10 @@ class ElectionReport:
     def has_small_group(self) -> bool:
         """Whether a figure describes one to four members, whose scores or ballots it may reveal."""
         tallies = [result.tally for result in self.results]
-        counts = [self.ballots, *(n for tally in tallies for n in (tally.backers, tally.ballots))]
+        counts = [self.ballots]
+        for tally in tallies:
+            # The votes of two validators differ by the scores of those who name only one of them.
+            counts += [tally.backers, tally.ballots, self.ballots - tally.ballots]
         return any(0 < count < MEMBERS_MIN for count in counts)
 
 
@@ -122,7 +125,7 @@ _STATUSES: dict[State, Message] = {
         "that it is up to date. Until then, the previous weights apply."
     ),
     "too-few": Message("Too few validators have a majority, so the previous weights apply."),
-    "void": Message("The validators have changed since, so all vote equally until the next count."),
+    "void": Message("The validators have changed since, so this result does not apply."),
 }
 
 

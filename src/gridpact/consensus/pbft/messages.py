@@ -123,7 +123,7 @@ class Summary(HeightMessage, frozen=True, tag=10):
     signatures: Signatures
     """Signatures of a quorum of `Checkpoint` messages, signed for `holder`."""
     changes: list[Answer]
-    """The membership changes up to this height, in order."""
+    """The membership changes from the requested height to this one, or a part of them, in order."""
 
 
 PbftMessage = (

@@ -16,6 +16,8 @@ from gridpact.consensus.state_machine import SetTimer
 CATCH_UP = "catch-up"
 """The timer that polls peers for missed commits while nothing commits locally."""
 CATCH_UP_MS = 500
+CHANGES_MAX = 256
+"""Membership changes per `Summary`. Weights by score add one a day, which would outgrow a frame."""
 DOUBLINGS_MAX = 5
 DOUBLINGS_AFTER_DECISION = 2
 """Backoff exponent of the catch-up poll after a commit; the next commit usually comes sooner."""
@@ -78,16 +80,21 @@ class StateTransfer:
         """Send the block at a height, or the stable checkpoint if that block is compacted."""
         state, base = self._state, self._state.base
         if base is not None and 0 < height <= base.height:
-            message = Summary(
-                base.view,
-                base.height,
-                base.data,
-                base.certificate,
-                base.holder,
-                base.signatures,
-                state.history.changes_until(base.height),
-            )
-            state.send(peer, message)
+            # Ours: the peer knows the changes below its height, and gets the others in parts.
+            # The last part is never full, by which the peer recognises it.
+            known = state.history.changes_until(base.height)
+            changes = [change for change in known if change.height >= height]
+            for start in range(0, len(changes) + 1, CHANGES_MAX):
+                message = Summary(
+                    base.view,
+                    base.height,
+                    base.data,
+                    base.certificate,
+                    base.holder,
+                    base.signatures,
+                    changes[start : start + CHANGES_MAX],
+                )
+                state.send(peer, message)
         elif 0 < height <= state.height:
             block = state.decided[height - state.decided[0].height]
             state.send(peer, Answer(block.view, block.height, block.payload, block.certificate))
@@ -117,7 +124,10 @@ class StateTransfer:
         is_awaited = own is not None and self._stable_height < own.height <= message.height
         if not is_ahead and not is_awaited:
             return False
-        if not self._learn_changes(message.changes) or not state.checker.is_stable(message):
+        is_valid = self._learn_changes(message.changes)
+        if is_valid and len(message.changes) == CHANGES_MAX:
+            return False  # More parts follow.
+        if not is_valid or not state.checker.is_stable(message):
             state.suspect(peer, data)
             return False
         base = Base(

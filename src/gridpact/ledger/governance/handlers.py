@@ -66,6 +66,7 @@ from gridpact.ledger.governance.validation import (
     find_obstacle,
 )
 from gridpact.ledger.kernel import Draft, Privacy, owner_of
+from gridpact.ledger.rules.elections import get_weights, keeps_voters
 from gridpact.ledger.rules.essential_roles import read_parties
 from gridpact.ledger.rules.interfaces import Call, KindRule
 from gridpact.ledger.rules.keys import (
@@ -260,7 +261,7 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
         if is_overruled(changes, key, call.rules.kinds[draft.require(key, Claim).kind].body):
             draft.delete(key)
     if changes.changes_seats:
-        _store_seats(draft, seats, change_seats(seats, changes))
+        _store_seats(call, seats, change_seats(seats, changes))
     if changes.rules:
         draft.put(RULES, RulesInForce(changes.rules))
     _store(draft, replace(proposal, outcome=Outcome.ENACTED))
@@ -333,7 +334,7 @@ def take_seat(call: Call, body: TakeSeat, _: None) -> Verdict:
     if not 0 <= call.draft.require(CLOCK, Clock).phase - body.phase <= PHASES_BEHIND_MAX:
         return Verdict.NOT_CAUGHT_UP
     joining = [seat for seat in seats.joining if seat.name != call.sender]
-    _store_seats(call.draft, seats, Seats([*seats.active, *own], joining, seats.former))
+    _store_seats(call, seats, Seats([*seats.active, *own], joining, seats.former))
     return Verdict.ACCEPTED
 
 
@@ -346,14 +347,15 @@ def _store(draft: Draft, proposal: ChangeProposal) -> None:
     draft.put(PROPOSALS, Proposals(items))
 
 
-def _store_seats(draft: Draft, before: Seats, after: Seats) -> None:
+def _store_seats(call: Call, before: Seats, after: Seats) -> None:
+    draft = call.draft
     draft.put(SEATS, after)
-    if after.active != before.active:
+    if after.active != before.active and not keeps_voters(call.rules, draft, before, after):
         # Equal weights are safe for any number of validators. A voting policy other than `fixed`
         # weighs them again at the end of the round.
-        stored = draft.get(VOTING, VotingWeights)
+        epoch, _ = get_weights(call.rules.genesis, draft)
         weights = [(name, 1) for name in sorted(after.list_active())]
-        draft.put(VOTING, VotingWeights(1 if stored is None else stored.epoch + 1, weights))
+        draft.put(VOTING, VotingWeights(epoch + 1, weights))
 
 
 _ANYBODY = Role(0)  # the handlers ask for a seat, which no operator can grant or revoke

@@ -22,11 +22,12 @@ from gridpact.ledger.rules.interfaces import Call, KindRule, Rules, rules_versio
 from gridpact.ledger.rules.keys import CLOCK, VOTING, Leaf, VotingWeights, ballot_key, party_key
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.meters import active_meters
-from gridpact.ledger.rules.seats import PHASES_BEHIND_MAX, get_seats
+from gridpact.ledger.rules.seats import PHASES_BEHIND_MAX, Seats, get_seats
 from gridpact.ledger.rules.tallies import (
     CountVotes,
     Elector,
     Tally,
+    compute_elected_min,
     count_ballots,
     count_delegates,
     count_scores,
@@ -79,8 +80,7 @@ class Election(Wire, frozen=True):
     day: Text
     """The billing day after which it was held."""
     epoch: Natural
-    """Epoch of the voting weights at that time. A change of the seats raises it, which voids an
-    election that is still waiting."""
+    """Epoch of the voting weights at that time."""
     ballots: Natural
     """Number of ballots that were counted."""
     tallies: list[Tally]
@@ -113,9 +113,32 @@ def get_weights(genesis: Genesis, state: StateReader) -> tuple[int, dict[str, in
 
 
 def is_waiting(genesis: Genesis, state: StateReader, election: Election) -> bool:
-    """Return whether an election would change the weights once it is confirmed."""
+    """Return whether an election would change the weights once it is confirmed.
+
+    A change of the seats voids it, because it could elect a removed validator, or too few.
+    """
     epoch, weights = get_weights(genesis, state)
-    return election.epoch == epoch and dict(election.weights) not in ({}, weights)
+    candidates = {tally.validator for tally in election.tallies}
+    return (
+        election.epoch == epoch
+        and candidates == set(get_seats(genesis, state).list_active())
+        and dict(election.weights) not in ({}, weights)
+    )
+
+
+def keeps_voters(rules: Rules, state: StateReader, before: Seats, after: Seats) -> bool:
+    """Return whether an elected set outlasts a change of the seats.
+
+    Equal votes for all would count the unelected validators, which may be switched off. They are
+    needed only if a voter leaves, or if more seats call for more voters.
+    """
+    voters = get_weights(rules.genesis, state)[1].keys()
+    return (
+        holds_elections(rules, state)
+        and voters < set(before.list_active())
+        and voters <= set(after.list_active())
+        and len(voters) >= compute_elected_min(len(after.active))
+    )
 
 
 def hold_election(draft: Draft, rules: Rules, day: str, slot: SlotState) -> None:

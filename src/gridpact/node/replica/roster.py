@@ -21,6 +21,7 @@ from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.log import get_logger
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.rules.elections import ELECTIONS
 from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats, make_keyless_seat
@@ -85,6 +86,11 @@ class Roster:
     def needs_members(self) -> bool:
         """Whether `node.json` supplies the keys of some peers."""
         return not self._genesis.seats
+
+    @property
+    def elects_voters(self) -> bool:
+        """Whether an election can leave some seats without a vote."""
+        return self._genesis.voting in ELECTIONS
 
     def has_seat(self, name: str) -> bool:
         """Return whether a validator has a seat, with or without a vote."""

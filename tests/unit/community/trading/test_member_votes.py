@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from dataclasses import replace
 from functools import partial
 from unittest.mock import patch
 
@@ -19,6 +20,8 @@ from gridpact.community.actions.founding import Founding
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.trading.validators import locate_local_validators
+from gridpact.community.views.elections import read_election
+from gridpact.ledger.rules.tallies import Tally
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.messages import NodeState
@@ -30,7 +33,7 @@ from gridpact.operations.service import NodeService
 
 
 @pytest.fixture(scope="module")
-def counted(tmp_path_factory):
+def first_election(tmp_path_factory):
     """The first election, which nobody has confirmed. The embedded engine keeps the ledger."""
     with patch.object(Founding, "list_problems", lambda _: ()):  # It rejects the stepped clock.
         options = "--local-validators", 5, "--voting", "delegates", "--term", "wait=2h"
@@ -46,8 +49,8 @@ def counted(tmp_path_factory):
 
 
 @pytest.fixture
-def folder(counted, tmp_path):
-    return shutil.copytree(counted, tmp_path / "copy") / "c"
+def folder(first_election, tmp_path):
+    return shutil.copytree(first_election, tmp_path / "copy") / "c"
 
 
 def read_json(command, folder, *arguments):
@@ -128,6 +131,23 @@ def test_an_engine_that_is_named_after_scores_says_that_it_uses_none(tmp_path, e
     arguments = f"c --name C --unsealed --market auction --local-validators 3 --engine {engine}"
     assert "uses no scores" in call("community", "init", *arguments.split(), cwd=tmp_path).out
     assert call("community", "election", tmp_path / "c").code == 2
+
+
+def test_a_test_network_says_that_its_engine_uses_no_scores(tmp_path, monkeypatch):
+    monkeypatch.setattr("gridpact.apps.cli.validators.devnet._run", lambda *_, **__: None)
+    for engine, is_said in (("score-dpos", True), ("pbft", False)):
+        done = call("devnet", "--out", tmp_path / engine, "--engine", engine)
+        assert (done.code, "uses no scores" in done.err) == (0, is_said)
+
+
+def test_figures_are_hidden_if_their_difference_is_one_member_s_score(folder):
+    def is_hidden(named):
+        tallies = [Tally("a", 0, 0, 6, 0), Tally("b", 0, 0, named, 0)]
+        results = [election.results[0]._replace(tally=tally) for tally in tallies]
+        return replace(election, ballots=6, results=results).has_small_group
+
+    election = read_election(Office.open(folder).view)
+    assert (is_hidden(5), is_hidden(6)) == (True, False)
 
 
 def test_a_member_with_its_own_key_votes_from_its_device(folder):

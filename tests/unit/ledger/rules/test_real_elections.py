@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
-from tests.support.governance import adopt, changes, read, seats
+from tests.support.governance import admission, adopt, changes, read, seats, take_seat
 from tests.support.ledger_harness import DAY, LENGTH_S, MARKET, OPERATOR, SLOT, Bench, decided_by
 from tests.support.timetables import TERMS, with_terms
 
@@ -134,6 +134,38 @@ def test_a_change_of_the_seats_voids_a_waiting_election_and_choices_of_the_leave
     bench.accept(bench.confirm("v4"), time_s=SLOT)
     assert bench.weights == dict.fromkeys(NAMES[:4], 1)
     bench.refuse(bench.back("ann", "v5"), Verdict.NOT_A_VALIDATOR, time_s=SLOT)
+
+
+def admit(bench, name):
+    adopt(bench, changes(admit=[admission(bench, name)]), SLOT)
+    bench.accept(take_seat(bench, name), time_s=SLOT)
+
+
+def test_a_change_of_the_seats_gives_no_vote_to_an_unelected_validator_that_may_be_off(bench):
+    bench.accept(*map(bench.confirm, WITHOUT_V1))
+    admit(bench, "v6")
+    assert bench.weights == WITHOUT_V1
+    adopt(bench, changes(remove=["v1"]), SLOT)
+    assert bench.weights == WITHOUT_V1
+
+
+def test_all_vote_once_the_elected_are_too_few_for_the_seats(bench):
+    bench.accept(*map(bench.confirm, WITHOUT_V1))
+    admit(bench, "v6")
+    admit(bench, "v7")
+    assert bench.weights == dict.fromkeys([*NAMES, "v6", "v7"], 1)
+
+
+def test_a_removed_validator_neither_keeps_its_vote_nor_gets_one_from_a_waiting_election(bench):
+    bench.accept(*map(bench.confirm, WITHOUT_V1))
+    bench.trade_day(failing="")
+    assert dict(bench.election.weights) == ALL
+    admit(bench, "v6")
+    adopt(bench, changes(remove=["v1"]), SLOT)
+    bench.accept(*map(bench.confirm, WITHOUT_V1), time_s=SLOT)
+    assert bench.weights == WITHOUT_V1
+    adopt(bench, changes(remove=["v2"]), SLOT)
+    assert bench.weights == dict.fromkeys(("v3", "v4", "v5", "v6"), 1)
 
 
 def test_scores_weight_all_validators_once_enough_weight_has_confirmed():

@@ -34,14 +34,8 @@ if TYPE_CHECKING:
 
 _MARKET_OPTIONS = {"start", "slot_minutes", "readings", "term", "rule", "carbon", "grid"}
 """Options that found a new market, even one of the same design."""
-_OF_THE_NODES = (
-    "--validator ",
-    "--local-validators ",
-    "--engine ",
-    "--voting ",
-    "--host ",
-    "--port ",
-)
+_OF_THE_NODES = ("--validator ", "--local-validators ", "--engine ", "--host ", "--port ")
+_VOTING = "--voting "
 _OF_THE_COMMAND = {"folder", "passphrase_file", "dry_run", "copy", "replace_validators"}
 
 
@@ -151,8 +145,14 @@ def _continue(
                     )
                 ]
             )
-        kept = [text for text in begun if not text.startswith(_OF_THE_NODES)]
-        begun = [*kept, *(text for text in choices if text.startswith(_OF_THE_NODES))]
+        # The voting policy is permanent, so it must not fall back to the default unnoticed.
+        has_voting = "voting" in options.list_given(command)
+        replaced = (*_OF_THE_NODES, _VOTING) if has_voting else _OF_THE_NODES
+        kept = [text for text in begun if not text.startswith(replaced)]
+        begun = [*kept, *(text for text in choices if text.startswith(replaced))]
+        for text in begun:
+            if text.startswith(_VOTING):
+                command.params["voting"] = text.removeprefix(_VOTING)
     if different := [text for text in choices if text not in begun]:
         text = (
             f"its unfinished move was started without {', '.join(different)}; finish it with "

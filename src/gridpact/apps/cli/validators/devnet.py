@@ -13,7 +13,7 @@ import typer
 
 from gridpact.apps.cli.output import print_json
 from gridpact.apps.cli.validators.chains import chains_of, run_chains, run_networks
-from gridpact.consensus.engines import NETWORK_ENGINES, REPLICA_ENGINES
+from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES, REPLICA_ENGINES
 from gridpact.core.errors import GridpactError, InputError, Problem, install
 
 if TYPE_CHECKING:
@@ -91,6 +91,7 @@ def devnet(
         chosen = engine if "engine" in explicit else ""
         scenario = _load_scenario(trade)
         communities = chains_of(out, chosen, validators, chains, scenario, replace=replace)
+        _note_unused_scores(next(iter(communities.slaves.values())).engine)
         run_chains(communities, seconds, scenario, quiet=as_json)
         return
     # Refuses a folder of anything else, so that --replace never deletes one.
@@ -116,7 +117,14 @@ def devnet(
         if existing is not None:
             shutil.rmtree(out)
         network = load_network(out, chosen, validators, trace=trace)
+    _note_unused_scores(network.engine)
     _run(network, seconds, quiet=as_json)
+
+
+def _note_unused_scores(engine: str) -> None:
+    """Say that a test network has no scores, if its engine's name promises them."""
+    if ENGINES[engine].named_after_scores:
+        typer.echo(f"! votes are equal: {engine} uses no scores in a test network", err=True)
 
 
 def _load_scenario(source: str | None) -> Scenario | None:
