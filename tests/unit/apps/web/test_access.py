@@ -51,7 +51,7 @@ ACCOUNTS = {
     "treasurer": (Role.OPERATOR, "m1"),
 }
 GROUPS = {
-    "everyone": ("visitor", "token", "link", *ACCOUNTS),
+    "everyone": ("visitor", "token", "reporting-token", "link", *ACCOUNTS),
     "signed-in": tuple(ACCOUNTS),
     "members": ("owner", "neighbour"),
 }
@@ -207,6 +207,9 @@ def sign_in_everyone(site):
         account = accounts.guest(f"{user} {MARKUP}", role, member)
         session = accounts.begin_session(account, site.now_s())
         credentials[user] = {"cookie": f"session={session}"}
+        if user == "neighbour":
+            token = read_tokens.create_token(accounts, account, site.now_s(), may_report=True)
+            credentials["reporting-token"] = {"authorization": f"Bearer {token}"}
         if user == "owner":
             token = read_tokens.create_token(accounts, account, site.now_s())
             credentials["token"] = {

@@ -28,6 +28,7 @@ def describe_routes() -> Iterator[str]:
 def _list_handlers() -> list[Any]:
     # Imported here, because the web app needs optional packages.
     from gridpact.apps.web.api.contracts import contracts_api
+    from gridpact.apps.web.api.device import DEVICE_API
     from gridpact.apps.web.api.household import HOUSEHOLD_API
     from gridpact.apps.web.api.ledger import ledger_api
     from gridpact.apps.web.api.member import member_api
@@ -40,6 +41,7 @@ def _list_handlers() -> list[Any]:
         member_api(),
         contracts_api(),
         HOUSEHOLD_API,
+        DEVICE_API,
         *build_demo_parts(absent),
     ]
     # Two kinds of market have the route for challenges.

@@ -26,7 +26,7 @@ Owner = Annotated[Name, Parameter(description="The id of the device's owner, suc
 
 @post(OUTLOOK_PATH, status_code=200, include_in_schema=True, responses=SIGNED_RESPONSES)
 async def outlook(request: WebRequest, owner: Owner, data: JSONBody[SignedRequest]) -> Outlook:
-    """Read the schedule, grid limits and expected prices of a device's owner."""
+    """Read the schedule, grid limits and expected prices of the member `?owner=ID`."""
     await _authenticate(request, OUTLOOK_PATH, owner, data)
     return await sync_to_thread(read_outlook, request, owner)
 
@@ -38,7 +38,7 @@ async def battery(
     percent: Annotated[float, Parameter(description="State of charge, from 0 to 100.")],
     data: JSONBody[SignedRequest],
 ) -> Outlook:
-    """Report the state of charge of the owner's battery."""
+    """Report the state of charge of a member's battery, as `?owner=ID&percent=40`."""
     await _authenticate(request, BATTERY_PATH, owner, data)
     return await sync_to_thread(accept_report, request, owner, percent)
 
