@@ -26,9 +26,9 @@ def convert_cents_per_kg(cents: float) -> int:
 def advance_cycles(context: Context) -> Iterator[Step]:
     """Take the next step of the community's scheme when it is due."""
     view = context.view
-    if (found := find_step(view, context.market.market)) is None:
+    if (next_step := find_step(view, context.market.market)) is None:
         return
-    step, due_s = found
+    step, due_s = next_step
     if context.now_s < due_s:
         yield Wake(due_s)
     elif not view.pending(Kind.ADVANCE_CYCLE):

@@ -206,3 +206,45 @@ def test_a_community_without_carbon_has_no_allowances(tmp_path):
         open_as(client, site, Role.MEMBER, "m1")
         assert client.get("/me/allowances").status_code == 404
         assert "/me/allowances" not in client.get("/me").text
+
+
+def test_a_refund_follows_certificates_and_ends_with_the_first_readings(tmp_path):
+    options = "--carbon", 200, "--certificates=granular", "--term=wait=1h"
+    folder = trading_invoices.start(tmp_path, "auction", *options)
+    show(folder, "--set", "per_day=1", "--set", "trading_days=1", "--set", "fine=100")
+    for number in (29, 30):
+        trade(folder, number + 1)
+        report(folder, number)
+    trade(folder, 32, 4)
+
+    def read_refund_nano(kwh):
+        path = write_day(tmp_path, 29)
+        path.write_text(path.read_text("utf-8").replace(":00;1,000", f":00;{kwh}"), "utf-8")
+        run("community", "import", folder, path)
+        return select(show(folder, "Ada Moser"), 1, "refunded_nano")["m1"][0]
+
+    # Certificates cover 6 of Ada's 24 kWh, and each other kWh costs her a fine of 20 cents.
+    assert read_refund_nano("0,000") == 18 * 20 * NANO_PER_CENT
+    assert read_refund_nano("1,000") == 0
+
+
+def test_a_market_moves_to_another_design_after_a_trade_and_with_open_orders(tmp_path):
+    folder = trading_invoices.start(tmp_path, "auction", "--carbon", 200, "--term=wait=1h")
+    show(folder, "--set", "per_day=2.5")
+    run("community", "instruct", folder, "Sun GmbH", "--set", "sell_allowances_above=4")
+    run("community", "instruct", folder, "Ben Kern", "--set", "buy_allowances_below=6")
+    run("community", "instruct", folder, "Ada Moser", "--set", "buy_allowances_below=3")
+    trade(folder, 30)
+    report(folder, 29)
+    trade(folder, 30, 14)
+    run("community", "move", folder, "--stop-trading")
+    trade(folder, 31)
+    report(folder, 30)
+    trade(folder, 32, 2)
+    assert len(Office.open(folder).view.keys("goods-orders/")) == 2
+    run("community", "move", folder, "--market", "uniform")
+    run("community", "instruct", folder, "Ada Moser", "--set", "buy_allowances_below=6")
+    trade(folder, 33, 2)
+    bought_g = select(show(folder), 1, "bought_g")
+    assert bought_g["m1"] == bought_g["m3"] == (1400,)
+    run("audit", folder)

@@ -16,7 +16,7 @@ from gridpact.community.governance.allowance_terms import (
 from gridpact.core.text.times import zone_of
 from gridpact.core.text.translation import Message
 from gridpact.core.units import floor_divide
-from gridpact.ledger.allowances.counting import (
+from gridpact.ledger.allowances.counts import (
     Counter,
     compute_fine_nano,
     get_corrections,
@@ -202,7 +202,8 @@ def read_position(view: LedgerView, cycle: CycleSummary, member: str) -> Positio
 
 def list_positions(view: LedgerView, scheme: SchemeSummary, member: str) -> list[Position]:
     """Return a member's figures in all cycles that the ledger keeps, the latest first."""
-    return [found for cycle in scheme.cycles if (found := read_position(view, cycle, member))]
+    positions = (read_position(view, cycle, member) for cycle in scheme.cycles)
+    return [position for position in positions if position]
 
 
 def read_order(view: LedgerView, member: str) -> WantedOrder | None:

@@ -12,12 +12,18 @@ from gridpact.core.model import Side
 from gridpact.core.model.certificates import ON_OFFER, DailyUse, Holding, Scheme, Zone
 from gridpact.core.text.times import zone_of
 from gridpact.core.units import PERMILLE, floor_divide
-from gridpact.ledger.app.certificate_statements import encode_statement, list_statement_keys
+from gridpact.ledger.app.certificate_statements import (
+    encode_statement,
+    list_statement_keys,
+    list_use_keys,
+    verify_statement,
+)
 from gridpact.ledger.certificates.hourly_matching import Coverage, matched_by
 from gridpact.ledger.certificates.keys import REGISTER, holding_key, month_of, use_key, zone_key
 from gridpact.ledger.days.goods import GoodsDay, goods_day_key
 from gridpact.ledger.goods.books import BOOKS_SINCE, get_books
 from gridpact.ledger.kernel.blocks import read_record, record_hash
+from gridpact.ledger.kernel.proofs import ProofError
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.prover import prove_states
@@ -98,7 +104,7 @@ def read_certificates(view: LedgerView, member: str, month: str = "") -> Certifi
         return None
     months = sorted(set(map(month_of, view.list_names(use_key(member, "")))), reverse=True)
     month = month or next(iter(months), "")
-    keys = list_statement_keys(member, month)
+    keys = list_use_keys(member, month)
     uses = [use for key in keys if (use := view.get(key, DailyUse))]
     time_zone = zone_of(terms.terms[-1].time_zone)
     hours = matched_by(uses, lambda start_s: datetime.fromtimestamp(start_s, time_zone).hour)
@@ -128,15 +134,15 @@ def write_statement(store: LedgerStore, member: str, month: str) -> CertificateS
     """Prove a member's consumption and retired certificates of a month.
 
     Raises:
-        InputError: the member has no final day in that month.
+        InputError: the member has no final day in that month, or an archived month is incomplete.
     """
-    keys = list_statement_keys(member, month)
-    proofs = prove_states(store, keys) if keys else []
-    if not any(proof.state and proof.state.value for proof in proofs):
-        text = f"{month!r} has no final day of this member; give a month such as 2026-11"
-        raise InputError([Problem("month", text)])
-    record = read_record(proofs[0].record)
-    data = encode_statement(member, month, proofs)
+    proofs = prove_states(store, list_statement_keys(MARKET, member, month))
+    record, data = read_record(proofs[0].record), encode_statement(MARKET, member, month, proofs)
+    try:
+        verify_statement(data, record_hash(record))
+    except ProofError as error:
+        text = f"{month!r} cannot be proved, because {error}; choose another month"
+        raise InputError([Problem("month", text)]) from error
     return CertificateStatement(data, record.height, record_hash(record).hex())
 
 

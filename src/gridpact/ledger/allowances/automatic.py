@@ -15,7 +15,7 @@ from gridpact.core.model import CarbonRules, Side, Verdict
 from gridpact.core.units import PERMILLE, SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.ledger.allowances.calculation import CycleOutcome, close_flows
 from gridpact.ledger.allowances.corrections import drop_old_corrections
-from gridpact.ledger.allowances.counting import (
+from gridpact.ledger.allowances.counts import (
     Counter,
     compute_fine_nano,
     list_days,

@@ -6,13 +6,15 @@ correction can lower a fine, but never raise it above the amount that was first 
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import cast
 
 from msgspec.structs import replace
 
 from gridpact.core.model import CarbonRules, CarbonStatement
 from gridpact.core.units import floor_divide
-from gridpact.ledger.allowances.counting import (
+from gridpact.ledger.allowances.counts import (
+    Count,
     Counter,
     compute_fine_nano,
     get_corrections,
@@ -36,36 +38,63 @@ from gridpact.ledger.days.goods import find_booking_day
 from gridpact.ledger.days.types import MemberDay, member_day_key
 from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of
 from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.keys import carbon_key
 from gridpact.ledger.rules.postings import FUND
 
 
-def follow_billed_day(claimed: Claimed, market: str, day: str) -> None:
-    """Compare the imports by which a day was just billed with those that the scheme has counted."""
+def count_members(claimed: Claimed, market: str, day: str) -> dict[str, Count]:
+    """Return each member's allocation and emissions of a day; empty if no scheme covers it."""
     draft = claimed.draft
-    if (terms := get_plan(draft).find_terms(day)) is None:
+    if (counter := _find_counter(claimed, market, day)) is None:
+        return {}
+    return {
+        member: counter.count_day(member, day, read_corrected_imports(draft, member))
+        for member in map(owner_of, draft.group(f"carbon/{day}"))
+    }
+
+
+def follow_billed_day(claimed: Claimed, market: str, day: str, before: Mapping[str, Count]) -> None:
+    """Count a day again by the imports and the certificates with which it was just billed.
+
+    Args:
+        before: the result of `count_members` before billing, which may issue certificates anew.
+    """
+    draft = claimed.draft
+    if (counter := _find_counter(claimed, market, day)) is None:
         return
-    counter = Counter(draft, cast("CarbonRules", claimed.rules.markets[market].carbon), terms)
+    for member in before:
+        _store_billed_import(draft, market, member, day)
+    after = count_members(claimed, market, day)
+    changed = [member for member in before if after[member] != before[member]]
     cycles = (c for c in list_cycles(draft) if c.cycle.first_day <= day <= c.cycle.last_day)
-    current, changed = next(cycles, None), []
-    for key in draft.group(f"carbon/{day}"):
-        member, traced_wh = owner_of(key), draft.require(key, CarbonStatement).load_wh
-        billed = draft.get(member_day_key(member, market, day), MemberDay)
-        import_wh = sum(p.taken_wh for p in billed.points) if billed and billed.points else None
-        before = read_corrected_imports(draft, member)
-        if import_wh == before.get(day, traced_wh):
-            continue
-        changed.append(member)
-        after = {name: wh for name, wh in before.items() if name != day}
-        if import_wh != traced_wh:
-            after[day] = import_wh
-        days = [CorrectedDay(name, after[name]) for name in sorted(after)]
-        _store(draft, member, replace(get_corrections(draft, member), days=days))
-        if current is not None and current.cycle.state == CycleState.CLOSED:
-            old, new = (counter.count_day(member, day, imports) for imports in (before, after))
-            change_ug = new.emitted_ug - old.emitted_ug - (new.allocated - old.allocated) * UNIT_UG
-            _correct_fine(claimed, member, current.number, terms, change_ug)
-    if changed and current is not None and current.cycle.state != CycleState.CLOSED:
+    if (current := next(cycles, None)) is None or not changed:
+        return
+    if current.cycle.state != CycleState.CLOSED:
         update_holdings(draft, counter, current, changed)
+        return
+    for member in changed:
+        old, new = before[member], after[member]
+        change_ug = new.emitted_ug - old.emitted_ug - (new.allocated - old.allocated) * UNIT_UG
+        _correct_fine(claimed, member, current.number, counter.terms, change_ug)
+
+
+def _find_counter(claimed: Claimed, market: str, day: str) -> Counter | None:
+    if (terms := get_plan(claimed.draft).find_terms(day)) is None:
+        return None
+    return Counter(claimed.draft, cast("CarbonRules", claimed.rules.markets[market].carbon), terms)
+
+
+def _store_billed_import(draft: Draft, market: str, member: str, day: str) -> None:
+    """Note a member's billed import of a day, if its carbon was allocated from another."""
+    traced_wh = draft.require(carbon_key(member, day), CarbonStatement).load_wh
+    billed = draft.get(member_day_key(member, market, day), MemberDay)
+    import_wh = sum(p.taken_wh for p in billed.points) if billed and billed.points else None
+    imports_wh = read_corrected_imports(draft, member)
+    if import_wh != imports_wh.pop(day, traced_wh):
+        if import_wh != traced_wh:
+            imports_wh[day] = import_wh
+        days = [CorrectedDay(name, imports_wh[name]) for name in sorted(imports_wh)]
+        _store(draft, member, replace(get_corrections(draft, member), days=days))
 
 
 def drop_old_corrections(draft: Draft, market: str, closed: NumberedCycle) -> None:

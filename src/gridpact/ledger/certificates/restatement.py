@@ -35,9 +35,7 @@ from gridpact.ledger.certificates.keys import (
     use_key,
     zone_day_key,
 )
-from gridpact.ledger.certificates.measurements import (
-    active_wh,
-)
+from gridpact.ledger.certificates.measurements import active_wh
 from gridpact.ledger.certificates.order_book import cut_to_holding, empty_books
 from gridpact.ledger.certificates.own_generation import own_counts, put_own
 from gridpact.ledger.certificates.premiums import premiums_on
@@ -201,7 +199,7 @@ def _reverse_premiums(
 
 
 def _assign_sales(draft: Draft, plan: Restatement) -> None:
-    """Pair the corrected purchases and sales, which decides who gets the new certificates."""
+    """Pair the corrected purchases and sales, which determine the first holders."""
     measured, green_buyers = read_measured(draft, plan.day), list_green_buyers(draft)
     contracts, sales, certified_wh = list_contracts(measured), [], []
     for place in range(len(plan.starts_s)):

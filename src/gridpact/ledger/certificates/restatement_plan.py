@@ -17,17 +17,13 @@ from gridpact.core.model.certificates import (
 )
 from gridpact.ledger.certificates.devices import LOAD, devices_by_owner
 from gridpact.ledger.certificates.holdings import is_expired
-from gridpact.ledger.certificates.keys import (
-    final_slots_key,
-)
+from gridpact.ledger.certificates.keys import final_slots_key
 from gridpact.ledger.certificates.measurements import (
     certifiable_wh,
     lengths_of,
     openings,
 )
-from gridpact.ledger.certificates.pro_rata import (
-    PRO_RATA_SINCE,
-)
+from gridpact.ledger.certificates.pro_rata import PRO_RATA_SINCE
 from gridpact.ledger.days.corrections import SlotShare
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.interfaces import Rules, rules_version

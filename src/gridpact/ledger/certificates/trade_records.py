@@ -24,6 +24,8 @@ from gridpact.ledger.rules.interfaces import Rules, rules_version
 from gridpact.ledger.settlement.remainder import match_pro_rata
 
 TradesByMember = dict[str, list[SlotTrade]]
+_NamedTrades = Mapping[str, tuple[str, SlotTrade]]
+"""Trades with their members, under unique names."""
 
 
 def record_trade(
@@ -69,7 +71,7 @@ def reduce_trades(
 ) -> TradesByMember:
     """Return the trades as far as sellers still have certificates and buyers still need them.
 
-    No trade grows. The other side of a slot is reduced pro rata.
+    No trade grows. The other side of the same slot and booking day is reduced pro rata.
 
     Args:
         held: each member's certificates per slot, before any trade.
@@ -82,10 +84,8 @@ def reduce_trades(
     reduced: dict[str, SlotTrade] = {}
     for place, named in by_slot.items():
         owned = {member: held[member][place] for member, _ in named.values()}
-        needed = {
-            name: max(0, used_wh[name][place] - owned[name]) for name in owned if name in used_wh
-        }
-        reduced |= _reduce_slot(named, owned, needed)
+        used = {member: used_wh[member][place] for member in owned if member in used_wh}
+        reduced |= _reduce_slot(named, owned, used)
     return {
         member: [reduced[f"{member}/{index}"] for index in range(len(rows))]
         for member, rows in trades.items()
@@ -93,11 +93,32 @@ def reduce_trades(
 
 
 def _reduce_slot(
-    named: Mapping[str, tuple[str, SlotTrade]], owned: Mapping[str, int], needed: Mapping[str, int]
+    named: _NamedTrades, owned: Mapping[str, int], used_wh: Mapping[str, int]
 ) -> dict[str, SlotTrade]:
-    """Reduce the trades of one slot, which are given with their members under unique names."""
+    """Reduce the trades of one slot, in the order of their booking days.
+
+    Days have different prices, so one day's sellers cannot refund another day's buyers.
+    """
     rows = {name: row for name, (_, row) in named.items()}
-    net, left, lacking = dict(owned), dict(owned), dict(needed)
+    # Gifts have no day, so only the sum shows that a gift of bought certificates is covered.
+    if _reduce_together(named, owned, used_wh) == rows:
+        return rows
+    held = dict(owned)
+    for booked in sorted({row.booked for row in rows.values()}):
+        of_day = {name: pair for name, pair in named.items() if rows[name].booked == booked}
+        for name, row in _reduce_together(of_day, held, used_wh).items():
+            rows[name] = row
+            held[named[name][0]] += _get_signed_count(row)
+    return rows
+
+
+def _reduce_together(
+    named: _NamedTrades, owned: Mapping[str, int], used_wh: Mapping[str, int]
+) -> dict[str, SlotTrade]:
+    """Reduce trades of one slot as if they had been made at once."""
+    rows = {name: row for name, (_, row) in named.items()}
+    net, left = dict(owned), dict(owned)
+    lacking = {member: max(0, energy_wh - owned[member]) for member, energy_wh in used_wh.items()}
     wanted, covered = {}, {}
     for name, (member, row) in named.items():
         net[member] += _get_signed_count(row)
@@ -167,4 +188,6 @@ def _get_signed_count(row: SlotTrade) -> int:
 
 
 def _compute_refund_nano(row: SlotTrade, kept: int) -> int:
-    return floor_divide(row.amount_nano * (row.count - kept), row.count) if row.count else 0
+    if not kept:  # This includes money that an earlier reduction could not refund.
+        return row.amount_nano
+    return floor_divide(row.amount_nano * (row.count - kept), row.count)

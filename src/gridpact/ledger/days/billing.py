@@ -24,7 +24,7 @@ from gridpact.core.model import (
     Verdict,
 )
 from gridpact.core.units import floor_divide, split_by_largest_remainder
-from gridpact.ledger.allowances.corrections import follow_billed_day
+from gridpact.ledger.allowances.corrections import count_members, follow_billed_day
 from gridpact.ledger.archive.types import has_day_ended, is_bill_closed
 from gridpact.ledger.certificates.restatement import restate
 from gridpact.ledger.certificates.restatement_plan import plan_restatement
@@ -105,6 +105,7 @@ def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
     plan = plan_restatement(
         claimed.rules, draft, body.market, body.day, starts_s, divided.corrected
     )
+    counted = count_members(claimed, body.market, body.day)
     if plan is not None:
         # Certificates come first, because their premiums are on the bills. A rejection must change
         # nothing, so both steps are tried on a scratch copy.
@@ -114,7 +115,7 @@ def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
             return verdict
         restate(draft, plan, premiums)
     if (verdict := _post_billing(draft, market, body, readings, divided)) == Verdict.ACCEPTED:
-        follow_billed_day(claimed, body.market, body.day)
+        follow_billed_day(claimed, body.market, body.day, counted)
     return verdict
 
 

@@ -46,7 +46,7 @@ _COMMUNITY_NAMESPACES = PARTIES | {
     *("slot-carbon", "carbon", "carbon-store", "score", "rounds", "archive", "archived-days"),
     *("allowance-plan", "allowance-scheme", "allowance-cycle", "allowance-statement"),
     *("allowances", "allowance-corrections"),
-    *("goods-day", "goods-books", "goods-trades", "goods-turnover"),
+    *("goods-orders", "goods-books", "goods-trades", "goods-turnover", "goods-day"),
     *("composite", "backing"),
     *("grid-rules", "grid-limits", "grid-check"),
 }

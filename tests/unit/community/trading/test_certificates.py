@@ -6,8 +6,10 @@ certificates and the mill 0.5 kWh without.
 
 import json
 import shutil
+from datetime import date
 
 import pytest
+from msgspec.structs import replace
 from tests.support.trading_community import admit, run
 from tests.support.trading_invoices import (
     TABLE,
@@ -21,10 +23,15 @@ from tests.support.trading_invoices import (
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, read_form
 
-from gridpact.community.office import Office
+from gridpact.community.actions.issuance.close import end_days
+from gridpact.community.office import KEY, Office
+from gridpact.community.views import certificates as certificate_views
+from gridpact.community.views.certificates import write_statement
+from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import Device
 from gridpact.ledger.app.certificate_statements import verify_statement
 from gridpact.ledger.kernel.proofs import ProofError
+from gridpact.node.signer.keyfile import unlock
 
 
 def instruct(folder, member, *changes):
@@ -188,11 +195,40 @@ def test_a_statement_verifies_offline_and_is_complete(sold, tmp_path):
     verified = json.loads(run("verify", path, "--root", written["root"], "--json"))
     assert (verified["used_wh"], verified["matched_wh"]) == (24_000, 7_600)
     proofs = file["proofs"]
-    for forgery in ({"proofs": proofs[1:]}, {"proofs": proofs[:1] * 30}, {"member": "m1"}):
+    for forgery in ({"proofs": proofs[:-1]}, {"proofs": proofs[:2] * 16}, {"member": "m1"}):
         with pytest.raises(ProofError):
             verify_statement(json.dumps(file | forgery).encode(), root)
     with pytest.raises(ProofError):
         verify_statement(path.read_bytes(), bytes(32))
+
+
+def test_a_statement_cannot_hide_its_plants(sold):
+    with Office.open(sold).ledger() as store:
+        written = write_statement(store, "m3", "2026-11")
+    file = json.loads(written.data)
+    for proof in file["proofs"]:
+        proof["state"]["documents"] = []
+    with pytest.raises(ProofError):
+        verify_statement(json.dumps(file).encode(), bytes.fromhex(written.block_hash))
+
+
+def test_a_statement_cannot_leave_out_an_archived_day(tmp_path, monkeypatch):
+    monkeypatch.setitem(SCHEMES, "granular", replace(SCHEMES["granular"], valid_days=1))
+    folder = start(tmp_path, "auction", "--certificates=granular", "--term=wait=1h")
+    trade(folder, 33, 2)
+    run("community", "close", folder, "2026-11")
+    end_days(Office.open(folder), unlock(folder / KEY), date(2027, 12, 1))
+    with Office.open(folder).ledger() as store:
+        written = write_statement(store, "m3", "2026-11")
+        root = bytes.fromhex(written.block_hash)
+        assert len(verify_statement(written.data, root).days) == 2
+        # An archived entry is absent from the live state, and that can be proved.
+        find = store.find_archived
+        monkeypatch.setattr(store, "find_archived", lambda key: None if "-30" in key else find(key))
+        monkeypatch.setattr(certificate_views, "verify_statement", lambda *_: None)
+        forged = write_statement(store, "m3", "2026-11")
+    with pytest.raises(ProofError):
+        verify_statement(forged.data, root)
 
 
 def test_the_page_has_only_the_members_own_statement(sold):

@@ -59,3 +59,42 @@ def test_reduced_trades_balance_and_are_covered(deals, held, used_wh):
             money += sign * new.amount_nano
     assert (sum(net.values()), money) == (0, 0)
     assert all(held[member][0] + count >= 0 for member, count in net.items())
+
+
+def test_a_returned_purchase_is_refunded_in_full_by_the_sellers_of_its_day():
+    trades = {
+        "ann": [SlotTrade(0, "monday", Side.OFFER, 100, 3_000)],
+        "bob": [SlotTrade(0, "monday", Side.BID, 100, 3_000)],
+        "cem": [SlotTrade(0, "tuesday", Side.OFFER, 100, 1_000)],
+        "dan": [SlotTrade(0, "tuesday", Side.BID, 100, 1_000)],
+    }
+    held = {"ann": [100], "bob": [0], "cem": [100], "dan": [0]}
+    reduced = reduce_trades(trades, held, {"bob": [0], "dan": [100]})
+    kept = [(row.count, row.amount_nano) for (row,) in reduced.values()]
+    assert kept == [(0, 0), (0, 0), (100, 1_000), (100, 1_000)]
+
+
+def test_no_money_stays_paid_once_a_slot_has_no_certificates():
+    deals = {"ann": 3_000, "bob": 3_000, "cem": 1_000, "dan": 1_000}
+    sides = Side.OFFER, Side.BID, Side.OFFER, Side.BID
+    trades = {
+        member: [SlotTrade(0, "monday", side, 100, amount_nano)]
+        for (member, amount_nano), side in zip(deals.items(), sides, strict=True)
+    }
+    held = {"ann": [100], "bob": [0], "cem": [100], "dan": [0]}
+    trades = reduce_trades(trades, held, {"bob": [0]})
+    trades = reduce_trades(trades, {member: [0] for member in held}, {})
+    assert [(row.count, row.amount_nano) for (row,) in trades.values()] == [(0, 0)] * 4
+
+
+def test_a_resale_stays_when_another_trade_is_reduced():
+    trades = {
+        "ann": [SlotTrade(0, "monday", Side.OFFER, 100, 100)],
+        "bob": [
+            SlotTrade(0, "monday", Side.BID, 100, 100),
+            SlotTrade(0, "tuesday", Side.OFFER, 50, 100),
+        ],
+        "cem": [SlotTrade(0, "tuesday", Side.BID, 50, 100)],
+    }
+    reduced = reduce_trades(trades, {"ann": [90], "bob": [0], "cem": [0]}, {})
+    assert [row.count for rows in reduced.values() for row in rows] == [90, 90, 50, 50]

@@ -78,7 +78,10 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
     with context.folder.read_ledger() as view:
         scheme = summarize_scheme(view)
         tables = [
-            (cycle, [(p, found) for p in people if (found := read_position(view, cycle, p.id))])
+            (
+                cycle,
+                [(p, position) for p in people if (position := read_position(view, cycle, p.id))],
+            )
             for cycle in (scheme.cycles[:2] if scheme else ())
         ]
     return render(
