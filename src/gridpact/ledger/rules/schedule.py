@@ -8,6 +8,7 @@ import msgspec
 
 from gridpact.core.model import OPEN_PHASES, Phase, Verdict
 from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.ledger.grid.limits import has_grid_limits
 from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Mechanism
@@ -31,7 +32,7 @@ DAY_MAX_S = 26 * SECONDS_PER_HOUR
 
 
 def schedule_tariff(
-    draft: Draft, market: str, day: str, starts: range, end_s: int, min_length_s: int
+    draft: Draft, market: str, day: str, starts: range, end_s: int, min_length_s: int, time_s: int
 ) -> bool:
     """Enter a tariff in the market's schedule, if it has one; return False if it does not fit.
 
@@ -39,6 +40,7 @@ def schedule_tariff(
 
     Args:
         min_length_s: shortest length of a day other than the first, which may start late.
+        time_s: header time of the block.
     """
     schedule = draft.get(schedule_key(market), Schedule)
     if schedule is None:
@@ -53,7 +55,8 @@ def schedule_tariff(
     if day != find_next_day(draft, market) or not fits:
         return False
     zeros = [0] * len(OPEN_PHASES)
-    added = TradingDay(day, starts[0], end_s, len(starts), zeros, zeros)
+    moved_s = [time_s, *zeros[1:]] if has_grid_limits(draft, market) else zeros
+    added = TradingDay(day, starts[0], end_s, len(starts), zeros, moved_s)
     draft.put(schedule_key(market), Schedule(end_s, day, [*schedule.days, added]))
     return True
 

@@ -102,7 +102,8 @@ def apply_set_tariff(claimed: Claimed, body: SetTariff | SetDayTariff, _: None) 
     # Otherwise the price authority could change the agreed prices without a proposal.
     if is_governed and terms is not None and body.tariff != terms.build_tariff(day):
         return Verdict.PROPOSAL_REQUIRED
-    if not schedule_tariff(draft, body.market, day, starts, end_s, DAY_MIN_S if is_governed else 0):
+    min_length_s = DAY_MIN_S if is_governed else 0
+    if not schedule_tariff(draft, body.market, day, starts, end_s, min_length_s, claimed.time_s):
         return Verdict.RANGE_WRONG
     network = network_account(body.tariff.region)
     if draft.entry(network) is None:
