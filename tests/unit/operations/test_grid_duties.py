@@ -32,6 +32,7 @@ from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.paths import paths_key
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.grid import check
+from gridpact.operations.tariffs import STOPPED
 
 NOON = locate_hour(FIRST, 12)
 DAY = timedelta(days=1)
@@ -117,6 +118,16 @@ def test_the_first_day_waits_for_the_whole_member_table(tmp_path, monkeypatch):
     admit(folder, TABLE)
     run("community", "advance", folder, f"{FIRST - DAY}T20:01")
     assert Office.open(folder).view.get(slot_key(MARKET, NOON.start), SlotState).phase == Phase.OPEN
+    assert read_limit_wh(folder, "m8") is not None
+
+
+def test_a_node_that_starts_in_the_morning_still_limits_that_day(tmp_path):
+    folder = found_on_feeder(tmp_path)
+    (folder / STOPPED).touch()
+    run("community", "advance", folder, f"{FIRST}T09:30")
+    (folder / STOPPED).unlink()
+    run("community", "advance", folder, f"{FIRST}T09:31")
+    assert read_limit_wh(folder, "m8", locate_hour(FIRST, 9)) is None
     assert read_limit_wh(folder, "m8") is not None
 
 

@@ -527,7 +527,7 @@ class Verdict(IntEnum):
     BEYOND_GRID_LIMIT = 355
     """The member's orders or contracts in a slot would exceed the limit of its connection."""
     GRID_CHECK_NOT_DUE = 356
-    """The market has no grid limits, or the day lacks a tariff, was checked or has opened."""
+    """The market has no grid limits, or the day lacks a tariff, was checked, opened or ended."""
     GRID_LIMITS_WRONG = 357
     """Limits are unsorted, overlap, miss the day's slots or are below the guaranteed power."""
 

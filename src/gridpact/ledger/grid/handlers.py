@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from typing import Annotated
 
 from msgspec import Meta
+from msgspec.structs import replace
 
 from gridpact.core.codec import Name, Natural, Text, Wire
 from gridpact.core.model import Metering, Phase, Role, Side, Verdict
@@ -120,21 +121,32 @@ def publish_limits(call: Call, body: PublishLimits, payload: LimitsPayload) -> V
     if market is None:
         return Verdict.UNKNOWN_MARKET
     plan = _find_unchecked_day(call.draft, market, body.day)
-    if plan is None or call.time_s >= plan.compute_gate_s(plan.day.start_s):
+    if plan is None or call.time_s >= plan.starts[-1]:
         return Verdict.GRID_CHECK_NOT_DUE
     rules = call.draft.require(grid_rules_key(body.market), GridRules)
     return Verdict.ACCEPTED if _is_valid(payload, plan, rules) else Verdict.GRID_LIMITS_WRONG
 
 
 def apply_limits(claimed: Claimed, body: PublishLimits, payload: LimitsPayload) -> Verdict:
-    """Store each member's limits and the day's congestion. Rejections: GRID_CHECK_NOT_DUE."""
+    """Store each member's limits and the day's congestion, for the slots that have not begun.
+
+    Rejections: GRID_CHECK_NOT_DUE.
+    """
     draft = claimed.draft
-    if _find_unchecked_day(draft, claimed.rules.markets[body.market], body.day) is None:
+    plan = _find_unchecked_day(draft, claimed.rules.markets[body.market], body.day)
+    if plan is None:
         return Verdict.GRID_CHECK_NOT_DUE
+    # A day can open late, and no home could have obeyed a limit for the past.
+    first_s = next(
+        (start_s for start_s in plan.starts if start_s >= claimed.time_s), plan.day.end_s
+    )
     by_member: dict[str, list[Limit]] = defaultdict(list)
     congestion = []
     for bottleneck in payload.bottlenecks:
-        limit, members = bottleneck.limit, bottleneck.select(payload.members)
+        if bottleneck.limit.end_s <= first_s:
+            continue
+        limit = replace(bottleneck.limit, start_s=max(first_s, bottleneck.limit.start_s))
+        members = bottleneck.select(payload.members)
         for member in members:
             by_member[member].append(limit)
         place = limit.side, limit.cause, bottleneck.element

@@ -126,7 +126,7 @@ class Claimed:
     nonce: int = 0
     """Nonce of the deferred transaction."""
     time_s: int = 0
-    """Header time of the barrier's block. Only the limit on bookings depends on it."""
+    """Header time of the barrier's block. The limit on bookings and grid limits use it."""
 
 
 BeforeFinal = Callable[[Draft, Rules, Market, range], None]

@@ -33,7 +33,10 @@ class TradingDay(Wire, frozen=True):
     reached: list[Natural]
     """For each of `OPEN_PHASES`, the number of slots that have reached it."""
     moved_s: list[Natural]
-    """For each of `OPEN_PHASES`, the header time at which a slot last entered it; 0 before."""
+    """For each of `OPEN_PHASES`, the header time at which a slot last entered it; 0 before.
+
+    With grid limits, the time of the day's tariff stands for that of `open` until the day opens.
+    """
 
     def count(self, phase: Phase) -> int:
         """Return how many of the day's slots, counted from the first, have reached a phase."""
@@ -102,8 +105,13 @@ class DayPlan:
     @property
     def grid_deadline_s(self) -> int:
         """Time at which a day opens without its grid limits: a quarter of the way to its gate."""
-        opening_s = self.compute_due_s(Phase.OPEN, self.day.start_s)
-        return opening_s + max(0, self.compute_gate_s(self.day.start_s) - opening_s) // 4
+        # The check needs the tariff. If that is late, a standby must not open the day at once.
+        since_s = max(
+            self.compute_due_s(Phase.OPEN, self.day.start_s), self.day.get_moved_s(Phase.OPEN)
+        )
+        gate_s = self.compute_gate_s(self.day.start_s)
+        until_s = gate_s if since_s < gate_s else self.starts[-1]
+        return since_s + max(0, until_s - since_s) // 4
 
     def compute_lapse_s(self, start_s: int) -> int:
         """Return the Unix time from which a slot lapses unless it has been cleared.

@@ -28,7 +28,7 @@ def publish_limits(folder: Path, context: Context) -> Iterator[Step]:
         day = plan.day
         if (
             day.count(Phase.OPEN)
-            or now_s >= plan.compute_gate_s(day.start_s)
+            or now_s >= plan.starts[-1]
             or not awaits_grid_check(view, market.market, day.day)
             or view.pending(Kind.GRID_LIMITS)
         ):

@@ -31,8 +31,8 @@ BOTTLENECK = LIMITS.bottlenecks[0]
 class GridBench(TimedBench, RealBench):
     """A market with grid limits, whose first day of four slots is due to open."""
 
-    def __init__(self, *, enabled=1):
-        self.members, self.slots, self.now_s = ("ann", "bob"), 4, OPENING_S
+    def __init__(self, *, enabled=1, priced_s=OPENING_S):
+        self.members, self.slots, self.now_s = ("ann", "bob"), 4, priced_s
         self.lines, self.versions = {}, dict.fromkeys(self.members, 0)
         self.terms = replace(TERMS, own_supplier=1, readings=ReadingSource.METERING_OPERATOR)
         self.market = book_market(MARKET, LENGTH_S, orders_per_slot=4)
@@ -100,11 +100,20 @@ def test_without_limits_the_day_opens_late_and_takes_none_afterwards():
     assert bench.sum_sold_wh() == 12_000
 
 
-def test_limits_come_once_before_the_gate_and_only_with_the_option():
+@pytest.mark.parametrize(
+    ("priced_s", "wait_s"), [(SLOT - TIMETABLE.gate_s - 400, 100), (SLOT + 3 * LENGTH_S - 40, 10)]
+)
+def test_a_day_with_a_late_tariff_still_waits_for_its_limits(priced_s, wait_s):
+    bench = GridBench(priced_s=priced_s)
+    assert bench.run_until(priced_s + wait_s - 1) == []
+    assert bench.run_until(priced_s + wait_s)[0].phase == Phase.OPEN
+
+
+def test_limits_come_once_before_the_last_slot_and_only_with_the_option():
     off, late, bench = GridBench(enabled=0), GridBench(), GridBench()
     off.refuse(off.sign_limits(), Verdict.GRID_CHECK_NOT_DUE)
     assert len(off.run_until(OPENING_S)) == 1
-    late.now_s = SLOT - TIMETABLE.gate_s
+    late.now_s = SLOT + 3 * LENGTH_S
     late.refuse(late.sign_limits(), Verdict.GRID_CHECK_NOT_DUE)
     bench.refuse(bench.sign_limits(day="2030-01-01"), Verdict.GRID_CHECK_NOT_DUE)
     bench.accept(bench.sign_limits(), bench.sign_limits(with_limits({"limit_w": 500})))
@@ -112,6 +121,20 @@ def test_limits_come_once_before_the_gate_and_only_with_the_option():
     assert list(bench.events.values())[-2:] == [Verdict.ACCEPTED, Verdict.GRID_CHECK_NOT_DUE]
     bench.run_until(OPENING_S)
     assert read_connection_limit_wh(bench.view, bench.market, "ann", SLOT, Side.OFFER) == 1000
+
+
+@pytest.mark.parametrize(
+    ("late_s", "limits_wh"), [(0, [1000, 1000]), (1, [None, 1000]), (LENGTH_S + 1, [None, None])]
+)
+def test_limits_of_a_day_that_opens_late_spare_the_slots_that_have_begun(late_s, limits_wh):
+    bench = GridBench()
+    bench.now_s = SLOT + late_s
+    bench.accept(bench.sign_limits())
+    bench.run_until(bench.now_s)
+    assert limits_wh == [
+        read_connection_limit_wh(bench.view, bench.market, "ann", start_s, Side.OFFER)
+        for start_s in (SLOT, SLOT + LENGTH_S)
+    ]
 
 
 def test_invalid_limits_are_rejected():
