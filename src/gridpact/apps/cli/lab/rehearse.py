@@ -1,10 +1,11 @@
-"""`rehearse`: weeks of trading on validators in network namespaces, under faults."""
+"""`rehearse`: trading and billing on real validators, under faults or on a weak feeder."""
 
 from __future__ import annotations
 
 import shutil
 import sys
 import tempfile
+import textwrap
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Literal
@@ -13,32 +14,59 @@ import typer
 
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json
+from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
+    from gridpact.lab.faults.rehearsal.feeder.run import FeederReport
     from gridpact.lab.faults.rehearsal.run import RehearsalReport
 
 COLUMNS = "{:<22}{:<22}{:>8}{:>18}"
 
 
 def rehearse(
-    days: Annotated[int, typer.Option(min=1, max=90, help="Number of trading days.")] = 30,
-    members: Annotated[int, typer.Option(min=3, max=99, help="Number of members.")] = 20,
+    script: Annotated[
+        Literal["faults", "feeder"],
+        typer.Option(help="Trade under faults, or with contracts and elections on a weak feeder."),
+    ] = "faults",
+    days: Annotated[
+        int | None,
+        typer.Option(min=1, max=90, help="Number of trading days.", show_default="30; feeder: 3"),
+    ] = None,
+    members: Annotated[
+        int | None,
+        typer.Option(min=3, max=99, help="Number of members, for `faults`.", show_default="20"),
+    ] = None,
     speed: Annotated[
-        int, typer.Option(min=200, max=3000, help="Speed of the clock; 1800 runs a day in 48 s.")
-    ] = 2000,
+        int | None,
+        typer.Option(
+            min=200,
+            max=7200,
+            help="Speed of the clock; 1800 runs a day in 48 s.",
+            show_default="2000; feeder: 5400",
+        ),
+    ] = None,
     seed: Annotated[int, typer.Option(min=0, help="Random seed.")] = 1,
     engine: Annotated[Literal["pbft", "cometbft"], typer.Option(help="Consensus engine.")] = "pbft",
+    port: Annotated[
+        int | None,
+        typer.Option(
+            min=1, max=65_524, help="First of 12 ports, for `feeder`.", show_default="free ones"
+        ),
+    ] = None,
     out: Annotated[
         Path | None,
         typer.Option("--out", "-o", help="New folder in which to keep the ledgers and logs."),
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """Trade on four validators through partitions, kills and the loss of the office.
+    """Trade on real validators, and recompute every invoice.
 
-    The deputy takes over, keys are rotated, and a validator is rolled back. It checks that nothing
-    acknowledged is lost, and recomputes every invoice. Each validator runs in a Linux network
-    namespace; root is not needed. A violation gives exit code 1 and keeps the folder.
+    The script `faults` takes four validators through partitions, kills, key rotations, a rollback
+    and the loss of the office, and checks that nothing acknowledged is lost. Each validator runs in
+    a Linux network namespace; root is not needed.
+
+    The script `feeder` combines contracts, elections, grid limits, certificates and a parent chain
+    on five validators. It needs pandapower. A violation gives exit code 1 and keeps the folder.
 
     Example: `gridpact rehearse --days 2 --members 6 --speed 1000`
     """
@@ -47,23 +75,54 @@ def rehearse(
 
     from gridpact.community.creation import require_empty
     from gridpact.lab.faults.rehearsal import run
+    from gridpact.lab.faults.rehearsal.feeder import run as feeder
 
+    is_feeder = script == "feeder"
+    option, value = ("--members", members) if is_feeder else ("--port", port)
+    if value is not None:
+        raise InputError([Problem(option, f"does not apply to --script {script}; leave it out")])
     folder = out or Path(tempfile.mkdtemp(prefix="gridpact-rehearsal-"))
     require_empty(folder)
     folder.mkdir(parents=True, exist_ok=True)
-    report = run.RehearsalReport(days, members, speed, seed, engine)
+    report: RehearsalReport | FeederReport
+    show = partial(typer.echo, err=True)
+    if is_feeder:
+        report = feeder.FeederReport(days or 3, speed or 5400, seed, engine)
+        work = feeder.rehearse(report, folder.resolve(), show, port)
+    else:
+        report = run.RehearsalReport(days or 30, members or 20, speed or 2000, seed, engine)
+        work = run.rehearse(report, folder.resolve(), show)
     try:
-        asyncio.run(run.rehearse(report, folder.resolve(), partial(typer.echo, err=True)))
+        asyncio.run(work)
     finally:
         if out is None and not report.violations:
             shutil.rmtree(folder)
     if as_json:
         print_json(dataclasses.asdict(report))
+    elif isinstance(report, feeder.FeederReport):
+        _print_claims(report)
     else:
         _print_report(report)
     if report.violations:
         typer.echo(f"kept: {folder}", err=True)
         sys.exit(EXIT_FAILED_CHECK)
+
+
+def _print_claims(report: FeederReport) -> None:
+    for claim in report.claims:
+        typer.echo(f"{'ok' if claim.holds else 'FAILED':<8}{claim.name}")
+        typer.echo(textwrap.indent(claim.evidence, " " * 10))
+    typer.echo(
+        f"{report.engine}, {report.days} days, speed {report.speed}, seed {report.seed}, "
+        f"{report.seconds:.0f} s, {len(report.restarts)} restarts"
+    )
+    _print_violations(report.violations)
+
+
+def _print_violations(violations: list[str]) -> None:
+    typer.echo(f"{len(violations)} violations")
+    for text in violations:
+        typer.echo(f"violation: {text}")
 
 
 def _print_report(report: RehearsalReport) -> None:
@@ -82,8 +141,6 @@ def _print_report(report: RehearsalReport) -> None:
         f"{report.audits_ok} of {len(report.validators)} ledgers pass the audit\n"
         f"{len(report.rotations)} keys rotated, {len(report.rollbacks)} rollbacks\n"
         f"{report.documents} documents with {report.rows} rows recomputed; "
-        f"the deputy issued {report.documents_of_deputy}\n"
-        f"{len(report.violations)} violations"
+        f"the deputy issued {report.documents_of_deputy}"
     )
-    for text in report.violations:
-        typer.echo(f"violation: {text}")
+    _print_violations(report.violations)

@@ -9,7 +9,7 @@ import secrets
 import signal
 import subprocess
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from time import monotonic
@@ -18,7 +18,6 @@ from typing import Any
 from gridpact.core.errors import GridpactError
 from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.lab.faults.network import LOG_BAD
-from gridpact.lab.faults.rehearsal.namespaces import Switch
 from gridpact.node.devnet import request_status
 from gridpact.node.engine.identity import COMETBFT
 from gridpact.node.rpc import NodeStatus
@@ -33,6 +32,8 @@ POLL_S = 0.5
 WEB_PORT = 8420
 STOP_S = 30
 """Real time in seconds that a node has to exit after SIGTERM."""
+Wrap = Callable[[str, Sequence[str]], list[str]]
+"""Returns the command line that runs a command on an organisation's host."""
 
 
 class RehearsalError(GridpactError):
@@ -42,10 +43,8 @@ class RehearsalError(GridpactError):
 class Consortium:
     """Runs the processes of all organisations, whose folders and logs are in one folder."""
 
-    def __init__(
-        self, folder: Path, switch: Switch, engine: str, show: Callable[[str], None]
-    ) -> None:
-        self.folder, self.switch, self.engine, self._show = folder, switch, engine, show
+    def __init__(self, folder: Path, wrap: Wrap, engine: str, show: Callable[[str], None]) -> None:
+        self.folder, self._wrap, self.engine, self._show = folder, wrap, engine, show
         self.nodes: dict[str, subprocess.Popen[bytes]] = {}
         """The nodes that should be running, by validator name."""
         self.calm = asyncio.Lock()
@@ -64,7 +63,7 @@ class Consortium:
         self._show(line)
 
     def _spawn(self, name: str, log: Path, *arguments: object) -> subprocess.Popen[bytes]:
-        command = self.switch.wrap(name, [*LAUNCHER, RECEIPTS, *map(str, arguments)])
+        command = self._wrap(name, [*LAUNCHER, RECEIPTS, *map(str, arguments)])
         with log.open("ab") as file:
             file.write(f"$ gridpact {' '.join(map(str, arguments))}\n".encode())
             file.flush()
@@ -114,17 +113,17 @@ class Consortium:
         await self.wait_until_caught_up()
 
     @asynccontextmanager
-    async def serve(self, name: str) -> AsyncIterator[None]:
+    async def serve(self, name: str, port: int = WEB_PORT) -> AsyncIterator[None]:
         """Run an organisation's web app."""
         log = self.folder / "logs" / f"{name}-serve.log"
-        process = self._spawn(name, log, "serve", name, "--port", WEB_PORT)
+        process = self._spawn(name, log, "serve", name, "--port", port)
 
         async def is_listening() -> bool:
             if process.poll() is not None:
                 raise RehearsalError(f"the web app ended: {log.read_text('utf-8')[-500:].strip()}")
             # This table lists the sockets of the process's namespace; 0A means listening.
             table = Path(f"/proc/{process.pid}/net/tcp").read_text("ascii")  # noqa: ASYNC240
-            return f":{WEB_PORT:04X} 00000000:0000 0A" in table
+            return f":{port:04X} 00000000:0000 0A" in table
 
         try:
             await self.wait_until("the web app listens", is_listening)

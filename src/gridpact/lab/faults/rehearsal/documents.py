@@ -70,8 +70,9 @@ def compute_documents(
             rows.setdefault((period, member, "invoice"), []).extend(fees)
     documents = {}
     for (period, member, kind), own in rows.items():
-        status = terms.community_status if kind == "invoice" else terms.statuses[member]
-        category, permille = VAT_RATES[status]
+        # Penalties pay for no supply, so they are outside VAT like a private member's sales.
+        statuses = {"invoice": terms.community_status, "penalties": "private"}
+        category, permille = VAT_RATES[statuses.get(kind, terms.statuses[member])]
         net = sum(row.cents for row in own)
         vat = (net * permille + 500) // 1000
         taxed = sorted((row, category, permille) for row in own)
@@ -133,7 +134,8 @@ def read_documents(folder: Path, listing: Sequence[Mapping[str, Any]]) -> list[D
         # The list counts what the member owes, whereas a document shows what its buyer owes.
         sign = (1 if kind == "invoice" else -1) * (-1 if cancels else 1)
         totals = (sign * listed[number][f"{name}_cents"] for name in ("net", "vat", "total"))
-        documents.append(Document(number, (period, member, kind), cancels, Amounts(rows, *totals)))
+        key = period, member, "penalties" if listed[number]["bills_penalties"] else kind
+        documents.append(Document(number, key, cancels, Amounts(rows, *totals)))
     return documents
 
 

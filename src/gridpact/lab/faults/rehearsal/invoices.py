@@ -115,11 +115,14 @@ class Recomputation:
         if phase == "CLEARED" and time_s >= start_s:
             self.lapsed.add(start_s)
         elif phase == "CLEARED":
-            self.trades[start_s] = clear_auction(list(self._orders[start_s].values()))
+            self.trades[start_s] = self._clear(start_s)
         elif phase == "FINAL" and start_s not in self.settlements:
             self.settlements[start_s] = settle_slot(
                 self.trades.get(start_s, []), self._readings[start_s], self._middle_prices[start_s]
             )
+
+    def _clear(self, start_s: int) -> list[Trade]:
+        return clear_auction(list(self._orders[start_s].values()))
 
     def _sum_day(self, day: str) -> Amounts:
         energy_wh, money_nano = Counter[Item](), Counter[Item]()
@@ -141,8 +144,8 @@ class Recomputation:
             money_nano[period, item] += line_nano
         documents = defaultdict(list)
         for (period, item), row_wh in energy_wh.items():
-            price = _round(money_nano[period, item], row_wh)
-            row = Row(row_wh, price, _round(row_wh * price, NANO_PER_CENT))
+            price = round_half_up(money_nano[period, item], row_wh)
+            row = Row(row_wh, price, round_half_up(row_wh * price, NANO_PER_CENT))
             documents[period, item.member, DOCUMENT_KINDS[item.side]].append(row)
         return dict(documents)
 
@@ -173,7 +176,7 @@ def _sum_points(points: Iterable[Any]) -> list[tuple[int, int]]:
     return [(imports[hour], exports[hour]) for hour in range(24)]
 
 
-def _round(dividend: int, divisor: int) -> int:
+def round_half_up(dividend: int, divisor: int) -> int:
     """Divide, with a half rounded away from zero."""
     size = (2 * abs(dividend) + abs(divisor)) // (2 * abs(divisor))
     return size if (dividend < 0) == (divisor < 0) else -size

@@ -15,6 +15,7 @@ from gridpact.core.model import Phase, SlotState
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.lab.faults.rehearsal.consortium import Consortium, RehearsalError
 from gridpact.lab.faults.rehearsal.documents import Terms
+from gridpact.lab.faults.rehearsal.namespaces import Switch
 from gridpact.lab.faults.rehearsal.village import ZONE, Village, compute_start_s, write_terms
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.node.engine.clock import compute_market_time_s
@@ -38,8 +39,14 @@ class RehearsalOffice:
     """Runs the office's commands, by the rehearsal's clock."""
 
     def __init__(
-        self, consortium: Consortium, village: Village, days: Sequence[date], speed: int
+        self,
+        consortium: Consortium,
+        switch: Switch,
+        village: Village,
+        days: Sequence[date],
+        speed: int,
     ) -> None:
+        self.switch = switch
         self.consortium, self.village, self.days, self.speed = consortium, village, days, speed
         self.name = OPERATOR
         """The validator whose folder is the office's."""
@@ -60,7 +67,7 @@ class RehearsalOffice:
 
     async def create_candidate(self, name: str) -> str:
         """Give an organisation a host and its keys, and return its candidate file."""
-        host, file = self.consortium.switch.add_host(name), f"{name}.candidate"
+        host, file = self.switch.add_host(name), f"{name}.candidate"
         options = ("--name", name, "--host", host, "--engine", self.consortium.engine, "-o", file)
         await self.consortium.run(name, "community", "candidate", name, *options)
         return file
@@ -76,7 +83,7 @@ class RehearsalOffice:
         options: list[object] = ["--name", "Rehearsal", "--market", "auction", "--unsealed"]
         options += ["--language", "en", "--time-zone", ZONE, "--slot-minutes", 60]
         options += ["--start", self.days[0], "--rehearsal", speed]
-        options += ["--engine", consortium.engine, "--host", consortium.switch.add_host(OPERATOR)]
+        options += ["--engine", consortium.engine, "--host", self.switch.add_host(OPERATOR)]
         for term, real_s in (("opening", OPENING_S), ("gate", GATE_S), ("wait", WAIT_S)):
             options += ["--term", f"{term}={real_s * speed}s"]
         for name in FELLOWS:

@@ -89,9 +89,9 @@ async def rehearse(report: RehearsalReport, folder: Path, show: Callable[[str], 
     started_s, village = monotonic(), Village(report.members, report.seed)
     with (
         closing(Switch()) as switch,
-        closing(Consortium(folder, switch, report.engine, show)) as consortium,
+        closing(Consortium(folder, switch.wrap, report.engine, show)) as consortium,
     ):
-        office = RehearsalOffice(consortium, village, list_days(report.days), report.speed)
+        office = RehearsalOffice(consortium, switch, village, list_days(report.days), report.speed)
         schedule = FaultSchedule(office, report.seed)
         try:
             await office.create_market()

@@ -110,7 +110,7 @@ class FaultSchedule:
         if action == "kill":
             consortium.kill(*names)
         else:
-            consortium.switch.partition(names)
+            self._office.switch.partition(names)
         await asyncio.sleep(SETTLE_S)
         before = await consortium.read_statuses()
         await asyncio.sleep(seconds - SETTLE_S)
@@ -118,7 +118,7 @@ class FaultSchedule:
         if action == "kill":
             consortium.start(*names)
         else:
-            consortium.switch.partition(())
+            self._office.switch.partition(())
         blocks = {name: after[name].height - before[name].height for name in before.keys() & after}
         others = max((blocks[name] for name in blocks if name not in names), default=0)
         cut_off = max(blocks.get(name, 0) for name in names)

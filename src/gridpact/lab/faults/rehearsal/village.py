@@ -75,7 +75,7 @@ class Village:
         for number, register, point in self._list_points():
             use = f"generation,{self._get_plant_kw(number)}" if register else "consumption,"
             tax = f"{BUSINESSES[number]},ATU13585627" if number in BUSINESSES else "private,"
-            person = f"{_make_name(number)},{_make_iban(number)},Weg {number},Linz"
+            person = f"{_make_name(number)},{make_iban(number)},Weg {number},Linz"
             rows.append(f"{person},{tax},{point},{use}")
         path.write_text("\n".join(rows) + "\n", "utf-8")
         return path
@@ -85,7 +85,7 @@ class Village:
         numbers = range(1, self.size + 1)
         return {
             "name": [_make_name(number) for number in numbers],
-            "IBAN": [_make_iban(number) for number in numbers],
+            "IBAN": [make_iban(number) for number in numbers],
             "metering point number": [point for _, _, point in self._list_points()],
         }
 
@@ -150,7 +150,8 @@ def _make_name(number: int) -> str:
     return f"Resident {number:02} Obermaier"
 
 
-def _make_iban(number: int) -> str:
+def make_iban(number: int) -> str:
+    """Return a valid Austrian IBAN for a member's number."""
     account = f"19043{number:011}"
     # ISO 13616 appends the country as digits, here 1029, and 00 in place of the check digits.
     return f"AT{98 - int(f'{account}102900') % 97:02}{account}"

@@ -1,0 +1,1 @@
+"""The rehearsal of a market with contracts, elections, grid limits, certificates and anchors."""
