@@ -10,7 +10,7 @@ from gridpact.core.model import Phase, Role, SlotState
 from gridpact.ledger.days.slot_settlement import RealSettlement, has_terms
 from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.rules import interfaces
-from gridpact.ledger.rules.fulfilment import list_estimated
+from gridpact.ledger.rules.fulfilment import list_estimated, records_fulfilment
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import KindRule, Mechanism
 from gridpact.ledger.rules.keys import Leaf, of_slot
@@ -79,6 +79,10 @@ def _list_scored_deliveries(
         failed = deals_of(draft, metered.seller, market.market, start_s).failed
         contracted_wh = pair_wh(draft, metered.seller, metered.buyer, market.market, day)
         delivery = metered.for_scores(failed=metered.contract.trade in failed)
+        if records_fulfilment(draft, market.market):
+            # Members contract only a part of their forecast, and the rest is shared. If that
+            # counted as a deviation, a defaulter would outscore all who deliver.
+            delivery = delivery._replace(seller_excess_wh=0, buyer_excess_wh=0)
         deliveries.append(cap_for_scores(delivery, contracted_wh, cap_wh))
     return deliveries
 

@@ -25,7 +25,9 @@ from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules import scoring
 from gridpact.ledger.rules.fulfilment import Fulfilment, fulfilment_key
 from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, Deviations, Market
+from gridpact.ledger.rules.keys import composite_key
 from gridpact.ledger.rules.transactions import Kind, RaiseRules
+from gridpact.ledger.settlement.composite_score import CompositeParts
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
 from gridpact.markets.bilateral.rules import bilateral_market
 
@@ -112,6 +114,16 @@ def test_a_correction_gives_the_penalties_that_the_right_reading_would_have():
     assert late.sum_period("sun", NEXT_PERIOD) == 0
     assert late.apply(Kind.END_DAY, EndDay(MARKET, DAY, 0)) == Verdict.ACCEPTED
     assert get_record(late, "sun") is None
+
+
+def test_energy_beyond_a_contract_costs_no_composite_score(monkeypatch):
+    """Agents contract half of their forecast, so an honest meter shows twice the contract."""
+    monkeypatch.setattr(scoring, "has_composite_scores", lambda *_: True)
+    bench = sign_contracts()
+    bench.deliver({"sun": [2_000], "ada": [-8_000], "mill": [2_000], "ben": [-2_000]})
+    parts = {n: bench.view.get(composite_key(n, MARKET), CompositeParts) for n in bench.members}
+    points = {name: own.reputation_micro / POINT_MICRO for name, own in parts.items()}
+    assert points == {"sun": 50, "ada": 100, "mill": 100, "ben": 100}
 
 
 def test_a_correction_creates_no_penalty():
