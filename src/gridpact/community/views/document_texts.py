@@ -61,6 +61,8 @@ _SENTENCES = (
     ),
     Message("Energy prices are means, weighted by the energy of each interval."),
     Message("These figures use the readings that were known when each day became final."),
+    Message("Later corrections and purchases of certificates can change what is retired."),
+    Message("CO2 was traced with the readings known when each day became final."),
 )
 _NOTES = (
     Message("From {day}: {note}", day=_VALUE, note=_TEXT),
