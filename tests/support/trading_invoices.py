@@ -13,7 +13,9 @@ from gridpact.community.actions.issuance.close import close
 from gridpact.community.agents import office_agents
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
+from gridpact.community.payments.ledger_balances import update_ledger_balances
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.unrecorded import list_unrecorded
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.envelope import countersign_digest
 from gridpact.ledger.rules.transactions import Kind
@@ -110,3 +112,15 @@ def list_documents(folder, member):
     return [
         item.document for item in issued_documents(Office.open(folder)) if item.member == member
     ]
+
+
+def require_explained_balances(folder):
+    """Assert that the office explains every balance, and so would book or report nothing.
+
+    An office without partners checks only the members that have a document.
+    """
+    office = Office.open(folder)
+    block = office.entries.block
+    assert list_unrecorded(office) == []
+    update_ledger_balances(office, unlock(folder / KEY))
+    assert Office.open(folder).entries.block == block

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -24,6 +24,7 @@ from gridpact.community.payments.approvals import (
 from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.payments.opening_balances import read_opening_balances
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.trading.unbilled_amounts import sum_unbilled_nano
 from gridpact.core.model import Clock
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import day_key
@@ -139,7 +140,7 @@ def _find_gaps(office: Office, entries: Mapping[int, Entry]) -> dict[str, _Gap]:
     for member, cents, note in _list_payments(office, entries):
         paid_nano[member] = paid_nano.get(member, 0) + cents * NANO_PER_CENT
         notes[member] = note
-    billed_nano: Counter[str] = Counter()
+    billed_nano = sum_unbilled_nano(office).copy()
     for member, nano in _list_posted_bills(office):
         billed_nano[member] += nano
     gaps = {}
