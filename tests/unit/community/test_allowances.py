@@ -20,6 +20,7 @@ from tests.support.trading_invoices import (
     find_pdf,
     list_documents,
     report,
+    require_explained_balances,
     trade,
     write_day,
 )
@@ -114,13 +115,17 @@ def correct_ada(folder, kwh):
 
 def test_trades_fines_and_refunds_reach_invoices_that_verify(story, tmp_path):
     folder = shutil.copytree(story.folder, tmp_path / "c")
+    require_explained_balances(folder)
     run("community", "close", folder, "2026-11")
+    require_explained_balances(folder)
     # A kWh less saves 3.2 kg / 24. More consumption takes the refund back, but adds no fine.
     assert correct_ada(folder, "0,000") == (6400, 1_400_000_000, 134_000_000)
     assert correct_ada(folder, "9,000") == (6400, 1_400_000_000, 0)
     assert correct_ada(folder, "0,000") == (6400, 1_400_000_000, 134_000_000)
+    require_explained_balances(folder)
     trade(folder, 35, 1)
     close_december(folder)
+    require_explained_balances(folder)
     assert list_carbon_rows(folder, "m1") == [
         ("penalties", 1534, 153, 0),
         ("penalties", -268, -27, 0),
@@ -216,6 +221,7 @@ def test_a_refund_follows_certificates_and_ends_with_the_first_readings(tmp_path
         trade(folder, number + 1)
         report(folder, number)
     trade(folder, 32, 4)
+    run("community", "close", folder, "2026-11")
 
     def read_refund_nano(kwh):
         path = write_day(tmp_path, 29)
@@ -225,7 +231,9 @@ def test_a_refund_follows_certificates_and_ends_with_the_first_readings(tmp_path
 
     # Certificates cover 6 of Ada's 24 kWh, and each other kWh costs her a fine of 20 cents.
     assert read_refund_nano("0,000") == 18 * 20 * NANO_PER_CENT
+    require_explained_balances(folder)
     assert read_refund_nano("1,000") == 0
+    require_explained_balances(folder)
 
 
 def test_a_market_moves_to_another_design_after_a_trade_and_with_open_orders(tmp_path):
@@ -242,9 +250,11 @@ def test_a_market_moves_to_another_design_after_a_trade_and_with_open_orders(tmp
     report(folder, 30)
     trade(folder, 32, 2)
     assert len(Office.open(folder).view.keys("goods-orders/")) == 2
+    run("community", "close", folder, "2026-11")
     run("community", "move", folder, "--market", "uniform")
     run("community", "instruct", folder, "Ada Moser", "--set", "buy_allowances_below=6")
     trade(folder, 33, 2)
     bought_g = select(show(folder), 1, "bought_g")
     assert bought_g["m1"] == bought_g["m3"] == (1400,)
+    require_explained_balances(folder)
     run("audit", folder)

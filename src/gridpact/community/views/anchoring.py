@@ -153,10 +153,27 @@ def find_anchor_day(folder: Path, settings: Settings, check_code: str) -> date |
     return None if anchor is None else anchor.day
 
 
+def format_verify_command(folder: Path, settings: Settings, number: str) -> str:
+    """Return the command that checks a document against the parent chain; empty without one."""
+    if not settings.parent:
+        return ""
+    words = ["gridpact", "verify", f"{number}.pdf", "--parent", settings.parent]
+    # Without the name, a document of any community on that chain would pass.
+    if history := read_contact(folder, settings.parent).history:
+        words += ["--community", history.community]
+    return shlex.join(words)
+
+
 def describe_anchors(folder: Path, status: AnchorStatus) -> list[Finding]:
     """Return the lag of the anchors, followed by any reason for it with its remedy."""
     latest, now_s = status.latest, time.time()
-    if latest is None:
+    # After a takeover or a change of the address, anchors exist of which the folder knows nothing.
+    is_known = status.state != "unknown"
+    if not is_known:
+        lag = Message(
+            "This folder has had no answer from the parent chain yet, so its anchors are unknown."
+        )
+    elif latest is None:
         lag = Message("The parent chain has no anchor of this ledger yet.")
     else:
         lag = Message(
@@ -167,7 +184,7 @@ def describe_anchors(folder: Path, status: AnchorStatus) -> list[Finding]:
         )
     is_stale = status.lag_blocks > 0 and (latest is None or now_s - latest.time_s > STALE_S)
     findings = [Finding("anchor_lag", Level.WARNING if is_stale else Level.NOTE, lag)]
-    if status.unanchored_documents:
+    if is_known and status.unanchored_documents:
         text = Message(
             "{count} document does not verify against the parent chain yet.",
             "{count} documents do not verify against the parent chain yet.",

@@ -128,8 +128,25 @@ def _list_premiums(
         energy = sum_energy_lines(market, prices, divided.settled.get(owner, []))
         bills = _read_daily_bills(draft, owner, prices.day)
         lines = sum_other_lines(market, prices.day, bills, energy)
-        premiums[owner] = [line for line in lines if get_part(line).startswith("premiums-")]
+        premiums[owner] = _select_premiums(lines)
     return premiums
+
+
+def sum_late_premiums_nano(draft: Draft, market: Market, day: str) -> dict[str, int]:
+    """Return each member's premiums that were posted after a billed day's latest billing."""
+    if not is_due(draft, market, day):
+        return {}
+    name = market.market
+    prices = draft.require(day_prices_key(name, day), DayPrices)
+    readings, sums = DayReadings.read(draft, name, prices), {}
+    premiums = _list_premiums(draft, name, readings, divide_day(draft, market, readings))
+    for owner, posted in premiums.items():
+        stored = draft.get(member_day_key(owner, name, day), MemberDay)
+        billed_nano = sum(
+            line.amount_nano for line in _select_premiums(stored.lines if stored else ())
+        )
+        sums[owner] = sum(line.amount_nano for line in posted) - billed_nano
+    return sums
 
 
 def _post_billing(
@@ -256,6 +273,10 @@ def _is_final(draft: Draft, market: Market, prices: DayPrices) -> bool:
 
 def _select_energy(lines: Sequence[BillLine]) -> list[BillLine]:
     return [line for line in lines if line.kind in ENERGY_KINDS]
+
+
+def _select_premiums(lines: Sequence[BillLine]) -> list[BillLine]:
+    return [line for line in lines if get_part(line).startswith("premiums-")]
 
 
 def _read_daily_bills(draft: Draft, owner: str, day: str) -> list[Bill]:

@@ -8,7 +8,7 @@ from gridpact.core.model import Bill, BillLine, LineKind, Side
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.allowances.fines import PENALTY_PARTS
 from gridpact.ledger.days.corrections import SlotShare
-from gridpact.ledger.days.goods import GoodsDay
+from gridpact.ledger.days.goods import GoodsDay, GoodsSum
 from gridpact.ledger.days.penalties import Reassessment
 from gridpact.ledger.days.trading import DayPrices
 from gridpact.ledger.days.types import midnight_s
@@ -80,13 +80,29 @@ def sum_goods_lines(market: str, day: str, goods: GoodsDay) -> list[BillLine]:
     lines = []
     for item in goods.sums:
         if item.quantity_milli or item.amount_nano:
-            sign, part = (1, "received") if item.side == Side.OFFER else (-1, "paid")
-            reference, quantity = f"{market}.{day}.{item.register}-{part}", item.quantity_milli
+            sign, part = _classify_goods(item)
+            reference, quantity = f"{market}.{day}.{part}", item.quantity_milli
             price_sum = floor_divide(2 * item.amount_nano, quantity) if quantity else 0
             amounts = quantity, price_sum, sign * item.amount_nano
             kind = LineKind.DAMAGES if item.register in PENALTY_PARTS else LineKind.PREMIUM
             lines.append(BillLine(midnight_s(day), kind, 0, reference, *amounts))
     return lines
+
+
+def sum_unbilled_goods_nano(goods: GoodsDay, billed: Iterable[BillLine]) -> int:
+    """Return the amount of a member's goods that the billed lines of the same day lack."""
+    amounts = {}
+    for item in goods.sums:
+        sign, part = _classify_goods(item)
+        amounts[part] = sign * item.amount_nano
+    billed_nano = sum(line.amount_nano for line in billed if get_part(line) in amounts)
+    return sum(amounts.values()) - billed_nano
+
+
+def _classify_goods(item: GoodsSum) -> tuple[int, str]:
+    """Return the sign of a sum on the bill, and the last part of its line's reference."""
+    sign, direction = (1, "received") if item.side == Side.OFFER else (-1, "paid")
+    return sign, f"{item.register}-{direction}"
 
 
 def add_refund(

@@ -17,6 +17,7 @@ from tests.support.trading_invoices import (
     find_pdf,
     list_documents,
     report,
+    require_explained_balances,
     start,
     trade,
 )
@@ -30,8 +31,10 @@ from gridpact.community.views.certificates import write_statement
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import Device
 from gridpact.ledger.app.certificate_statements import verify_statement
+from gridpact.ledger.days import billing
 from gridpact.ledger.kernel.proofs import ProofError
 from gridpact.node.signer.keyfile import unlock
+from gridpact.operations import certificates as certificate_duties
 
 
 def instruct(folder, member, *changes):
@@ -108,6 +111,7 @@ def test_a_sale_is_retired_and_invoiced_and_follows_a_correction(sold, tmp_path)
     # Sun's 0.3 kWh an hour leave Ada only 0.15 of the 0.25 kWh that she sold.
     report(folder, 29, sun=0.3)
     assert read_energies(folder) == {"m3": (2_400, 0)}
+    require_explained_balances(folder)
     report(folder, 31, sun=0)
     trade(folder, 32, 7)
     close_december(folder)
@@ -153,6 +157,23 @@ def test_premiums_follow_a_correction(tmp_path):
     cents = [sum(row[2] for row in list_rows(folder, member)) for member in ("m1", "m2", "m3")]
     assert cents == [12, 12, 24]
     run("audit", folder)
+
+
+def test_premiums_of_a_day_that_is_already_billed_are_no_payments(tmp_path, monkeypatch):
+    """Before rules 7, and with submeters, billing issues nothing, and may precede the issuer."""
+    monkeypatch.setattr(billing, "plan_restatement", lambda *_: None)
+    monkeypatch.setattr(certificate_duties, "read_rules_version", lambda _: 6)
+    folder = start(tmp_path, "auction", "--certificates=granular", "--term=wait=6h")
+    instruct(folder, "Ben Kern", "certificate_premium=20")
+    with monkeypatch.context() as patch:
+        patch.setattr(certificate_duties, "plan_issuance", lambda *_: [])
+        trade(folder, 30, 1)
+        report(folder, 29)
+        trade(folder, 31, 7)
+        run("community", "close", folder, "2026-11")
+    trade(folder, 31, 8)
+    assert read_energies(folder) == {"m1": (4_000, 0), "m3": (8_000, 0)}
+    require_explained_balances(folder)
 
 
 def test_a_late_file_brings_certificates(noon, tmp_path):

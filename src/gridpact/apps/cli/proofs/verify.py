@@ -86,7 +86,7 @@ def verify(
     The exit code is 1 if the proof is invalid.
 
     Example: `gridpact verify bill.proof --root 5f1c...`,
-    `gridpact verify 2026-0017.pdf --parent https://anchors.example.org`
+    `gridpact verify 2026-0017.pdf --parent https://anchors.example.org --community sonnfeld`
     """
     from gridpact.ledger.kernel.proofs import ProofError
 

@@ -25,7 +25,7 @@ from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing import Document
-from gridpact.community.views.anchoring import find_anchor_day
+from gridpact.community.views.anchoring import find_anchor_day, format_verify_command, read_contact
 from gridpact.community.views.document_texts import translate_document
 from gridpact.community.views.documents import (
     DOCUMENTS,
@@ -111,7 +111,8 @@ def show_invoice(request: WebRequest, number: FromPath[str]) -> Response[str]:
         paid_cents=sum_payments(snapshot, row.document),
         related=[other for other in rows if _is_related(row.document, other.document)],
         transfer=_describe_transfer(snapshot, row),
-        parent=settings.parent,
+        parent_command=format_verify_command(context.folder.path, settings, row.document.number),
+        are_anchors_known=bool(read_contact(context.folder.path, settings.parent).answered_s),
         anchor_day=find_anchor_day(context.folder.path, settings, row.document.check_code),
         booked_until=snapshot.booked_until,
     )

@@ -16,6 +16,7 @@ from tests.support.served_site import serving
 from tests.support.trading_community import run
 from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
+from tests.unit.apps.web.member.member_client import browse
 
 from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.sites import open_site
@@ -29,7 +30,7 @@ from gridpact.community.actions.settings_file import (
 from gridpact.community.actions.succession.rehearsal import make_copy
 from gridpact.community.office import Office
 from gridpact.community.settings import read_settings
-from gridpact.community.views.anchoring import ANCHOR_KEY, check_anchors
+from gridpact.community.views.anchoring import ANCHOR_KEY, ANCHORING, CONTACT, check_anchors
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, write_atomically
@@ -145,9 +146,21 @@ def test_verify_rejects_an_invoice_of_another_community(parent, folder):
     run("community", "close", folder, PERIOD)
     command = "verify", folder / INVOICE, "--parent", parent.address
     assert parent.address in run(*command)
-    run(*command, "--community", list_anchored(parent, folder)["community"])
+    name = list_anchored(parent, folder)["community"]
+    run(*command, "--community", name)
+    with browse(folder) as client:
+        assert f"{parent.address} --community {name}<" in client.get("/me/invoices/2026-0001").text
     assert call(*command, "--community", "talheim").code == 1
     assert call("verify", folder / INVOICE, "--root", "0" * 64, "--community", "x").code == 2
+
+
+def test_a_folder_that_never_asked_the_parent_does_not_deny_its_anchors(folder):
+    run("community", "close", folder, PERIOD)
+    shutil.rmtree(folder / ANCHORING)  # as after a takeover
+    assert set(list_warnings(folder)) == {"anchor_lag", "anchors_unknown"}
+    assert "no anchor" not in run("community", "status", folder)
+    with browse(folder) as client:
+        assert "does not hold" not in client.get("/me/invoices/2026-0001").text
 
 
 def test_an_audit_reports_anchors_that_precede_a_snapshot(parent, folder, tmp_path):
@@ -168,7 +181,9 @@ def test_saving_the_settings_cannot_change_the_parent(parent, folder):
 def test_an_invoice_from_an_outage_verifies_later(parent, folder, monkeypatch):
     add_member(folder)
     with socket.create_server(("127.0.0.1", 0)) as silent:  # accepts, and never answers
-        set_parent(folder, f"http://127.0.0.1:{silent.getsockname()[1]}")
+        address, contact = f"http://127.0.0.1:{silent.getsockname()[1]}", folder / CONTACT
+        set_parent(folder, address)
+        contact.write_text(contact.read_text().replace(parent.address, address))
         monkeypatch.setattr(anchoring, "COMMAND_WAIT_S", 0.05)
         closed = call("community", "close", folder, PERIOD)
     assert (closed.code, "not anchored" in closed.err) == (0, True)

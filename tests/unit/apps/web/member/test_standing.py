@@ -7,7 +7,12 @@ import pytest
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.sepa_office import configure
 from tests.support.trading_community import admit, day, day_file, found, run
-from tests.support.trading_invoices import find_pdf, list_documents, sign_contract
+from tests.support.trading_invoices import (
+    find_pdf,
+    list_documents,
+    require_explained_balances,
+    sign_contract,
+)
 from tests.support.two_seats import found_stepped_consortium
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, switch_member
@@ -82,11 +87,13 @@ def test_the_standing_shows_what_is_invoiced_and_a_correction_refunds_it(default
         assert {line.vat.category for line in statement.lines} == {"O"}
 
     report(folder, 30, 3.0)
+    require_explained_balances(folder)
     after = read_standings(folder)
     assert after["m2"]["days"][0]["result"]["restored_micro"] == lost_micro
     assert all(item["amount_nano"] == 0 for item in after["m2"]["days"][0]["penalties"])
     run("community", "advance", folder, "2026-12-02T04:00")
     close(Office.open(folder), "2026-12", unlock(folder / KEY), day(64))
+    require_explained_balances(folder)
     for member, standing in after.items():
         first, refund = list_statements(folder, member)
         assert abs(first.total_cents + refund.total_cents + standing["total_nano"] / CENT) <= 1
