@@ -6,7 +6,7 @@ with the role can take over. An agent has the same signature, but may keep state
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -53,6 +53,9 @@ class Request(NamedTuple):
     """Start time of a slot; the transaction expires when that slot's gate closes."""
     on_verdict: Callable[[Verdict], None] | None = None
     """Called with the result code. A crash may skip the call, so only the ledger is reliable."""
+    stage: Hashable = None
+    """The state that the transaction advances, if equal transactions take successive steps. The
+    loop would otherwise hold the next step back, as a repetition that has no effect."""
 
 
 class Wake(NamedTuple):

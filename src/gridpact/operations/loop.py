@@ -11,7 +11,7 @@ import asyncio
 import contextlib
 import time
 import traceback
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -19,7 +19,7 @@ from gridpact.core.errors import GridpactError, InvariantError, StoreError
 from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node.client.submitter import Author, Position, Submitter, Written
+from gridpact.node.client.submitter import Position, Submitter, Written
 from gridpact.node.engine.port import EnginePort
 from gridpact.node.rpc import RemoteEngine
 from gridpact.operations.clocks import MarketClock, SteppedClock
@@ -112,7 +112,7 @@ class Loop:
         self._is_remote = isinstance(engine, RemoteEngine) and not strict
         self._changed = asyncio.Event()
         self._flights: dict[str, _Flight] = {}
-        self._holds: dict[tuple[str, Author, bytes], _Hold] = {}
+        self._holds: dict[Hashable, _Hold] = {}
         self._jobs: dict[tuple[str, str], RunningJob] = {}
         self._standby = standby
         self._confirmed: set[str] = set()

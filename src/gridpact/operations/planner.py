@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Hashable, Sequence
 from concurrent.futures import Future
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from queue import SimpleQueue
 
 from gridpact.core.codec import encode
-from gridpact.node.client.submitter import Author, Position
+from gridpact.node.client.submitter import Position
 from gridpact.operations.duty import Assignment, Context, Request, Step
 from gridpact.operations.view import LedgerView
 
@@ -143,7 +143,7 @@ class Planner:
         return plan
 
 
-def fingerprint(assignment: Assignment, request: Request) -> tuple[str, Author, bytes]:
+def fingerprint(assignment: Assignment, request: Request) -> Hashable:
     """Return a key that is equal for identical requests of one assignment and signing key.
 
     A request that was rejected because its key had just been replaced is so repeated at once.
@@ -153,4 +153,5 @@ def fingerprint(assignment: Assignment, request: Request) -> tuple[str, Author, 
         assignment.name,
         assignment.author,
         b"%d/" % request.kind + encode(request.body) + payload,
+        request.stage,
     )

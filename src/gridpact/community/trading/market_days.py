@@ -26,6 +26,7 @@ from gridpact.ledger.rules.interfaces import Claimed
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.timetable import compute_phase_due_s, list_plans
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.operations.tariffs import STOPPED
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -86,11 +87,11 @@ def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]
     plans = {plan.day.day: plan for plan in list_plans(view, office.market)}
     reasons: dict[date, list[str]] = {}
     final_s: dict[date, int] = {}
-    imported = _find_imported_days(office, days)
+    imported, is_stopped = _find_imported_days(office, days), (office.folder / STOPPED).exists()
     for day in days:
         if (plan := plans.get(day.isoformat())) is None:
             is_final = day_prices_key(MARKET, day.isoformat()) in office.entries
-            reason = "unbalanced" if is_final else "tariff"
+            reason = "unbalanced" if is_final else "stopped" if is_stopped else "tariff"
         elif plan.day.count(Phase.DELIVERED) < plan.day.slots:
             reason = "phases"
         elif plan.day.count(Phase.METERED) < plan.day.slots:
@@ -130,6 +131,12 @@ def _explain(office: Office, reason: str, final: datetime) -> Message:
             Message(
                 "The market has no tariff for these days yet. Keep the server unlocked and running."
             )
+        ),
+        "stopped": Message(
+            "Trading was stopped for a move. Finish the move, or delete {file} to trade again.",
+            file=str(office.folder / STOPPED),
+        ).in_browser(
+            Message("Trading was stopped for a move. Ask the administrator to finish or undo it.")
         ),
         "phases": Message(
             "The operator has not finished the slots. Start its node: `{command}`", command=node

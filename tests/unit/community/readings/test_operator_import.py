@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import date, datetime
 from pathlib import Path
+from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
@@ -12,8 +13,10 @@ from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN, writ
 from typer.testing import CliRunner, Result
 
 from gridpact.apps.cli import app
+from gridpact.community.actions.imports.importer import require_past
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.office import LEDGER, Office
+from gridpact.core.errors import InputError
 from gridpact.core.model import Bill
 from gridpact.ledger.days.types import CommunityDay, DayEnergy, day_key, energy_key
 from gridpact.node import audit_ledger
@@ -152,3 +155,9 @@ def test_a_surplus_above_the_generation_is_rejected(folder):
     result = run("import", folder, write_report(folder.parent / "r.xlsx", columns, minutes=60))
     assert "The surplus exceeds the generation at 2025-06-01 23:00" in str(result.exception)
     assert Office.open(folder).entries == before
+
+
+def test_the_first_of_several_files_is_not_blamed_for_a_future_day(folder: Path) -> None:
+    plan = SimpleNamespace(days=[date(2026, 11, 2)])
+    with pytest.raises(InputError, match=r"old\.csv, new\.csv: one of these files"):
+        require_past(plan, date(2026, 11, 1), [folder / "old.csv", folder / "new.csv"])

@@ -82,6 +82,9 @@ if TYPE_CHECKING:
     from gridpact.energy.metering.profile import FormatProfile
     from gridpact.ledger.days.types import MarkedEnergy
 
+_NAMES_MAX = 5
+"""Number of files that an error lists in full."""
+
 
 class Import(NamedTuple):
     """Result of comparing meter files with the ledger."""
@@ -254,6 +257,7 @@ def import_of(
     aligned = align_intervals(office, people, energies, unsettled)
     energies = aligned.imported
     notes: list[str | Message] = [*about_files]
+    notes += _describe_early_days(people, readings.days, {day for _, day in energies})
     if cancellations:
         notes.append(
             Message(
@@ -327,12 +331,20 @@ def require_past(plan: Import, today: date, files: Sequence[Path]) -> None:
     Raises:
         InputError: the import contains a future day.
     """
-    if plan.days and plan.days[-1] > today:
+    if not plan.days or plan.days[-1] <= today:
+        return
+    day, names = Plain(plan.days[-1]), [path.name for path in files]
+    if len(names) == 1:
         text = Message(
-            "has readings of {day}, which is in the future; check the year in the files",
-            day=Plain(plan.days[-1]),
+            "has readings of {day}, which is in the future; check the year in the files", day=day
         )
-        raise build_stop("readings_in_future", [Problem(files[0].name, text)])
+    else:
+        text = Message(
+            "one of these files has readings of {day}, which is in the future; check their years",
+            day=day,
+        )
+    where = ", ".join(names if len(names) <= _NAMES_MAX else [names[0], "…", names[-1]])
+    raise build_stop("readings_in_future", [Problem(where, text)])
 
 
 def differences_file(office: Office, plan: Import) -> Path:
@@ -419,6 +431,23 @@ def _matches_settled_sums(
         )
         for slot, total_wh in enumerate(sums)
     )
+
+
+def _describe_early_days(
+    people: Sequence[Person], days: Sequence[date], imported: set[date]
+) -> list[Message]:
+    """Explain the days that are skipped because they precede every membership."""
+    holdings = [holding for person in people for holding in person.member.holdings]
+    first_day = min((holding.first_day for holding in holdings), default=date.min)
+    if not (early := [day for day in days if day < first_day and day not in imported]):
+        return []
+    return [
+        Message(
+            "Readings up to {last} are skipped, because no member takes part before {first}.",
+            last=Plain(early[-1]),
+            first=Plain(first_day),
+        )
+    ]
 
 
 def _find_gaps(people: Sequence[Person], readings: Readings) -> dict[date, list[str]]:

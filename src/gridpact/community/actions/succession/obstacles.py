@@ -20,6 +20,15 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 _CERTIFICATES = {leaf.name for leaf in CERTIFICATE_LEAVES}
+KEEPS_MARKET = (
+    "has green certificates, which only the market that sold them can correct, so its "
+    "market cannot change; keep the market and move only onto validators"
+)
+
+
+def has_certificates(office: Office) -> bool:
+    """Return whether the ledger holds certificates, which tie a community to its market."""
+    return any(office.view.keys(f"{name}/") for name in _CERTIFICATES)
 
 
 def explain_obstacles(office: Office, keys: Sequence[str]) -> Iterator[Problem]:
@@ -30,11 +39,7 @@ def explain_obstacles(office: Office, keys: Sequence[str]) -> Iterator[Problem]:
     by_name.pop("claim", None)  # the move applies deferred transactions first
     where = str(office.folder)
     if _CERTIFICATES & by_name.keys():
-        text = (
-            "has green certificates, which only the market that sold them can correct, so its "
-            "market cannot change; keep the market and move only onto validators"
-        )
-        yield Problem(where, text)
+        yield Problem(where, KEEPS_MARKET)
         return
     open_days = [slot.tariff.billing_day for key in keys if (slot := office.value(key, SlotState))]
     if open_days:
