@@ -11,6 +11,7 @@ from gridpact.ledger.allowances.terms import (
     AllowancePlan,
     AllowanceTerms,
     CorrectedDay,
+    CountedDay,
     DatedTerms,
     Refund,
 )
@@ -46,7 +47,10 @@ FIRST, LAST = "2026-01-01", "2026-12-31"
 RULES = SchemeRules(10**12, Emissions.STATED, 10, 100_000_000, 3_000, 1_000, 500, 2**40, 0, 0)
 ALLOWANCE_VALUES = (
     AllowancePlan([DatedTerms(FIRST, AllowanceTerms(3, 2500, 40, 1, 100, 10**11, 0, 5))], LAST, 9),
-    AllowanceCorrections([CorrectedDay(FIRST, 7), CorrectedDay(LAST, None)], [Refund(2, -5, 6)]),
+    AllowanceCorrections(
+        [CorrectedDay(FIRST, 7), CorrectedDay(LAST, None)],
+        [Refund(2, -5, 6, [CountedDay(FIRST, -8)])],
+    ),
 )
 ALLOWANCE_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.ALLOWANCE_RULES: (SetAllowanceRules(SCHEME, RULES, 1), None),

@@ -32,7 +32,10 @@ def advance_cycles(context: Context) -> Iterator[Step]:
     if context.now_s < due_s:
         yield Wake(due_s)
     elif not view.pending(Kind.ADVANCE_CYCLE):
-        yield Request(Kind.ADVANCE_CYCLE, AdvanceCycle(0), what=step.value, due_s=due_s or None)
+        stage = step, get_plan(view).counted_day
+        yield Request(
+            Kind.ADVANCE_CYCLE, AdvanceCycle(0), what=step.value, due_s=due_s or None, stage=stage
+        )
 
 
 def watch_allowances(context: Context) -> Hashable:

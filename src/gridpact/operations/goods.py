@@ -53,7 +53,8 @@ def match_goods(context: Context) -> Iterator[Step]:
             yield Wake(due_s)
         elif not context.view.pending(Kind.MATCH_BOOKS):
             what = f"match the orders for {register}"
-            yield Request(Kind.MATCH_BOOKS, MatchBooks(register, 0), what=what)
+            stage = books.matched_s, len(books.due)
+            yield Request(Kind.MATCH_BOOKS, MatchBooks(register, 0), what=what, stage=stage)
 
 
 def read_rules_version(view: LedgerView) -> int:

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import pytest
 from tests.support import trading_invoices
 from tests.support.community_folder import BEN
-from tests.support.node_runs import count_verdicts
+from tests.support.node_runs import advance, at, count_verdicts
 from tests.support.sepa_office import configure
 from tests.support.site_client import connect
 from tests.support.trading_community import admit, day, found, run
@@ -229,11 +229,50 @@ def test_a_refund_follows_certificates_and_ends_with_the_first_readings(tmp_path
         run("community", "import", folder, path)
         return select(show(folder, "Ada Moser"), 1, "refunded_nano")["m1"][0]
 
+    # Without her last day she emits 3.6 kg less, and gets 1 kg of allowances less.
+    left = shutil.copytree(folder, tmp_path / "left")
+    admit(left, end_ada("29.11."))
+    assert select(show(left, "Ada Moser"), 1, "refunded_nano")["m1"] == (260 * NANO_PER_CENT,)
     # Certificates cover 6 of Ada's 24 kWh, and each other kWh costs her a fine of 20 cents.
     assert read_refund_nano("0,000") == 18 * 20 * NANO_PER_CENT
     require_explained_balances(folder)
+    assert read_refund_nano("0,900") == 0
+    trade(folder, 33, 4)  # Her certificates are retired again, and cover 5.449 of 21.6 kWh.
+    assert select(show(folder, "Ada Moser"), 1, "refunded_nano")["m1"] == (370_000_000,)
     assert read_refund_nano("1,000") == 0
+    assert not Office.open(folder).view.keys("allowance-corrections/m1")
     require_explained_balances(folder)
+    run("audit", folder)
+
+
+def end_ada(last_day):
+    return trading_invoices.TABLE.replace("Verbrauch;01.12.", f"Verbrauch;{last_day}", 1)
+
+
+def test_days_after_a_back_dated_last_day_bring_no_allowances(tmp_path):
+    folder = trading_invoices.start(tmp_path, "auction", "--carbon", 200)
+    show(folder, "--set", "per_day=2.5")
+    trade(folder, 30)
+    report(folder, 29)
+    trade(folder, 31)
+    admit(folder, end_ada("29.11."))  # The 30th is traded with her, but is not final yet.
+    report(folder, 30)
+    trade(folder, 32, 2)
+    counts = select(show(folder), 1, "allocated_g", "emitted_g")
+    assert (counts["m1"], counts["m3"][0]) == ((2500, 3200), 5000)
+    admit(folder, end_ada("01.12."))
+    assert select(show(folder), 1, "allocated_g")["m1"] == (5000,)
+
+
+def test_steps_that_are_due_together_follow_each_other_at_once(tmp_path):
+    folder = trading_invoices.start(tmp_path, "auction", "--carbon", 200, "--term=wait=1h")
+    show(folder, "--set", "per_day=2.5", "--set", "trading_days=2")
+    trade(folder, 31)
+    run("community", "move", folder, "--stop-trading")
+    assert advance(folder, at(36)) == []
+    shown = show(folder)
+    assert [cycle["state"] for cycle in shown["cycles"]] == ["closed", "counting"]
+    assert select(shown, 2, "allocated_g")["m1"] == (2500,)
 
 
 def test_a_market_moves_to_another_design_after_a_trade_and_with_open_orders(tmp_path):

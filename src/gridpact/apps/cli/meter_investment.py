@@ -121,6 +121,12 @@ def replay_member(investment: Investment, paths: Sequence[Path], name: str) -> t
             "member's meter files instead of the folder"
         )
         raise InputError([Problem(name, text)])
+    if year.has_grid_limits:
+        typer.echo(
+            "! This estimate ignores the community's grid limits. If your export is limited, "
+            "additional panels can earn less.",
+            err=True,
+        )
     return estimate_member_earnings(investment, year), year.currency
 
 

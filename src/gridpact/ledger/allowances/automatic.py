@@ -14,11 +14,16 @@ from msgspec.structs import replace
 from gridpact.core.model import CarbonRules, Side, Verdict
 from gridpact.core.units import PERMILLE, SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.ledger.allowances.calculation import CycleOutcome, close_flows
-from gridpact.ledger.allowances.corrections import drop_old_corrections
+from gridpact.ledger.allowances.corrections import (
+    drop_old_corrections,
+    exclude_absent_members,
+    follow_retirements,
+)
 from gridpact.ledger.allowances.counts import (
     Counter,
     compute_fine_nano,
     list_days,
+    takes_part,
     update_holdings,
 )
 from gridpact.ledger.allowances.cycle_close import read_holdings, settle_cycle, share_fines
@@ -57,7 +62,6 @@ from gridpact.ledger.allowances.types import (
     SchemeRules,
 )
 from gridpact.ledger.days.goods import BookingDay, find_booking_day
-from gridpact.ledger.days.types import Membership, membership_key, midnight_s
 from gridpact.ledger.goods.books import empty_book
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.interfaces import Call, Claimed
@@ -76,6 +80,7 @@ def apply_advance_cycle(claimed: Claimed, _body: AdvanceCycle, _: None) -> Verdi
     draft, market = claimed.draft, claimed.rules.genesis.markets[0]
     if (step := _find_due_step(claimed)) is None:
         return Verdict.NOTHING_DUE
+    follow_retirements(claimed, market.market)
     if step is Step.OPEN:
         _open(draft, cast("DatedTerms", find_next_cycle(draft)))
         return Verdict.ACCEPTED
@@ -93,6 +98,7 @@ def apply_advance_cycle(claimed: Claimed, _body: AdvanceCycle, _: None) -> Verdi
     members = set(read_holdings(draft, SCHEME))
     for day in list_days(cycle.first_day, plan.counted_day):
         members.update(map(owner_of, draft.group(f"carbon/{day}")))
+        exclude_absent_members(draft, market.market, day)
     counter = Counter(draft, cast("CarbonRules", market.carbon), terms)
     update_holdings(draft, counter, NumberedCycle(number, cycle), sorted(members))
     if step is Step.CLOSE:
@@ -150,7 +156,7 @@ def _close(claimed: Claimed, terms: AllowanceTerms, current: NumberedCycle) -> N
 
     def settle(member: str, holding: AllowanceHolding) -> CycleOutcome:
         # A member that has left banks nothing, so that this cycle is its last.
-        stays = is_continued and _takes_part(draft, booking.market, member, next_day)
+        stays = is_continued and takes_part(draft, booking.market, member, next_day)
         own_rules = replace(rules, banked_max=holding.flows.allocated if stays else 0)
         outcome = close_flows(holding.flows, holding.duty.due, own_rules, terms.fine_micro)
         return outcome._replace(fine_nano=compute_fine_nano(terms, outcome.missing))
@@ -173,10 +179,3 @@ def _limit_shares(terms: AllowanceTerms, outcomes: Mapping[str, CycleOutcome]) -
         member: min(share_nano, compute_fine_nano(terms, outcomes[member].flows.lapsed))
         for member, share_nano in share_fines(outcomes).items()
     }
-
-
-def _takes_part(draft: Draft, market: str, member: str, day: str) -> bool:
-    membership = draft.get(membership_key(member, market), Membership)
-    return membership is None or any(
-        term.since_s <= midnight_s(day) < term.until_s for term in membership.participations
-    )

@@ -19,6 +19,7 @@ from gridpact.ledger.allowances.counts import (
     compute_fine_nano,
     get_corrections,
     read_corrected_imports,
+    takes_part,
     update_holdings,
 )
 from gridpact.ledger.allowances.fines import FINES, REFUNDS, bill_fine
@@ -30,12 +31,13 @@ from gridpact.ledger.allowances.terms import (
     AllowanceCorrections,
     AllowanceTerms,
     CorrectedDay,
+    CountedDay,
     Refund,
 )
 from gridpact.ledger.allowances.types import AllowanceStatement, CycleState
 from gridpact.ledger.archive.types import has_day_ended
 from gridpact.ledger.days.goods import find_booking_day
-from gridpact.ledger.days.types import MemberDay, member_day_key
+from gridpact.ledger.days.types import MemberDay, day_key, member_day_key
 from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of
 from gridpact.ledger.rules.interfaces import Claimed
 from gridpact.ledger.rules.keys import carbon_key
@@ -73,9 +75,39 @@ def follow_billed_day(claimed: Claimed, market: str, day: str, before: Mapping[s
         update_holdings(draft, counter, current, changed)
         return
     for member in changed:
-        old, new = before[member], after[member]
-        change_ug = new.emitted_ug - old.emitted_ug - (new.allocated - old.allocated) * UNIT_UG
-        _correct_fine(claimed, member, current.number, counter.terms, change_ug)
+        counted = CountedDay(day, after[member].excess_ug)
+        before_ug = before[member].excess_ug
+        _correct_fine(claimed, member, current.number, counter.terms, counted, before_ug)
+
+
+def follow_retirements(claimed: Claimed, market: str) -> None:
+    """Count the corrected days of closed cycles again, and refund what has changed.
+
+    The certificates that a correction issues anew are retired only after the day is billed.
+    """
+    draft = claimed.draft
+    for member in map(owner_of, list(draft.group(CORRECTIONS))):
+        imports_wh = read_corrected_imports(draft, member)
+        for refund in get_corrections(draft, member).refunds:
+            for day, before_ug in ((item.day, item.excess_ug) for item in refund.days):
+                counter = _find_counter(claimed, market, day)
+                if counter is None or has_day_ended(draft, market, day):
+                    continue
+                counted = CountedDay(day, counter.count_day(member, day, imports_wh).excess_ug)
+                if counted.excess_ug != before_ug:
+                    _correct_fine(claimed, member, refund.cycle, counter.terms, counted, before_ug)
+
+
+def exclude_absent_members(draft: Draft, market: str, day: str) -> None:
+    """Take an unbilled day out of the counts of members that did not take part in it.
+
+    They have a carbon statement if their membership changed after the day opened. Billing would
+    correct that too, but may come only after they have traded the day's allowances.
+    """
+    if draft.entry(day_key(market, day)) is None:
+        for member in map(owner_of, draft.group(f"carbon/{day}")):
+            if not takes_part(draft, market, member, day):
+                _store_billed_import(draft, market, member, day)
 
 
 def _find_counter(claimed: Claimed, market: str, day: str) -> Counter | None:
@@ -111,17 +143,31 @@ def drop_old_corrections(draft: Draft, market: str, closed: NumberedCycle) -> No
 
 
 def _correct_fine(
-    claimed: Claimed, member: str, number: int, terms: AllowanceTerms, change_ug: int
+    claimed: Claimed,
+    member: str,
+    number: int,
+    terms: AllowanceTerms,
+    counted: CountedDay,
+    before_ug: int,
 ) -> None:
-    """Refund the part of a fine that corrections have removed, or take such a refund back."""
+    """Refund the part of a fine that corrections have removed, or take such a refund back.
+
+    Args:
+        before_ug: the day's excess before this change, unless an earlier correction recorded it.
+    """
     draft = claimed.draft
     statement = draft.get(statement_key(member, SCHEME, number), AllowanceStatement)
     if statement is None or not statement.fine_nano:
         return
     stored = get_corrections(draft, member)
     refunds = {item.cycle: item for item in stored.refunds}
-    before = refunds.pop(number, Refund(number, 0, 0))
-    change_ug, refunded_nano = before.change_ug + change_ug, before.refunded_nano
+    before = refunds.pop(number, Refund(number, 0, 0, []))
+    days = {item.day: item for item in before.days}
+    if counted.day in days:
+        before_ug = days[counted.day].excess_ug
+    days[counted.day] = counted
+    change_ug = before.change_ug + counted.excess_ug - before_ug
+    refunded_nano = before.refunded_nano
     # Without a day to bill it on, the amount waits for the member's next correction.
     if booking := find_booking_day(claimed.rules, draft):
         missing = max(0, statement.missing + min(0, floor_divide(change_ug, UNIT_UG)))
@@ -131,7 +177,7 @@ def _correct_fine(
             part = REFUNDS if amount_nano > 0 else FINES
             bill_fine(draft, member, booking, part, terms, amount_nano)
     if change_ug or refunded_nano:
-        refunds[number] = Refund(number, change_ug, refunded_nano)
+        refunds[number] = Refund(number, change_ug, refunded_nano, [days[d] for d in sorted(days)])
     _store(draft, member, replace(stored, refunds=[refunds[cycle] for cycle in sorted(refunds)]))
 
 

@@ -20,6 +20,7 @@ from gridpact.ledger.allowances.plan import NumberedCycle, add_days, get_plan
 from gridpact.ledger.allowances.terms import SCHEME, UNIT_UG, AllowanceCorrections, AllowanceTerms
 from gridpact.ledger.allowances.types import UNITS_MAX, CycleState, Duty
 from gridpact.ledger.certificates.keys import use_key
+from gridpact.ledger.days.types import Membership, membership_key, midnight_s
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.keys import carbon_key
 from gridpact.ledger.rules.terms import StateReader
@@ -35,6 +36,11 @@ class Count(NamedTuple):
     days: int = 0
     allocated: int = 0
     emitted_ug: int = 0
+
+    @property
+    def excess_ug(self) -> int:
+        """Emissions less allocation; negative for a surplus."""
+        return self.emitted_ug - self.allocated * UNIT_UG
 
 
 class Counter(NamedTuple):
@@ -81,6 +87,14 @@ def get_corrections(state: StateReader, member: str) -> AllowanceCorrections:
 def read_corrected_imports(state: StateReader, member: str) -> dict[str, int | None]:
     """Return a member's corrected imports by day; None for a day on which it did not take part."""
     return {item.day: item.import_wh for item in get_corrections(state, member).days}
+
+
+def takes_part(state: StateReader, market: str, member: str, day: str) -> bool:
+    """Return whether a day lies within a membership; without one, every day does."""
+    membership = state.get(membership_key(member, market), Membership)
+    return membership is None or any(
+        term.since_s <= midnight_s(day) < term.until_s for term in membership.participations
+    )
 
 
 def list_days(first_day: str, last_day: str) -> list[str]:

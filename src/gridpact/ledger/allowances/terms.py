@@ -84,6 +84,14 @@ class CorrectedDay(Wire, frozen=True):
     """None if the member did not take part after all."""
 
 
+class CountedDay(Wire, frozen=True):
+    """A corrected day of a closed cycle, as the member's refund last counted it."""
+
+    day: Day
+    excess_ug: Int64
+    """Emissions less allocation; negative for a surplus."""
+
+
 class Refund(Wire, frozen=True):
     """The effect of corrections on a fine of a closed cycle."""
 
@@ -91,6 +99,7 @@ class Refund(Wire, frozen=True):
     change_ug: Int64
     """Change of the member's emissions less that of its allocation; + is a larger shortfall."""
     refunded_nano: Natural
+    days: list[CountedDay]
 
 
 class AllowanceCorrections(Wire, frozen=True):

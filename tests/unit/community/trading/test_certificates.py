@@ -10,7 +10,7 @@ from datetime import date
 
 import pytest
 from msgspec.structs import replace
-from tests.support.trading_community import admit, run
+from tests.support.trading_community import admit, day, run
 from tests.support.trading_invoices import (
     TABLE,
     close_december,
@@ -26,6 +26,7 @@ from tests.unit.apps.web.member.member_client import browse, read_form
 
 from gridpact.community.actions.issuance.close import end_days
 from gridpact.community.office import KEY, Office
+from gridpact.community.trading.market_days import explain_open_days
 from gridpact.community.views import certificates as certificate_views
 from gridpact.community.views.certificates import write_statement
 from gridpact.core.model.certificate_schemes import SCHEMES
@@ -265,3 +266,11 @@ def test_the_page_has_only_the_members_own_statement(sold):
 def test_the_command_names_wrong_input(noon, tmp_path):
     for arguments in (["--month", "2026-1"], ["--statement", tmp_path / "all.json"], ["Zoe"]):
         assert call("community", "certificates", noon, *arguments).code == 2
+
+
+def test_stopping_warns_that_certificates_prevent_a_move_and_close_names_the_stop(tmp_path):
+    folder = start(tmp_path, "auction", "--certificates", "granular", "--term=wait=1h")
+    trade(folder, 29)
+    assert "cannot change" in run("community", "move", folder, "--stop-trading")
+    reasons = explain_open_days(Office.open(folder), [day(30)])
+    assert "trading-stopped" in str(next(reasons))

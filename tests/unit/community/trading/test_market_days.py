@@ -12,10 +12,11 @@ import pytest
 from facturx import get_xml_from_pdf
 from polars import read_csv, read_excel
 from pypdf import PdfReader
+from tests.support.community_folder import ADA
 from tests.support.document_rules import broken_rules
 from tests.support.searches import cases
 from tests.support.sepa_office import book_entries
-from tests.support.trading_community import run
+from tests.support.trading_community import day, day_file, found, run
 from tests.support.trading_invoices import (
     close_december,
     find_pdf,
@@ -276,3 +277,10 @@ def test_the_invoices_of_a_member_add_up_to_its_ledger_bills(folder, seed):
     assert "Correction of November 2026" in text
     assert "can affect every member's share" in text
     assert audit_ledger(folder / LEDGER).ok
+
+
+def test_an_import_says_why_it_skips_days_before_all_memberships(tmp_path):
+    table = f"Name;Zählpunkt;Richtung;ab\nAda;{ADA};Verbrauch;01.11.2026\n"
+    folder = found(tmp_path, table=table).folder
+    output = run("community", "import", folder, day_file(tmp_path, day(0)))
+    assert "2026-10-31 are skipped" in output

@@ -180,6 +180,7 @@ def _continue(
 
 
 def _stop_trading(office: Office, given: set[str]) -> None:
+    from gridpact.community.actions.succession.obstacles import KEEPS_MARKET, has_certificates
     from gridpact.community.actions.succession.plan import require_movable
     from gridpact.community.office import node_command
     from gridpact.core.files import write_atomically
@@ -195,6 +196,8 @@ def _stop_trading(office: Office, given: set[str]) -> None:
     typer.echo(
         f"no new trading day will open; run `{node}` until the open days are final, then move"
     )
+    if has_certificates(office):
+        typer.echo(f"! {office.folder} {KEEPS_MARKET}")
     typer.echo(f"to trade again in this market, delete {office.folder / STOPPED}")
 
 

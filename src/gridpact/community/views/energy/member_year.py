@@ -9,13 +9,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.membership.directory import person_named
-from gridpact.community.office import LEDGER
+from gridpact.community.office import LEDGER, MARKET
 from gridpact.community.views.energy.service import WAITING_MEMBER_DAYS_MAX, History
 from gridpact.community.views.energy.types import Slot, SlotQuality
 from gridpact.community.views.snapshot import CommunitySource, Snapshot
 from gridpact.core.errors import InputError
 from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import days_between
+from gridpact.ledger.grid.limits import has_grid_limits
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
@@ -54,6 +55,8 @@ class MemberYear(NamedTuple):
     currency: str
     pending_days: int
     """Number of days that the history must still compute. Unless it is 0, there are no hours."""
+    has_grid_limits: bool = False
+    """Whether the community may limit exports, which an estimate cannot foresee."""
 
 
 def read_member_year(history: History, snapshot: Snapshot, member: str) -> MemberYear:
@@ -74,7 +77,8 @@ def read_member_year(history: History, snapshot: Snapshot, member: str) -> Membe
         if _is_measured(slots)
         for hour in _price_day(snapshot, member, day, slots)
     ]
-    return MemberYear(hours, settings.zone, settings.currency, pending)
+    is_limited = has_grid_limits(snapshot.office.view, MARKET)
+    return MemberYear(hours, settings.zone, settings.currency, pending, is_limited)
 
 
 def load_member_year(folder: Path, name: str) -> MemberYear:

@@ -91,3 +91,12 @@ def test_the_command_says_what_a_folder_needs(tmp_path):
         done = call("meter", "invest", folder, "--plant-kw", 5, *options)
         assert done.code != 0
         assert advice in " ".join(done.err.split())
+
+
+def test_an_estimate_says_that_it_ignores_grid_limits(office, monkeypatch):
+    for has_limits in (False, True):
+        monkeypatch.setattr(member_year, "has_grid_limits", lambda *_, result=has_limits: result)
+        done = call("meter", "invest", office.folder, "--member", "Ben", "--plant-kw", 5)
+        with browse(office.folder) as client:
+            estimate = read_estimate(client.get("/me/investment?plant-kw=5"))
+        assert ("grid limits" in done.err, "grid limits" in estimate) == (has_limits, has_limits)
