@@ -65,8 +65,6 @@ class Consortium:
     def _spawn(self, name: str, log: Path, *arguments: object) -> subprocess.Popen[bytes]:
         command = self._wrap(name, [*LAUNCHER, RECEIPTS, *map(str, arguments)])
         with log.open("ab") as file:
-            file.write(f"$ gridpact {' '.join(map(str, arguments))}\n".encode())
-            file.flush()
             return subprocess.Popen(  # noqa: S603 - this program
                 command,
                 cwd=self.folder,
@@ -77,6 +75,10 @@ class Consortium:
                 start_new_session=True,
             )
 
+    def _start_server(self, name: str, log: Path, *arguments: object) -> subprocess.Popen[bytes]:
+        _note_command(log, arguments)
+        return self._spawn(name, log, *arguments)
+
     async def run(self, name: str, *arguments: object) -> str:
         """Run a command on an organisation's host, and return its output.
 
@@ -84,18 +86,22 @@ class Consortium:
             RehearsalError: it failed or hung.
         """
         log = self.folder / "logs" / f"{name}-{arguments[0]}.log"
-        offset = log.stat().st_size if log.exists() else 0
+        command = _note_command(log, arguments)
+        offset = log.stat().st_size
+        code = await self._execute(name, log, arguments)
+        output = log.read_bytes()[offset:].decode(errors="replace")
+        if code:
+            raise RehearsalError(f"`{command}` ended with code {code}: {output[-500:].strip()}")
+        return output
+
+    async def _execute(self, name: str, log: Path, arguments: Sequence[object]) -> int:
         process, deadline_s = self._spawn(name, log, *arguments), monotonic() + TIMEOUT_S
         try:
             while process.poll() is None and monotonic() < deadline_s:  # noqa: ASYNC110
                 await asyncio.sleep(0.05)
         finally:
             _kill_group(process)
-        command, _, output = log.read_bytes()[offset:].decode(errors="replace").partition("\n")
-        if process.returncode:
-            text = f"`{command[2:]}` ended with code {process.returncode}: {output[-500:].strip()}"
-            raise RehearsalError(text)
-        return output
+        return process.returncode
 
     async def run_json(self, name: str, *arguments: object) -> Any:
         """Run a command with `--json`, and return its result without any warnings around it."""
@@ -116,7 +122,7 @@ class Consortium:
     async def serve(self, name: str, port: int = WEB_PORT) -> AsyncIterator[None]:
         """Run an organisation's web app."""
         log = self.folder / "logs" / f"{name}-serve.log"
-        process = self._spawn(name, log, "serve", name, "--port", port)
+        process = self._start_server(name, log, "serve", name, "--port", port)
 
         async def is_listening() -> bool:
             if process.poll() is not None:
@@ -133,7 +139,7 @@ class Consortium:
 
     def start(self, name: str) -> None:
         """Start an organisation's node."""
-        self.nodes[name] = self._spawn(name, self._locate_log(name), "node", name)
+        self.nodes[name] = self._start_server(name, self._locate_log(name), "node", name)
 
     def kill(self, name: str) -> None:
         """Send SIGKILL to a node and its signer."""
@@ -221,6 +227,13 @@ class Consortium:
 
     def _locate_log(self, name: str) -> Path:
         return self.folder / "logs" / f"{name}-node.log"
+
+
+def _note_command(log: Path, arguments: Sequence[object]) -> str:
+    command = f"gridpact {' '.join(map(str, arguments))}"
+    with log.open("a", encoding="utf-8") as file:
+        file.write(f"$ {command}\n")
+    return command
 
 
 def _kill_group(process: subprocess.Popen[bytes]) -> None:

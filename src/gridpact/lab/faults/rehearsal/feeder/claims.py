@@ -86,21 +86,23 @@ def check_grid(obeying: Sequence[Flow], unlimited: Sequence[Flow]) -> Iterator[C
         )
 
 
-def check_certificates(accounts: Mapping[str, Any], shared_wh: int) -> Iterator[Claim]:
+def check_certificates(accounts: Mapping[str, Any], shared_wh: int, period: str) -> Iterator[Claim]:
     """Check that certificates have changed hands, and that their buyer has retired them.
 
     Args:
         accounts: the output of `community certificates`, by member.
         shared_wh: the buyer's energy from other members, which came with its other certificates.
+        period: the month that was invoiced. The last day's certificates are sold after it.
     """
     seller, buyer = accounts[CERTIFICATE_SELLER], accounts[CERTIFICATE_BUYER]
     sold_wh = sum(trade["energy_wh"] for trade in seller["trades"] if trade["is_sale"])
     bought_wh = sum(trade["energy_wh"] for trade in buyer["trades"] if not trade["is_sale"])
+    billed_wh = sum(trade["energy_wh"] for trade in buyer["trades"] if trade["day"][:7] == period)
     yield Claim(
         "certificates are sold",
-        sold_wh == bought_wh > 0,
+        sold_wh == bought_wh and billed_wh > 0,
         f"{CERTIFICATE_SELLER} sold {kwh_text(sold_wh)} kWh, and {CERTIFICATE_BUYER} bought "
-        f"{kwh_text(bought_wh)}",
+        f"{kwh_text(bought_wh)}, of which {kwh_text(billed_wh)} in the invoiced month",
     )
     retired_wh = buyer["matched_wh"] - shared_wh
     yield Claim(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import importlib.util
 import shutil
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass, field
 from datetime import date, timedelta
@@ -15,7 +15,7 @@ from time import monotonic
 from gridpact.community.office import LEDGER
 from gridpact.community.trading.validators import OPERATOR
 from gridpact.core.errors import InputError, Problem
-from gridpact.lab.faults.rehearsal.consortium import Consortium, RehearsalError
+from gridpact.lab.faults.rehearsal.consortium import RehearsalError
 from gridpact.lab.faults.rehearsal.documents import (
     compare_documents,
     compute_documents,
@@ -31,6 +31,7 @@ from gridpact.lab.faults.rehearsal.feeder.homes import (
     solve_flows,
 )
 from gridpact.lab.faults.rehearsal.feeder.script import Observations, Script, TooSlowError
+from gridpact.lab.faults.rehearsal.feeder.shell import LocalConsortium
 from gridpact.lab.faults.rehearsal.slots import BUY
 from gridpact.lab.faults.rehearsal.transcript import read_transcript
 from gridpact.node.cometbft.process import find_program
@@ -38,6 +39,7 @@ from gridpact.node.engine.identity import COMETBFT
 
 LAST_DAY = date(2027, 6, 30)
 """The last trading day ends a sunny month, so that the month can be closed."""
+PERIOD = f"{LAST_DAY:%Y-%m}"
 DAYS = range(BAD_DAYS + 1, 26)
 """Possible numbers of trading days. With the empty days before them, they fit into the month."""
 ATTEMPTS = 3
@@ -105,10 +107,6 @@ def _check_settings(report: FeederReport) -> None:
         find_program()
 
 
-def _end_with_parent(_: str, command: Sequence[str]) -> list[str]:
-    return ["setpriv", "--pdeathsig", "KILL", *command]
-
-
 async def _run_once(
     report: FeederReport,
     folder: Path,
@@ -116,7 +114,7 @@ async def _run_once(
     show: Callable[[str], None],
     port: int | None,
 ) -> None:
-    with closing(Consortium(folder, _end_with_parent, report.engine, show)) as consortium:
+    with closing(LocalConsortium(folder, report.engine, show)) as consortium:
         script = Script(consortium, neighbourhood, report.speed, port)
         try:
             await script.run()
@@ -138,7 +136,7 @@ def list_claims(office: Path, neighbourhood: Neighbourhood, seen: Observations) 
     if lapsed := market.lapsed & {start_s for day in days for start_s in market.days[str(day)]}:
         raise TooSlowError(f"{len(lapsed)} slots were not cleared in time")
     documents = read_documents(office, seen.invoices)
-    recomputed = compute_documents(market, neighbourhood.build_terms(), [f"{LAST_DAY:%Y-%m}"])
+    recomputed = compute_documents(market, neighbourhood.build_terms(), [PERIOD])
     differences = compare_documents(documents, recomputed) + [
         f"the ledger's readings of {day} differ from the homes'"
         for day in days
@@ -150,7 +148,7 @@ def list_claims(office: Path, neighbourhood: Neighbourhood, seen: Observations) 
         *claims.check_defaulter(seen, documents),
         claims.check_chain(seen),
         *claims.check_grid(*solve_flows(seen.readings.values(), unlimited)),
-        *claims.check_certificates(seen.certificates, shared_wh),
+        *claims.check_certificates(seen.certificates, shared_wh, PERIOD),
         claims.check_invoices(documents, differences),
         *claims.check_anchors(seen, documents),
     ]

@@ -30,7 +30,7 @@ from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
 
-HOST, PARENT = "127.0.0.1", "parent"
+HOST, PARENT, NAME = "127.0.0.1", "parent", "rehearsal"
 VALIDATORS = [home.backed for home in HOMES.values()]
 SWITCHED_OFF = "validator-3"
 WARM_UP = 2 * DAY
@@ -74,8 +74,6 @@ class Script:
         self._web_port, self._parent_port = (first, first + 1) if port else free_ports(HOST, 2)
         self._parent = f"http://{HOST}:{self._parent_port}"
         self._browsers: dict[str, Browser] = {}
-        self._desk = asyncio.Lock()
-        """Held during each of the office's commands. They share a log, and some lock its folder."""
         self.seen = Observations()
 
     async def run(self) -> None:
@@ -91,12 +89,11 @@ class Script:
             await servers.enter_async_context(consortium.serve(PARENT, self._parent_port))
             await self._found()
             await servers.enter_async_context(consortium.serve(OPERATOR, self._web_port))
-            async with asyncio.TaskGroup() as group:
-                for member in HOMES:
-                    group.create_task(self._vote(member))
+            for member in HOMES:
+                await self._vote(member)
             consortium.log("the members have signed in and voted")
+            await self._join_parent()
             async with asyncio.TaskGroup() as group:
-                group.create_task(self._join_parent())
                 group.create_task(self._deliver())
                 group.create_task(self._observe(self._days[-BAD_DAYS - 1]))
             await self._observe(self._days[-1])
@@ -139,7 +136,7 @@ class Script:
     async def _join_parent(self) -> None:
         settings, run = self._office / SETTINGS, self._consortium.run
         settings.write_text(f'parent = "{self._parent}"\n{settings.read_text("utf-8")}', "utf-8")
-        await run(OPERATOR, "parent", "request", OPERATOR, "--name", "rehearsal", "-o", "request")
+        await run(OPERATOR, "parent", "request", OPERATOR, "--name", NAME, "-o", "request")
         await run(PARENT, "proposal", "new", PARENT, "--admit-community", "request")
         self._consortium.log("the parent chain has admitted the community")
 
@@ -148,11 +145,11 @@ class Script:
         for day in self._days:
             start_s = compute_start_s(day)
             await self._sleep_until(compute_start_s(day - DAY))
-            limits = await asyncio.to_thread(self._read_limits, day)
-            self._require_before(start_s, f"the homes' request for the limits of {day}")
             with read_ledger(self._office / LEDGER) as view:
                 if view.value(grid_check_key(MARKET, str(day))) is None:
                     raise TooSlowError(f"{day} has opened without a check of the grid")
+            limits = await asyncio.to_thread(self._read_limits, day)
+            self._require_before(start_s, f"the homes' request for the limits of {day}")
             self.seen.readings[day] = readings = self._neighbourhood.measure(day, limits)
             # The file comes in advance, which leaves the import a whole day.
             await self._sleep_until(start_s)
@@ -209,6 +206,12 @@ class Script:
         seen.heights.append(self._read_height())
         consortium.log(f"corrected one reading, and closed {period}")
 
+        async def is_anchored() -> bool:
+            return not await self._try("anchor", OPERATOR)
+
+        # `close` anchors by itself, but waits only a few seconds for a busy parent.
+        await consortium.wait_until("the invoices are anchored", is_anchored)
+
     async def _verify(self) -> None:
         seen, period = self.seen, f"{self._days[-1]:%Y-%m}"
         await self._read_standing()
@@ -217,7 +220,8 @@ class Script:
         seen.invoices = (await self._ask("invoices"))["invoices"]
         for number in (invoice["number"] for invoice in seen.invoices):
             pdf = self._office / "documents" / period / f"{number}.pdf"
-            seen.rejections[number] = await self._try("verify", pdf, "--parent", self._parent)
+            options = "--parent", self._parent, "--community", NAME
+            seen.rejections[number] = await self._try("verify", pdf, *options)
         seen.audit_error = await self._try("audit", OPERATOR, "--anchored", self._parent)
 
     async def _try(self, *arguments: object) -> str:
@@ -229,14 +233,10 @@ class Script:
         return ""
 
     async def _run(self, command: str, *arguments: object) -> str:
-        async with self._desk:
-            return await self._consortium.run(OPERATOR, "community", command, OPERATOR, *arguments)
+        return await self._consortium.run(OPERATOR, "community", command, OPERATOR, *arguments)
 
     async def _ask(self, command: str, *arguments: object) -> Any:
-        async with self._desk:
-            return await self._consortium.run_json(
-                OPERATOR, "community", command, OPERATOR, *arguments
-            )
+        return await self._consortium.run_json(OPERATOR, "community", command, OPERATOR, *arguments)
 
     async def _import(self, day: date, readings: DayReadings) -> None:
         path = self._consortium.folder / f"{day}.csv"
