@@ -183,4 +183,8 @@ def _explain(policy: str, election: Election, tally: Tally, place: int) -> Messa
     has_scores = any(other.conduct_micro for other in election.tallies)
     if policy == BY_SCORE or (has_scores and not election.ballots):
         return Message("Place {place} by the scores of its backers", place=place)
+    if len({other.conduct_micro for other in election.tallies if other.votes == tally.votes}) > 1:
+        return Message(
+            "Place {place} by the members' votes, then by its backers' scores", place=place
+        )
     return Message("Place {place} by the members' votes", place=place)

@@ -32,10 +32,13 @@ def fit_period(
         renewable = min(renewable, plant.energy_wh)
         storage = min(storage, plant.energy_wh - renewable)
     if export := read_connection_limit(state, market, member, start_s, Side.OFFER):
-        # The battery keeps its power as far as possible, because charging relieves the grid.
-        room = export.energy_wh + max(0, load - turbine)
-        storage = min(storage, room)
+        room, generated = export.energy_wh + load, min(turbine, load)
+        # A cut in generation hides a surplus from the clearing. What remains must cover the load
+        # and the charging, or the member would buy energy that it cannot use.
+        storage = min(storage, max(room - renewable - generated, export.energy_wh // 2))
         renewable = min(renewable, room - storage)
+        if renewable + storage + generated > room:
+            turbine = room - renewable - storage
     if import_ := read_connection_limit(state, market, member, start_s, Side.BID):
         room = import_.energy_wh + renewable
         storage = min(storage, max(0, room - load))

@@ -20,7 +20,8 @@ from gridpact.community.actions.founding import Founding
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.trading.validators import locate_local_validators
-from gridpact.community.views.elections import read_election
+from gridpact.community.views.elections import _explain, read_election
+from gridpact.ledger.rules.elections import Election
 from gridpact.ledger.rules.tallies import Tally
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.rpc import door_path
@@ -148,6 +149,13 @@ def test_figures_are_hidden_if_their_difference_is_one_member_s_score(folder):
 
     election = read_election(Office.open(folder).view)
     assert (is_hidden(5), is_hidden(6)) == (True, False)
+
+
+def test_a_place_names_the_scores_if_they_broke_a_tie():
+    tallies = [Tally("a", 1, 9, 1, 5), Tally("b", 1, 8, 1, 5), Tally("c", 1, 7, 1, 4)]
+    election = Election(1, "2026-11-30", 0, 3, tallies, [], [])
+    reasons = [str(_explain("delegates", election, tally, 1)) for tally in tallies]
+    assert ["scores" in reason for reason in reasons] == [True, True, False]
 
 
 def test_a_member_with_its_own_key_votes_from_its_device(folder):

@@ -60,4 +60,6 @@ def test_a_fitted_bid_keeps_the_connection_within_its_limits_under_any_dispatch(
         assert renewable + storage + min(turbine, load) - load <= 500
         assert load + storage - renewable <= 500
         assert fit_period(*where, fitted) == fitted
+        if renewable < min(energies[1], 1_000):  # A member with a hidden surplus must not buy.
+            assert renewable >= load + storage
     assert fit_period(*where, FirstPeriod(400, 600, 200, 0)) == (400, 600, 200, 0)

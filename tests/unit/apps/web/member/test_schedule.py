@@ -15,6 +15,8 @@ from tests.support.trading_community import found, run
 from tests.unit.apps.web.member.member_client import browse, switch_member
 
 from gridpact.apps.client.messages import compute_request_digest
+from gridpact.apps.web.templating import build_environment
+from gridpact.apps.web.words import Words
 from gridpact.community.membership.battery_reports import read_battery_report, save_battery_report
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, Office
@@ -167,6 +169,13 @@ def test_the_api_and_the_page_give_the_grid_limits(tmp_path):
         for item in home["limits"]
     ] == [(limit.start_s, "export", limit.limit_w / 1000) for limit in limits]
     assert (home["schedule"], home["now"]["export_limit_kw"]) == (None, None)
+
+
+def test_a_whole_day_is_not_shown_as_an_empty_span():
+    template = build_environment(Words("en", "AT", "EUR")).from_string("{{ ui.time_span(a, b) }}")
+    start = datetime.fromisoformat("2026-11-30T00:00+01:00")
+    assert template.render(a=start, b=start + timedelta(hours=24)) == "All day"
+    assert "23:00" in template.render(a=start, b=start + timedelta(hours=23))
 
 
 def test_a_report_is_exported_and_erased(tmp_path):
