@@ -33,6 +33,7 @@ def _list_handlers() -> list[Any]:
     from gridpact.apps.web.api.ledger import ledger_api
     from gridpact.apps.web.api.member import member_api
     from gridpact.apps.web.demo.routes import build_demo_parts
+    from gridpact.apps.web.parent_chain import PARENT_CHAIN
 
     # The handlers are only inspected, never called, so they need no ledger and no market.
     absent: Any = SimpleNamespace(is_demo=True)
@@ -42,6 +43,7 @@ def _list_handlers() -> list[Any]:
         contracts_api(),
         HOUSEHOLD_API,
         DEVICE_API,
+        PARENT_CHAIN,
         *build_demo_parts(absent),
     ]
     # Two kinds of market have the route for challenges.
