@@ -1,4 +1,4 @@
-"""Claims of [SUN23]: carbon traced from masked data, on master and slave chains."""
+"""Claims of [SUN23]: carbon traced from masked data, on parent and child chains."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def _on_one_chain(studies: Studies) -> Messages:
 
 
 def _on_slave_chains(studies: Studies) -> Messages:
-    """Return the messages of the busiest validator: one that also serves the master chain."""
+    """Return the messages of the busiest validator: one that also serves the parent chain."""
     return {
         slot["communities"]: (slot["own"]["messages"] + slot["master"]["messages"]) / OWN_VALIDATORS
         for slot in numbers(studies, "chains", "rounds")
@@ -185,17 +185,17 @@ CLAIMS = (
     ),
     PaperClaim(
         "3.2",
-        "master chain: a block is produced within a second",
+        "parent chain: a block is produced within a second",
         "yes",
         from_claim(
             "chains",
-            "master chain: DPoS produces a block within a second",
+            "parent chain: DPoS produces a block within a second",
             lambda studies: _cost(studies, "ea-dpos").everywhere_ms < MS_PER_S,
         ),
     ),
     PaperClaim(
         "3.2",
-        "master chain: a node with inaccurate carbon results is ranked lower",
+        "parent chain: a node with inaccurate carbon results is ranked lower",
         "yes",
         controlled(
             lambda studies: numbers(studies, "chains", "standings")[0],
@@ -229,7 +229,7 @@ SUN23 = Paper(
     "flow traceability system for distribution network based on blockchain and power flow "
     "calculation. Frontiers in Energy Research 11, 2023.\n\nTwo providers trace carbon from "
     "masked data, and their answers are compared. Each community has its own chain, which is "
-    "anchored in a master chain.",
+    "anchored in a parent chain.",
     claims=CLAIMS,
     data={
         "four-node system": (
