@@ -128,7 +128,7 @@ class Draft:
             books.match_waiting()
             commit_books(books)
         record_imported(books.office.folder, self.digests)
-        return self._report(books, findings)
+        return self._report(books, tuple(findings))
 
     def _report(self, books: Reconciliation, findings: Sequence[Finding] = ()) -> Report:
         stored = self.books.stored

@@ -71,7 +71,8 @@ def book_kinds(registers: Mapping[str, Register]) -> dict[int, KindRule]:
     def set_standing(call: Call, body: SetStandingOrders, payload: StandingOrders) -> Verdict:
         """Replace the sender's standing order for each of these goods, all or none of them.
 
-        Rejections: UNKNOWN_GOOD, then those of a single order for the first one that fails.
+        Rejections: UNKNOWN_GOOD, then for the first order that fails any rejection of a single
+        order, such as INSUFFICIENT_FUNDS.
         """
         if (register := registers.get(body.register)) is None:
             return Verdict.UNKNOWN_GOOD
