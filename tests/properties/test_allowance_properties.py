@@ -33,7 +33,7 @@ from gridpact.ledger.allowances.types import (
     TransferAllowances,
 )
 from gridpact.ledger.app.transaction_types import KINDS
-from gridpact.ledger.goods import trading
+from gridpact.ledger.goods import matching
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.transactions import Kind
@@ -233,7 +233,7 @@ MUTANTS = {
     "gives and keeps": (transfers, "_move", lambda *_: None),
     "leaves orders in the book": (cycle_close, "empty_book", lambda *_: None),
     "forgets what was banked": (cycle_close, "_carry_over", lambda *_: None),
-    "sells an order twice": (trading, "_store_remainders", lambda *_: None),
+    "sells an order twice": (matching, "write_orders", lambda *_: None),
     "fines nobody": (cycle_close, "_post_fines", lambda *_: None),
 }
 """Mutants, each as (module, function name, faulty replacement)."""

@@ -44,9 +44,9 @@ def test_two_thousand_mutants_get_expected_verdicts() -> None:
     assert report.sent >= COUNT
     assert sum(report.by_verdict.values()) == sum(report.by_mutation.values()) == report.sent
     assert updates[-1] == (COUNT, COUNT)
-    by_bytes = {
-        verdict.name for verdict in transaction_mutants.ENVELOPE_VERDICTS - {Verdict.MEMPOOL_FULL}
-    }
+    # SEATS_FIXED needs a validator's proposal on seats, which only some runs happen to draw.
+    rare = {Verdict.MEMPOOL_FULL, Verdict.SEATS_FIXED}
+    by_bytes = {verdict.name for verdict in transaction_mutants.ENVELOPE_VERDICTS - rare}
     assert by_bytes < set(report.by_verdict)
     assert len(set(report.by_verdict) - by_bytes) >= 20
     # Only a validator's vote or enactment gets as far as this check.

@@ -1,4 +1,4 @@
-"""A master chain and eight child chains under faults on both levels."""
+"""A parent chain and eight child chains under faults on both levels."""
 
 from __future__ import annotations
 

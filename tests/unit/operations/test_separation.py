@@ -57,4 +57,6 @@ def test_the_upgrade_cancels_a_deferred_payout_and_the_market_goes_on(tmp_path):
 
 def test_a_single_validator_gets_no_warning(tmp_path, monkeypatch):
     monkeypatch.setattr("gridpact.community.office.RULES_VERSION", 6)
+    # The office expects its next write to raise the rules, which the line above prevents.
+    monkeypatch.setattr("gridpact.community.trading.unit_limits._has_ratings", lambda _: False)
     assert list_warnings(found(tmp_path).folder) == [False] * 4

@@ -243,7 +243,7 @@ def test_mutant_without_order_check_leaves_gaps(
 def anchor_dishonestly(bench: ChainBench, random: Random) -> set[int]:
     """Submit committed blocks, or blocks of a branch that only two of four validators signed.
 
-    The anchoring party reads the master chain only occasionally, as after a restart or with delayed
+    The anchoring party reads the parent chain only occasionally, as after a restart or with delayed
     responses.
 
     Returns:

@@ -11,7 +11,6 @@ from pathlib import Path
 
 import pytest
 from tests.support.trading_invoices import report, start, trade
-from tests.test_docs import status
 from tests.unit.apps.cli.small_run import SCENARIO, call, write_scenario
 
 from gridpact.community.office import KEY, LEDGER
@@ -106,7 +105,8 @@ def serve_ledger(home: Path) -> Iterator[None]:
 
     async def serve() -> None:
         engine = await EmbeddedEngine.start(LedgerStore.open(home / "ledger"))
-        door = LocalApi(engine, lambda number: NodeStatus(number, *status(engine)))
+        status = "validator-1", "embedded", engine.genesis_hash, 0, b"", b"", "", 0, 0
+        door = LocalApi(engine, lambda number: NodeStatus(number, *status))
         try:
             await door.start(door_path(home))
             ready.set()

@@ -96,4 +96,8 @@ def test_the_public_forecast_knows_nothing_of_the_single_plant(tmp_path, open_fo
         (-5000, 500),
     ]
     assert [own[n].share_permille for n in (11, 12)] == [100, 500]
-    assert forecast(folder, now, "m6").hours == public  # a producer
+    # Only the producer itself learns how much of its export the neighbours take.
+    producer = forecast(folder, now, "m6").hours
+    assert [hours[11].export_micro_per_kwh for hours in (public, producer)] == [80_000, 100_000]
+    for hour, other in zip(producer, public, strict=True):
+        assert hour._replace(export_micro_per_kwh=other.export_micro_per_kwh) == other
