@@ -159,10 +159,11 @@ def show(file: Settings) -> None:
     )
 
 
-@meter.command()
+@meter.command(context_settings={"allow_extra_args": True})
 def invest(
+    command: typer.Context,
     file: Annotated[
-        list[Path],
+        Path,
         typer.Argument(
             metavar="FILES...",
             help="A meter's settings file, downloaded meter files, or a community's folder.",
@@ -217,19 +218,20 @@ def invest(
     power_kw = battery_kw or battery_kwh / 2
     investment = Investment(battery_kwh, power_kw, efficiency / 100, plant_kw, annual_yield)
     options = FileOptions(retail, feed_in, currency, time_zone, meters, settings)
+    files = [file, *map(Path, command.args)]
     if member is not None:
         options.require_none("a community has its own prices and readings")
-        earnings, currency = replay_member(investment, file, member)
-    elif len(file) == 1 and is_settings_file(file[0]):
+        earnings, currency = replay_member(investment, files, member)
+    elif len(files) == 1 and is_settings_file(file):
         from gridpact.apps.meter.settings import read_meter
 
         options.require_none("a meter has its own settings")
-        config = read_meter(file[0])
-        with _open_store(config, file[0]) as store:
+        config = read_meter(file)
+        with _open_store(config, file) as store:
             earnings = replay_last_year(investment, store, config)
         currency = config.settings.currency
     else:
-        earnings, currency = replay_files(investment, file, options), currency or "EUR"
+        earnings, currency = replay_files(investment, files, options), currency or "EUR"
     if as_json:
         years = None if cost is None else earnings.compute_payback_years(cost)
         print_json(earnings._asdict() | {"payback_years": years})

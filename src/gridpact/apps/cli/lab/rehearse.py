@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
+from gridpact.apps.cli.office.market_options import list_given
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json
 from gridpact.core.errors import InputError, Problem
@@ -24,27 +25,25 @@ COLUMNS = "{:<22}{:<22}{:>8}{:>18}"
 
 
 def rehearse(
+    command: typer.Context,
     script: Annotated[
         Literal["faults", "feeder"],
         typer.Option(help="Trade under faults, or with contracts and elections on a weak feeder."),
     ] = "faults",
     days: Annotated[
-        int | None,
-        typer.Option(min=1, max=90, help="Number of trading days.", show_default="30; feeder: 3"),
-    ] = None,
+        int, typer.Option(min=1, max=90, help="Number of trading days; 3 by default in `feeder`.")
+    ] = 30,
     members: Annotated[
-        int | None,
-        typer.Option(min=3, max=99, help="Number of members, for `faults`.", show_default="20"),
-    ] = None,
+        int, typer.Option(min=3, max=99, help="Number of members, for `faults`.")
+    ] = 20,
     speed: Annotated[
-        int | None,
+        int,
         typer.Option(
             min=200,
             max=7200,
-            help="Speed of the clock; 1800 runs a day in 48 s.",
-            show_default="2000; feeder: 5400",
+            help="Speed of the clock; 1800 runs a day in 48 s. 5400 by default in `feeder`.",
         ),
-    ] = None,
+    ] = 2000,
     seed: Annotated[int, typer.Option(min=0, help="Random seed.")] = 1,
     engine: Annotated[Literal["pbft", "cometbft"], typer.Option(help="Consensus engine.")] = "pbft",
     port: Annotated[
@@ -77,20 +76,21 @@ def rehearse(
     from gridpact.lab.faults.rehearsal import run
     from gridpact.lab.faults.rehearsal.feeder import run as feeder
 
-    is_feeder = script == "feeder"
-    option, value = ("--members", members) if is_feeder else ("--port", port)
-    if value is not None:
-        raise InputError([Problem(option, f"does not apply to --script {script}; leave it out")])
+    is_feeder, given = script == "feeder", list_given(command)
+    if (name := "members" if is_feeder else "port") in given:
+        text = f"does not apply to --script {script}; leave it out"
+        raise InputError([Problem(f"--{name}", text)])
     folder = out or Path(tempfile.mkdtemp(prefix="gridpact-rehearsal-"))
     require_empty(folder)
     folder.mkdir(parents=True, exist_ok=True)
     report: RehearsalReport | FeederReport
     show = partial(typer.echo, err=True)
     if is_feeder:
-        report = feeder.FeederReport(days or 3, speed or 5400, seed, engine)
+        days, speed = days if "days" in given else 3, speed if "speed" in given else 5400
+        report = feeder.FeederReport(days, speed, seed, engine)
         work = feeder.rehearse(report, folder.resolve(), show, port)
     else:
-        report = run.RehearsalReport(days or 30, members or 20, speed or 2000, seed, engine)
+        report = run.RehearsalReport(days, members, speed, seed, engine)
         work = run.rehearse(report, folder.resolve(), show)
     try:
         asyncio.run(work)

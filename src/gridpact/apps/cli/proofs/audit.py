@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import getpass
+import re
 import sys
 from contextlib import closing
 from dataclasses import asdict
@@ -67,13 +68,13 @@ def audit(
         typer.Option(help="Snapshot taken after an earlier audit. Only later blocks are checked."),
     ] = None,
     anchored: Annotated[
-        str,
+        Path | None,
         typer.Option(
             metavar="PARENT",
             help="Address of the parent chain, or the folder of one of its validators. Also "
             "compares the blocks with their anchors.",
         ),
-    ] = "",
+    ] = None,
     as_json: Json = False,
 ) -> None:
     """Re-execute a ledger from its first block, and compare the results with the stored data.
@@ -97,7 +98,9 @@ def audit(
     if anchored:
         from gridpact.apps.cli.proofs.parent_source import audit_anchors
 
-        anchors = audit_anchors(folder, locate_parent(anchored))
+        # A `Path` merges the two slashes of an address.
+        source = re.sub(r"^(https?):/", r"\1://", anchored.as_posix(), flags=re.IGNORECASE)
+        anchors = audit_anchors(folder, locate_parent(source))
     with progress_bar("auditing", quiet=as_json) as progress:
         report = audit_ledger(folder, expected_root=expected, since=snapshot, progress=progress)
     anchored_height, anchor_notes = (anchors.height, anchors.notes) if anchors else (None, [])
