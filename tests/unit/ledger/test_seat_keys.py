@@ -127,6 +127,7 @@ def test_cometbft_charges_a_duplicate_vote_to_the_key_that_signed_it(tmp_path, m
     make_key(folder, kind="cometbft", chain=bytes(32), name=name, passphrase=None, chain_id="c")
     roster = SimpleNamespace(
         others=[],
+        elects_voters=False,
         list_live=lambda: node.adapter.seats.active,
         list_keys=lambda: {seat.name: seat.consensus_key for seat in node.adapter.seats.active},
     )
