@@ -42,6 +42,17 @@ def test_a_downloaded_file_is_replayed_without_its_incomplete_days(
     assert (result["days"], result["amount"]) == pytest.approx((2, 2 * (4.5 * 0.30 - 5 * 0.08)))
 
 
+def test_consumption_and_feed_in_may_come_in_separate_files(tmp_path):
+    taken = write_download(
+        tmp_path / "taken.csv", "Netzbezug (kWh)", lambda time: "0" if time.hour == 12 else "0,25"
+    )
+    given = write_download(
+        tmp_path / "given.csv", "Einspeisung (kWh)", lambda time: "0,5" if time.hour == 12 else "0"
+    )
+    assert json.loads(invest(taken, PRICED).stdout)["amount"] == 0
+    assert json.loads(invest(taken, f"{given} {PRICED}").stdout)["amount"] > 0
+
+
 def test_a_file_needs_prices_one_household_and_short_intervals(tmp_path):
     meters = [f"AT{number:031}" for number in (1, 2)]
     header = ";".join(f"{name} Verbrauch (kWh)" for name in meters)

@@ -21,6 +21,7 @@ from gridpact.ledger.days.types import EndDay
 from gridpact.ledger.grid.handlers import Bottleneck, DeclareGridRules, LimitsPayload, PublishLimits
 from gridpact.ledger.grid.limits import read_connection_limit_wh
 from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.rules.device_limits import Rating, SetRating
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.transactions import Kind
 
@@ -89,6 +90,18 @@ def test_a_day_opens_with_its_limits_and_orders_stay_within_them():
     bench.refuse(bench.offer("ann", 100_000, 401), Verdict.BEYOND_GRID_LIMIT)
     bench.accept(bench.offer("ann", 100_000, 400), bench.offer("bob", 100_000, 5000))
     bench.accept(bench.offer("ann", 100_000, 5000, slot_s=LIMIT.end_s))
+
+
+@pytest.mark.parametrize(
+    ("plant_w", "verdict"), [(1, Verdict.BEYOND_DEVICES), (10**6, Verdict.BEYOND_GRID_LIMIT)]
+)
+def test_the_tighter_of_plant_and_grid_limits_an_offer(plant_w, verdict):
+    bench = GridBench()
+    rating = Rating(plant_w, 0, plant_w)
+    bench.accept(bench.write(OPERATOR, Kind.RATING, SetRating("ann", 0), rating))
+    bench.run_until(OPENING_S)
+    bench.publish()
+    bench.refuse(bench.offer("ann", 100_000, 1001), verdict)
 
 
 def test_without_limits_the_day_opens_late_and_takes_none_afterwards():
