@@ -1,5 +1,7 @@
 """Learning agents that steer cars, deferrable loads and heat pumps."""
 
+from datetime import date
+
 import numpy as np
 import pytest
 from tests.support.device_scenarios import BOILER, CAR, DISHWASHER, build_scenario
@@ -69,6 +71,27 @@ def test_no_action_gains_under_a_flat_tariff(value):
     assert rewarded["home-0"] <= planned["home-0"] + 5 * 300_000  # up to 5 Wh of rounding
     if value < 0:  # The bill alone would reward emptying the car on the last evening.
         assert settled["home-0"] > planned["home-0"]
+
+
+def test_a_member_who_leaves_is_charged_as_at_the_end_of_an_episode(tmp_path):
+    rows = (f"2016-01-{day} {hour:02}:00,300" for day in range(10, 22) for hour in range(24))
+    (tmp_path / "homes.csv").write_text("\n".join(["start,load", *rows]))
+    keys = {"profiles": {"source": "csv", "file": "homes.csv", "unit": "wh"}, "tariff": FLAT}
+
+    def list_charges_nano(home, days):
+        scenario = build_scenario(home, folder=tmp_path, weather={"temperature_c": 0}, **keys)
+        env = gridpact.parallel_env(scenario, episode_days=days, steer_devices=True)
+        env.reset(seed=1, options={"day": date(2016, 1, 20)})
+        charges_nano = []
+        while env.agents:
+            *_, infos = env.step({name: [0, 0, 0, -1, -1, -1] for name in env.agents})
+            charges_nano.append(infos["home-0"]["unserved_nano"])
+        return charges_nano
+
+    home = DEVICES | {"load": "load", "heat_pump": {"power_w": 300}}
+    one_day = list_charges_nano(home, 1)
+    assert one_day[-1] > sum(one_day[:-1]) > 0
+    assert list_charges_nano(home | {"to": date(2016, 1, 20)}, 2) == one_day + [0] * 24
 
 
 def test_cold_house_is_charged_for():
