@@ -19,7 +19,9 @@ from gridpact.simulation.reports.baseline import (
 from gridpact.simulation.reports.comparison.metrics import UNEQUAL_TERMS
 from gridpact.simulation.reports.comparison.statistics import (
     ALL_MEMBERS,
+    SHARE_MAX,
     compute_margin_factor,
+    compute_share_interval,
     describe_gains,
 )
 
@@ -198,6 +200,18 @@ def _average_over_seeds(
         .group_by(*keys, "metric", maintain_order=True)
         .agg(seeds=value.count().cast(pl.Int64), mean=value.mean(), deviation=value.std())
     )
-    factors = pl.Series(map(compute_margin_factor, moments["seeds"]), dtype=pl.Float64)
-    mean, margin = pl.col("mean"), pl.col("deviation") * factors
-    return moments.with_columns(low=mean - margin, high=mean + margin).drop("deviation")
+    rows = moments.select("metric", "seeds", "mean", "deviation").iter_rows()
+    ends = [_compute_interval(*row) for row in rows]
+    intervals = pl.DataFrame(ends, {"low": pl.Float64, "high": pl.Float64}, orient="row")
+    return moments.drop("deviation").hstack(intervals)
+
+
+def _compute_interval(
+    metric: str, seeds: int, mean: float, deviation: float
+) -> tuple[float, float] | tuple[None, None]:
+    if (factor := compute_margin_factor(seeds)) is None:
+        return None, None
+    margin = deviation * factor
+    if metric in SHARE_MAX:
+        return compute_share_interval(mean, margin, SHARE_MAX[metric])
+    return mean - margin, mean + margin

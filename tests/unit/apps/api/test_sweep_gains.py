@@ -12,7 +12,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from polars.testing import assert_frame_equal
-from scipy.stats import t
+from scipy.stats import binomtest, norm, t
 from tests.unit.apps.api.test_comparison import here
 from tests.unit.apps.cli.small_run import write_scenario
 
@@ -26,6 +26,7 @@ from gridpact.simulation.reports.comparison.sentences import lead_of
 from gridpact.simulation.reports.comparison.statistics import (
     compute_gini,
     compute_margin_factor,
+    compute_share_interval,
     describe_gains,
 )
 from gridpact.simulation.reports.comparison.sweep_summary import format_summary
@@ -109,6 +110,27 @@ def test_intervals_are_those_of_the_mean_over_seeds(gains):
     shop = gains.members.filter(pl.col(SHARE) == 50, participant="shop")["difference_nano"]
     row = gains.member_summary.filter(pl.col(SHARE) == 50, participant="shop").row(0, named=True)
     assert row["mean"] == pytest.approx(shop.mean())
+
+
+@pytest.mark.parametrize(("metric", "limit"), [("losing_percent", 100), ("gini", 1)])
+def test_intervals_of_shares_stay_in_range(gains, metric, limit):
+    groups = gains.groups.filter(pl.col(SHARE) == 50)
+    rows = gains.summary.filter(pl.col(SHARE) == 50, metric=metric, seeds=3)
+    leaves_range = []
+    for group, centre, low, high in rows.select("group", "mean", "low", "high").rows():
+        margin = groups.filter(group=group)[metric].std() * compute_margin_factor(3)
+        leaves_range.append(not margin <= centre <= limit - margin)
+        assert 0 <= low <= centre <= high <= limit
+        assert (low, high) == pytest.approx(compute_share_interval(centre, margin, limit))
+    assert any(leaves_range)
+
+
+@pytest.mark.parametrize("count", [1, 10, 39])
+def test_a_binomial_share_gets_wilsons_interval(count):
+    share = count / 40
+    margin = norm.ppf(0.975) * (share * (1 - share) / 40) ** 0.5
+    expected = binomtest(count, 40).proportion_ci(method="wilson")
+    assert compute_share_interval(share, margin, 1) == pytest.approx(tuple(expected))
 
 
 def test_undefined_figures_are_empty(street, gains):

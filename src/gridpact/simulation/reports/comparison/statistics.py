@@ -16,6 +16,8 @@ COIN_DIGITS = 2
 """A loss counts if it rounds to at least one cent, as in the report of a run."""
 ALL_MEMBERS = "all members"
 """Name of the group of all members. Users' group names have no spaces, so they cannot clash."""
+SHARE_MAX = {"losing_percent": 100, "gini": 1}
+"""Upper limits of the metrics that are shares; their lower limit is 0."""
 _BISECTIONS = 60
 """Enough halvings of an angle to reach the precision of a float."""
 
@@ -49,6 +51,28 @@ def describe_gains(gains_nano: Sequence[int]) -> dict[str, float | None]:
         "losing_percent": 100 * losing / count,
         "gini": compute_gini(gains_nano),
     }
+
+
+def compute_share_interval(mean: float, margin: float, limit: float) -> tuple[float, float]:
+    """Return the confidence interval of a mean of shares, which stays between 0 and `limit`.
+
+    This is Wilson's score interval, with the sample size at which a binomial share would have the
+    variance observed between the seeds. It tends to the mean ± `margin` as the margin shrinks.
+
+    Args:
+        margin: half-width of the interval by Student's t.
+
+    >>> [round(end, 1) for end in compute_share_interval(5, 10, 100)]
+    [0.8, 24.8]
+    """
+    if margin == 0 or not 0 < mean < limit:
+        return mean, mean
+    # The ends x solve (x - mean)^2 = weight * x * (limit - x).
+    weight = margin**2 / (mean * (limit - mean))
+    centre = mean + weight * limit / 2
+    half = sqrt(margin**2 + (weight * limit / 2) ** 2)
+    low, high = (centre - half) / (1 + weight), (centre + half) / (1 + weight)
+    return max(0, min(mean, low)), min(limit, max(mean, high))  # against rounding errors
 
 
 @cache

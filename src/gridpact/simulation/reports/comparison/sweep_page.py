@@ -77,7 +77,7 @@ def render_sweep(summary: pl.DataFrame, name: str, currency: str, warning: str) 
         plotted(key, heading, text, _draw(key, text, series, fields, shown, currency), name)
         for key, (heading, text, series) in charts.items()
     ]
-    if not any(combination.scale(LOSING)[0] for combination in shown):
+    if not any(combination.scale(LOSING).mean for combination in shown):
         sections[1] = Section("losing", "Who loses", tag("p", "Nobody is worse off in these runs."))
     sections.append(Section("figures", "All figures", _render_tables(fields, shown, currency)))
     lead = (
@@ -128,7 +128,14 @@ def _draw(
     positions = list(range(len(combinations)))
     data, rows = [], []
     for index, (legend, metric, group, marker) in enumerate(series):
-        means, margins = zip(*(c.scale(metric, group) for c in combinations), strict=True)
+        _, means, lows, highs = zip(*(c.scale(metric, group) for c in combinations), strict=True)
+        below, above = (
+            [
+                None if end is None else abs(end - mean)
+                for mean, end in zip(means, ends, strict=True)
+            ]
+            for ends in (lows, highs)
+        )
         offset = SPREAD * ((index + 0.5) / len(series) - 0.5)
         data.append(
             {
@@ -138,7 +145,13 @@ def _draw(
                 "cliponaxis": False,
                 "x": [position + offset for position in positions],
                 "y": means,
-                "error_y": {"array": margins, "color": marker["color"], "width": 0, "thickness": 1},
+                "error_y": {
+                    "array": above,
+                    "arrayminus": below,
+                    "color": marker["color"],
+                    "width": 0,
+                    "thickness": 1,
+                },
                 "marker": marker | {"size": 8},
                 "text": [combination.format(metric, group) for combination in combinations],
                 "hovertemplate": f"{legend}: %{{text}} {_escape(unit)}<extra></extra>",

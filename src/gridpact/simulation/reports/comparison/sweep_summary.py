@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.text.amounts import counted, real_text
 from gridpact.core.units import NANO_PER_CURRENCY
-from gridpact.simulation.reports.comparison.statistics import ALL_MEMBERS
+from gridpact.simulation.reports.comparison.statistics import ALL_MEMBERS, SHARE_MAX
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -70,20 +70,25 @@ class Combination:
         """Number of runs."""
         return self.estimates[ALL_MEMBERS, GAIN.name].seeds
 
-    def scale(self, metric: Metric, group: str = ALL_MEMBERS) -> tuple[float | None, float | None]:
-        """Return a metric's mean and the half-width of its interval, in the unit that is shown."""
-        _, mean, _, high = self.estimates.get((group, metric.name), (0, None, None, None))
-        if mean is None:
-            return None, None
-        return mean / metric.divisor, None if high is None else (high - mean) / metric.divisor
+    def scale(self, metric: Metric, group: str = ALL_MEMBERS) -> Estimate:
+        """Return a metric's mean and interval in the unit that is shown."""
+        seeds, *values = self.estimates.get((group, metric.name), Estimate(0, None, None, None))
+        return Estimate(seeds, *(None if v is None else v / metric.divisor for v in values))
 
     def format(self, metric: Metric, group: str = ALL_MEMBERS) -> str:
-        """Format a metric as its mean, with the half-width of its interval if it has one."""
-        mean, margin = self.scale(metric, group)
+        """Format a metric as its mean, followed by its interval if it has one."""
+        return " ".join(self.format_parts(metric, group)).rstrip()
+
+    def format_parts(self, metric: Metric, group: str = ALL_MEMBERS) -> tuple[str, str]:
+        """Format a metric's mean and its interval; that of a share is not symmetric."""
+        _, mean, low, high = self.scale(metric, group)
         text = real_text(mean, metric.digits)
-        if margin is None or metric is MEMBERS:
-            return text
-        return f"{text} ± {real_text(margin, metric.digits)}"
+        if mean is None or high is None or metric is MEMBERS:
+            return text, ""
+        if metric.name in SHARE_MAX:
+            ends = (real_text(end, metric.digits) for end in (low, high))
+            return text, "({}\N{EN DASH}{})".format(*ends)
+        return text, f"± {real_text(high - mean, metric.digits)}"
 
 
 def split_summary(summary: pl.DataFrame) -> tuple[list[str], list[Combination]]:
@@ -107,22 +112,27 @@ def explain_intervals(combinations: Sequence[Combination]) -> str:
     if most == 1:
         return "Each figure is from one run. Vary the seed to get confidence intervals."
     seeds = counted(most, "seed") if fewest == most else f"{fewest:,} to {most:,} seeds"
-    text = f"Figures are means over {seeds}, ± their 95 % confidence intervals."
-    if not any(c.scale(metric)[1] for c in combinations for metric in (GAIN, GINI, PEAK)):
+    text = f"Figures are means over {seeds}, with their 95 % confidence intervals."
+    estimates = (c.scale(metric) for c in combinations for metric in (GAIN, GINI, PEAK))
+    if all(estimate.low == estimate.high for estimate in estimates):
         text += " The seed changes nothing here, so the intervals say nothing about uncertainty."
     return text
 
 
 def format_summary(summary: pl.DataFrame, currency: str) -> str:
-    """Return a table of all members' metrics, with a row for each combination."""
+    """Return a table of all members' metrics, with each combination's intervals below its means."""
     fields, combinations = split_summary(summary)
     metrics = (GAIN, LOSING, GINI, PEAK, PEAK_CHANGE)
-    # A field's path is split over the two heading lines, to keep the table narrow.
+    # A field's path and an estimate are each split over two lines, to keep the table narrow.
     rows = [
         [*(field.rpartition(".")[0] for field in fields), *(metric.title for metric in metrics)],
         [*(f.rpartition(".")[2] for f in fields), *(m.unit.format(currency) for m in metrics)],
-        *([*c.values, *map(c.format, metrics)] for c in combinations[:TERMINAL_ROWS_MAX]),
     ]
+    for combination in combinations[:TERMINAL_ROWS_MAX]:
+        means, intervals = zip(*map(combination.format_parts, metrics), strict=True)
+        rows.append([*combination.values, *means])
+        if any(intervals):
+            rows.append([*[""] * len(fields), *intervals])
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     lines = ["  ".join(map(str.rjust, row, widths)).rstrip() for row in rows]
     if len(combinations) > TERMINAL_ROWS_MAX:
