@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from gridpact.core.quantize import FloatArray, IntArray
+    from gridpact.core.quantize import FloatArray
 
 HIGHEST_W = 400_000
 """Highest plausible power of a meter: the rating of a village transformer."""
@@ -110,17 +110,3 @@ def register_in(numbers: FloatArray) -> int | None:
         return 0
     # A replaced register starts high. A load that ramps up and drops again starts near zero.
     return int(falls[0]) + 1 if numbers[0] > 10 * highest else None
-
-
-def thousandth(load_wh: IntArray, pv_wh: IntArray, days: int) -> str:
-    """Return a warning if every member has too little energy for a household, or else "".
-
-    Energies have the shape (members, slots).
-    """
-    most_wh = int(max(load_wh.sum(axis=1).max(initial=0), pv_wh.sum(axis=1).max(initial=0)))
-    if most_wh >= LEAST_WH_A_DAY * days:
-        return ""
-    return (
-        f"no member has more than {most_wh / 1000:g} kWh in {days} days; if the files are in kWh, "
-        'set profiles.unit = "kwh"'
-    )

@@ -10,11 +10,10 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Profiles, ProfileSource, Quality
+from gridpact.core.model import ProfileLayout, Profiles, ProfileSource, Quality
 from gridpact.core.model.assets import utc_text
 from gridpact.core.registry import MARKETS
 from gridpact.energy.metering.import_warnings import more_fed_in, quality_remarks
-from gridpact.energy.metering.plausibility import thousandth
 from gridpact.energy.metering.substitutes import LOOK_BACK_DAYS
 from gridpact.energy.tables.calendar import (
     FIRST_DATE,
@@ -30,6 +29,7 @@ from gridpact.energy.tables.calendar import (
     wall_clock,
 )
 from gridpact.simulation.scenario import simbench
+from gridpact.simulation.scenario.implausible_profiles import check_columns, check_unit
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -246,10 +246,6 @@ def _from_files(scenario: Scenario, source: ProfileSource) -> Profiles:
         _rows(series.quality, loads, 0, slots), _rows(series.quality, plants, 0, slots)
     )
     load_wh, pv_wh = (_rows(series.wh, columns, 0, slots) for columns in (loads, plants))
-    # An explicit unit is trusted, so skip the check for implausibly small values.
-    small = (
-        "" if source.unit is not None or source.formats else thousandth(load_wh, pv_wh, len(days))
-    )
     profiles = _profiles(
         scenario,
         days,
@@ -257,8 +253,13 @@ def _from_files(scenario: Scenario, source: ProfileSource) -> Profiles:
         pv_wh,
         quality.astype(np.uint8),
         series.sources,
-        (*([small] if small else []), *series.remarks, *quality_remarks(quality)),
+        (*series.remarks, *quality_remarks(quality)),
     )
+    warnings = [check_columns(members, profiles)]
+    # Published formats fix their unit, and UCI's clients are far larger than households.
+    if source.layout not in {ProfileLayout.UCI, ProfileLayout.AUSGRID}:
+        warnings.append(check_unit(members, profiles, days))
+    profiles = replace(profiles, remarks=(*filter(None, warnings), *profiles.remarks))
     own = [member.plant.column for member in members]
     if not any(own):
         return profiles
