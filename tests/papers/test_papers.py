@@ -12,9 +12,12 @@ import pytest
 from tests.support.searches import search, sized
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.consensus.raft import Profile, Timing, raft
 from gridpact.lab.studies.chains import study as chains
 from gridpact.lab.studies.community import study as community
 from gridpact.lab.studies.consensus import study as consensus
+from gridpact.lab.studies.consensus.elections import ELECTIONS, elect, winners
+from gridpact.lab.studies.consensus.market import NAMES
 from gridpact.lab.studies.page import Claim, Study
 from gridpact.lab.studies.papers.claims import (
     Control,
@@ -193,6 +196,24 @@ def test_elections_without_a_winner_are_not_even(studies: dict[str, Study], key:
     results = study.numbers["numbers"]
     changed = replace(study, numbers={"numbers": results | {key: dict.fromkeys(results[key], 1)}})
     assert judge({"consensus": changed}, "plain Raft elects") == Verdict.NOT
+
+
+def test_plain_raft_is_uneven_on_some_slower_networks() -> None:
+    rules, weights = raft(Profile.PAPER, Timing(one_way_ms=25)), dict.fromkeys(NAMES, 1)
+    won = winners([elect(weights, rules, 1000 + k, (5_000, 25_000), 1) for k in range(ELECTIONS)])
+    assert sum(won.values()) == ELECTIONS
+    results = {f"winners_{kind}": won for kind in ("plain", "plain_hardened", "weighted")}
+    study = Study("consensus", "", "", [], {"numbers": results})
+    assert judge({"consensus": study}, "plain Raft elects") == Verdict.NOT
+
+
+@pytest.mark.parametrize("kind", ["both are honest", "both give zeros"])
+def test_one_misjudged_answer_refutes_the_comparison_of_providers(kind: str) -> None:
+    study = STUDIES["tracing"]()
+    assert judge({"tracing": study}, "two providers") == Verdict.SHAPE
+    told = study.numbers["told"]
+    told[kind] = replace(told[kind], double=not told[kind].double)
+    assert judge({"tracing": study}, "two providers") == Verdict.NOT
 
 
 @search

@@ -52,6 +52,8 @@ SAMPLE_HOMES_MIN = 120
 """Minimum number of households averaged per size, so sampling noise does not dominate."""
 SIZES_SHARE = 30
 SEEDS = 2
+NOON = range(11, 14)
+NOON_BY_SIZE = "larger communities import less per home at noon"
 MINUTE_HOMES = 60
 INVENTED = "depends on the tariff, which we invented, and on loads that we scaled"
 LEAD = (
@@ -111,6 +113,7 @@ class CommunityResults:
             sum(per_home_kwh(days[HALF], "grid_wh")[hour] for hour in PEAK_HOURS)
             for days in (self.alone, self.trading)
         ]
+        noon_kwh = list_noon_imports_kwh(self.sizes)
         few, *_, many = map(local_supply_share, self.sizes.values())
         requests = requests_by_minute(MINUTE_HOMES)
         staggered = staggered_requests_by_minute(MINUTE_HOMES)
@@ -130,11 +133,12 @@ class CommunityResults:
                 "the paper gives no totals",
             ),
             Claim(
-                "larger communities supply more of their own demand",
+                NOON_BY_SIZE,
                 "yes",
-                f"{percent(few)} of the demand with {min(self.sizes)} homes, {percent(many)} with "
-                f"{max(self.sizes)}",
-                f"{points(many - few)}, which is less than the variation between samples of homes",
+                f"{noon_kwh[0]:.2f} kWh per home from {NOON[0]}:00 to {NOON[-1] + 1}:00 with "
+                f"{min(self.sizes)} homes, {noon_kwh[-1]:.2f} with {max(self.sizes)}",
+                f"over the whole day, neighbours supply {percent(few)} and {percent(many)} of the "
+                "demand, which is equal within the variation between samples of homes",
             ),
             Claim(
                 "random settlement intervals relieve the network",
@@ -175,6 +179,11 @@ class CommunityResults:
             rows,
             "Customers and plants of a German village on a sunny day in June, at the same prices.",
         )
+
+
+def list_noon_imports_kwh(sizes: Mapping[int, Sequence[Day]]) -> list[float]:
+    """Return a household's grid import in the hours `NOON`, by number of households."""
+    return [sum(per_home_kwh(days, "grid_wh")[hour] for hour in NOON) for days in sizes.values()]
 
 
 def describe_requests(by_minute: Sequence[int]) -> str:

@@ -21,7 +21,14 @@ from gridpact.lab.studies.community.figures import (
 )
 from gridpact.lab.studies.community.homes import PEAK_HOURS
 from gridpact.lab.studies.community.price import requests_by_minute, staggered_requests_by_minute
-from gridpact.lab.studies.community.study import INVENTED, MINUTE_HOMES, describe_requests
+from gridpact.lab.studies.community.study import (
+    INVENTED,
+    MINUTE_HOMES,
+    NOON,
+    NOON_BY_SIZE,
+    describe_requests,
+    list_noon_imports_kwh,
+)
 from gridpact.lab.studies.page import MINUS, percent
 from gridpact.lab.studies.papers.claims import (
     Answer,
@@ -39,7 +46,7 @@ from gridpact.lab.studies.papers.claims import (
 
 WITH, WITHOUT = "with_market", "without_market"
 NO_MARKET = "there is no market"
-DAYTIME, NOON = range(9, 17), range(11, 14)
+DAYTIME = range(9, 17)
 ABSTRACT = 0.6
 """Fraction of their costs that customers save. Source: abstract."""
 EARNS_FROM = 70
@@ -105,11 +112,6 @@ def _peak_kwh(studies: Studies, kind: str) -> float:
     return sum(_grid_kwh(studies, kind)[hour] for hour in PEAK_HOURS)
 
 
-def _served_by_size(studies: Studies) -> tuple[float, float]:
-    few, *_, many = map(local_supply_share, numbers(studies, "community", "sizes").values())
-    return few, many
-
-
 CLAIMS = (
     PaperClaim(
         "4.1, table 1",
@@ -146,7 +148,7 @@ CLAIMS = (
     ),
     PaperClaim(
         "4.2, figure 5",
-        "neighbours supply part of the demand in the daytime",
+        "neighbours supply part of the demand",
         "yes",
         controlled(
             lambda studies: local_supply_share(_days(studies, HALF)),
@@ -171,12 +173,12 @@ CLAIMS = (
     ),
     PaperClaim(
         "4.2, figure 7",
-        "daytime grid import per home falls as the number of homes grows",
+        "grid import per home at noon falls as the number of homes grows",
         "yes",
         from_claim(
             "community",
-            "larger communities supply more of their own demand",
-            lambda studies: _served_by_size(studies)[1] > _served_by_size(studies)[0] + 0.02,
+            NOON_BY_SIZE,
+            lambda studies: _falls(list_noon_imports_kwh(numbers(studies, "community", "sizes"))),
         ),
     ),
     PaperClaim(
@@ -280,8 +282,8 @@ CLAIMS = (
         chosen=INVENTED,
     ),
     PaperClaim(
-        "4.2",
-        "the market reduces grid import in the peak hours",
+        "Abstract and 5",
+        "the market shifts grid import out of the peak hours",
         "yes",
         from_numbers(
             lambda studies: (
@@ -291,7 +293,7 @@ CLAIMS = (
                 "highest import"
             ),
             lambda studies: _peak_kwh(studies, WITH) < _peak_kwh(studies, WITHOUT),
-            INVENTED,
+            f"the test reads the tariff's peak hours, not the highest import; {INVENTED}",
         ),
     ),
 )

@@ -21,6 +21,7 @@ from gridpact.lab.studies.papers.claims import (
     unknown,
 )
 from gridpact.lab.studies.protocols.steady_state import Cost
+from gridpact.lab.studies.tracing.attacks import COLLUSION, HONEST, NO_OFFSET
 
 DIFFERENCE_MAX = 1e-9
 """Largest relative difference between a result from masked data and the true one."""
@@ -64,6 +65,12 @@ def _unaccounted(studies: Studies) -> float:
     """Return the fraction of the emitted carbon that arrives at neither loads nor losses."""
     arrived = sum(numbers(studies, "tracing", key) for key in ("loads_t_per_h", "losses_t_per_h"))
     return float(abs(1 - arrived / numbers(studies, "tracing", "emitted_t_per_h")))
+
+
+def _list_judgements(studies: Studies, excluded: tuple[str, ...]) -> list[bool]:
+    """Return for each kind of answer whether comparing two providers judges it correctly."""
+    told = numbers(studies, "tracing", "told")
+    return [told[kind].double == (kind == HONEST) for kind in told if kind not in excluded]
 
 
 def _cost(studies: Studies, protocol: str) -> Cost:
@@ -119,20 +126,31 @@ CLAIMS = (
         "4.3",
         "comparing the answers of two providers ensures correct results",
         "yes",
-        from_claim(
-            "tracing",
-            "comparing the answers of two providers ensures correct results",
-            lambda studies: _count_detected(studies) > 0,
+        controlled(
+            lambda studies: _list_judgements(studies, excluded=(NO_OFFSET, COLLUSION)),
+            all,
+            lambda right: f"{sum(right)} of {len(right)} kinds of answers are judged correctly",
+            Control(
+                "masks lack the random vector",
+                lambda studies: _list_judgements(studies, excluded=(COLLUSION,)),
+            ),
+            chosen="we chose the wrong answers; providers that know the masks and collude are not "
+            "detected",
         ),
     ),
     PaperClaim(
         "4.1.2",
         "masks hide the data from the provider",
         "yes",
-        from_claim(
-            "tracing",
-            "masks hide the grid's data from the provider",
-            lambda studies: not all(numbers(studies, "tracing", "degrees_shown").values()),
+        controlled(
+            lambda studies: numbers(studies, "tracing", "degrees_shown", "dense"),
+            lambda is_shown: not is_shown,
+            lambda is_shown: f"the numbers of neighbours are {'shown' if is_shown else 'hidden'}",
+            Control(
+                "the matrix of the mask is diagonal",
+                lambda studies: numbers(studies, "tracing", "degrees_shown", "diagonal"),
+            ),
+            chosen="we test only this leak; no real-valued mask is as strong as encryption",
         ),
     ),
     PaperClaim(
@@ -176,7 +194,7 @@ CLAIMS = (
                 *(result.median_ms for result in _udp(studies)[:2])
             ),
             lambda studies: _udp(studies)[0].median_ms < _udp(studies)[1].median_ms,
-            "UDP loses readings and does not encrypt them",
+            "our TCP times include a TLS handshake; UDP loses readings and does not encrypt them",
         ),
     ),
     PaperClaim(
@@ -223,11 +241,6 @@ CLAIMS = (
         unknown("the paper simulates no election"),
     ),
 )
-
-
-def _count_detected(studies: Studies) -> int:
-    """Count the wrong provider results that the paper's comparison of two providers rejects."""
-    return sum(not passed.double for passed in numbers(studies, "tracing", "told").values())
 
 
 SUN23 = Paper(

@@ -12,6 +12,7 @@ from gridpact.lab.studies.papers.claims import (
     Paper,
     PaperClaim,
     Studies,
+    by_construction,
     controlled,
     from_claim,
     from_numbers,
@@ -115,14 +116,17 @@ CLAIMS = (
         "4.2, figure 3",
         "with plain DPoS, the share of malicious delegates keeps growing",
         "yes",
-        from_numbers(
-            lambda studies: (
-                f"{100 * _median(studies, PLAIN)[0]:.0f} to "
-                f"{100 * _median(studies, PLAIN)[-1]:.0f} %"
-            ),
-            lambda studies: (
-                bool((np.diff(_median(studies, PLAIN)) >= 0).all())
-                and _median(studies, PLAIN)[-1] > 0.5
+        by_construction(
+            "nodes keep turning malicious, and our plain DPoS never replaces a delegate",
+            from_numbers(
+                lambda studies: (
+                    f"{100 * _median(studies, PLAIN)[0]:.0f} to "
+                    f"{100 * _median(studies, PLAIN)[-1]:.0f} %"
+                ),
+                lambda studies: (
+                    bool((np.diff(_median(studies, PLAIN)) >= 0).all())
+                    and _median(studies, PLAIN)[-1] > 0.5
+                ),
             ),
         ),
     ),

@@ -39,6 +39,8 @@ NEAR = "U(16.5, 43.5) ms"
 CHI_SQUARED_MAX = 58.3
 """Chi-squared critical value at p = 0.001 for 200 elections among 30 equal participants."""
 CENT = 0.01
+BAND_MAX = 10
+"""Widest range, in points, of a credit score that counts as settled: twice the periodic decay."""
 DRIFT_MAX = 2
 """Largest drift, in points, of a total score that counts as settled."""
 SALES = range(2 * SALE_EVERY, ROUNDS, SALE_EVERY)
@@ -133,15 +135,26 @@ def _credit(studies: Studies, name: str) -> list[float]:
     return credit
 
 
+def _swing(credit: Sequence[float]) -> float:
+    """Return the range of a credit score in the second half of the season, in points."""
+    late = credit[len(credit) // 2 :]
+    return max(late) - min(late)
+
+
+def _is_low_and_unsteady(studies: Studies) -> bool:
+    defaulting, complying = _credit(studies, "p17"), _credit(studies, "p11")
+    return max(defaulting[100:]) < min(complying[100:]) and _swing(defaulting) > _swing(complying)
+
+
 def _grows_slower(studies: Studies) -> bool:
-    """Return whether credit grows less in each third of the season than in the one before."""
+    """Return whether credit grows less in each third of the season, and ends within a band."""
     for name in ("p01", "p11", "p27"):
         credit = _credit(studies, name)
         third = len(credit) // 3
         gained = [
             later - earlier for earlier, later in pairwise([0.0, *credit[third - 1 :: third]])
         ]
-        if gained != sorted(gained, reverse=True):
+        if gained != sorted(gained, reverse=True) or _swing(credit) > BAND_MAX:
             return False
     return True
 
@@ -153,6 +166,12 @@ def _count_moves(parts: Mapping[str, Sequence[float]]) -> int:
         and any(parts[name][k - 1] > parts[name][k - 2] for name in BUYERS)
         for k in SALES
     )
+
+
+def _count_rising(studies: Studies) -> int:
+    """Count the total scores whose mean in the season's second half is clearly above the start."""
+    totals = numbers(studies, "consensus", "numbers", "scores").values()
+    return sum(fmean(scores[len(scores) // 2 :]) > scores[0] + DRIFT_MAX for scores in totals)
 
 
 def _drift(studies: Studies) -> float:
@@ -249,8 +268,8 @@ CLAIMS = (
             lambda samples: all(map(_is_even, samples)),
             lambda samples: "; ".join(map(_describe_wins, samples)),
             Control("scores are the weights", lambda studies: _list_winners(studies, "weighted")),
-            gap="none, in the paper's profile and in the hardened one, on one local network; "
-            f"chi-squared may be up to {CHI_SQUARED_MAX}",
+            chosen="holds in both profiles on the local network that we chose, but not on every "
+            f"slower one with unequal links; chi-squared may be up to {CHI_SQUARED_MAX}",
         ),
     ),
     PaperClaim(
@@ -330,7 +349,7 @@ CLAIMS = (
         from_claim(
             "contracts",
             "credit of participant 17 after 200 days",
-            lambda studies: max(_credit(studies, "p17")[100:]) < min(_credit(studies, "p11")[100:]),
+            _is_low_and_unsteady,
             gap="depends on how often it defaults; we chose every second day",
         ),
     ),
@@ -403,10 +422,11 @@ CLAIMS = (
         from_numbers(
             lambda studies: (
                 "the means of rounds 101 to 150 and 151 to 200 differ by at most "
-                f"{_drift(studies):.1f} points"
+                f"{_drift(studies):.1f} points; {_count_rising(studies)} of 4 weights have risen"
             ),
-            lambda studies: _drift(studies) < DRIFT_MAX,
-            "follows from our volumes, which are drawn around constant means",
+            lambda studies: _drift(studies) < DRIFT_MAX and _count_rising(studies) >= 3,
+            "follows from our volumes, which are drawn around constant means; the test exempts "
+            "one weight, because participant 17 defaults on every second day",
         ),
     ),
     PaperClaim(

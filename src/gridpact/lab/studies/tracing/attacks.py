@@ -32,6 +32,10 @@ if TYPE_CHECKING:
     from gridpact.energy.carbon.masking.masks import Bits
     from gridpact.energy.carbon.masking.problem import Problem
 
+HONEST = "both are honest"
+NO_OFFSET = "both give a tenth too much, and masks have no offset"
+COLLUSION = "both know the masks and exchange shares"
+
 Lie = Callable[["FloatArray"], "FloatArray"]
 """Maps the correct answer to a masked problem to the answer that the provider returns."""
 
@@ -138,11 +142,11 @@ def run_attacks(problem: Problem) -> dict[str, CheckResults]:
     bare = [without_offset(problem, seed, tenth_more) for seed in (1, 2)]
     exchanged = exchanged_shares(problem)
     return {
-        "both are honest": both(honest, honest),
+        HONEST: both(honest, honest),
         "one changes a number by a millionth": both(honest, one_entry),
         "both compute with 32 bits": both(single_precision, single_precision),
         "both give a tenth too much": both(tenth_more, tenth_more),
         "both give zeros": both(zeros, zeros),
-        "both give a tenth too much, and masks have no offset": check_both(problem, *bare),
-        "both know the masks and exchange shares": check_both(problem, exchanged, exchanged.copy()),
+        NO_OFFSET: check_both(problem, *bare),
+        COLLUSION: check_both(problem, exchanged, exchanged.copy()),
     }
