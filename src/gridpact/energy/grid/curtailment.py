@@ -71,8 +71,8 @@ class _Slot:
     rule: CurtailmentRule
     seller: IntArray
     """Bus index of each seller, shape (T,)."""
-    buyer: IntArray
-    """Bus index of each buyer, shape (T,)."""
+    buyer: IntArray | None
+    """Bus index of each buyer, shape (T,); None if the buyers' draw is part of the baseline."""
     order: IntArray
     """Trade indices in chronological order, shape (T,)."""
     baseline_w: FloatArray
@@ -92,14 +92,17 @@ class _Slot:
         power_w = np.asarray(kept_wh, dtype=np.float64) * self.w_per_wh
         load_w = np.repeat(self.baseline_w, len(power_w), axis=0)
         # Sum in chronological order, so that rounding does not depend on the input order.
-        ends = np.stack([self.seller[self.order], self.buyer[self.order]], axis=1)
-        ordered_w = power_w[:, self.order]
-        np.add.at(load_w.T, ends, np.stack([-ordered_w.T, ordered_w.T], axis=1))
+        ordered_w = power_w[:, self.order].T
+        if self.buyer is None:
+            np.add.at(load_w.T, self.seller[self.order], -ordered_w)
+        else:
+            ends = np.stack([self.seller[self.order], self.buyer[self.order]], axis=1)
+            np.add.at(load_w.T, ends, np.stack([-ordered_w, ordered_w], axis=1))
         return self.model.flow(load_w, np.repeat(self.baseline_q_var, len(power_w), axis=0))
 
     def drop_unsupplied(self) -> None:
         """Fully curtail trades whose seller or buyer is at a de-energised bus."""
-        for buses in (self.seller, self.buyer):
+        for buses in [self.seller] if self.buyer is None else [self.seller, self.buyer]:
             for trade in np.flatnonzero(~self.model.topology.supplied[buses]):
                 self.kept_wh[trade] = 0
                 self.bound_by[trade].append(self.model.network.buses[buses[trade]].bus_id)
@@ -141,6 +144,8 @@ class _Slot:
 
     def _flowing_trades(self) -> IntArray:
         """Return the indices of the trades that still transfer power between different busbars."""
+        if self.buyer is None:
+            return np.flatnonzero(self.kept_wh)
         busbar = self.model.topology.busbar
         return np.flatnonzero((self.kept_wh > 0) & (busbar[self.seller] != busbar[self.buyer]))
 
@@ -231,6 +236,7 @@ def curtail(
     *,
     slot_length_s: int,
     baseline_q_var: FloatArray | IntArray | None = None,
+    fixed_demand: bool = False,
 ) -> Curtailment:
     """Curtail trades under the given rule until the grid is within its limits.
 
@@ -244,6 +250,8 @@ def curtail(
         slot_length_s: slot length, > 0.
         baseline_q_var: shape (B,), reactive load of each bus; positive = inductive. Defaults to
             zero.
+        fixed_demand: buyers draw the traded energy whatever is curtailed, so that a cut only lowers
+            the seller's feed-in. Violations that their draw causes count as pre-existing.
 
     Returns:
         the delivered and curtailed energy of each trade, the binding constraints, and the
@@ -258,14 +266,20 @@ def curtail(
     _validate_trades(model, trades, slot_length_s)
     energy_wh = np.array([trade.energy_wh for trade in trades], dtype=np.int64)
     by_time = sorted(range(len(trades)), key=lambda i: (trades[i].made, trades[i].trade_id))
+    seller, buyer = _bus_indices(model, trades)
+    w_per_wh = SECONDS_PER_HOUR / slot_length_s
+    load_w = _as_snapshot(model, baseline_w, "baseline_w")
+    if fixed_demand:
+        load_w = load_w + np.bincount(buyer, energy_wh, load_w.shape[1]) * w_per_wh
     slot = _Slot(
         model,
         rule,
-        *_bus_indices(model, trades),
+        seller,
+        None if fixed_demand else buyer,
         np.array(by_time, dtype=np.int64),
-        _as_snapshot(model, baseline_w, "baseline_w"),
+        load_w,
         _as_snapshot(model, 0.0 if baseline_q_var is None else baseline_q_var, "baseline_q_var"),
-        SECONDS_PER_HOUR / slot_length_s,
+        w_per_wh,
         energy_wh,
         energy_wh.copy(),
         [[] for _ in trades],

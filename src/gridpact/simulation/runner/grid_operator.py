@@ -14,7 +14,6 @@ from gridpact.core.model.grid import BusTrade, LimitKind, Violation
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.grid import (
     GridModel,
-    curtail,
     explain_collapse,
     lagging_q_var,
     load_at_buses,
@@ -22,15 +21,16 @@ from gridpact.energy.grid import (
     unsupplied,
     violations,
 )
+from gridpact.energy.grid.feed_in import SlotCheck
 from gridpact.energy.grid.headroom import Headroom
 from gridpact.operations.carbon_tracing import Connections
-from gridpact.simulation.runner.paths import Router, curtail_and_route
+from gridpact.simulation.runner.paths import Router, plan_delivery
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Sequence
 
     from gridpact.core.model import Member, NetworkPolicy, Slot
-    from gridpact.core.model.grid import DeliverableTrade, PowerFlow
+    from gridpact.core.model.grid import PowerFlow
     from gridpact.core.quantize import FloatArray
     from gridpact.ledger.rules.paths import RoutesPayload
     from gridpact.simulation.runner.market_agents import Delivered, Trade
@@ -52,7 +52,7 @@ class Carried(NamedTuple):
     cuts: tuple[TradeCut, ...]
     """Curtailments of the trades that the network cannot carry in full."""
     paths: SlotPaths | None
-    """Paths of the delivered energy; None in scenarios without routing."""
+    """Paths of the delivered energy; None without routing, or if some of it has no path."""
 
 
 def list_connections(policy: NetworkPolicy, members: Sequence[Member]) -> Connections:
@@ -101,15 +101,22 @@ class Lines:
     def _headroom(self) -> Headroom:
         return Headroom(self.model, self._buses, self.policy.limits)
 
-    def carry(self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade]) -> Carried:
+    def carry(
+        self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade], *, is_shared: bool
+    ) -> tuple[Carried, list[int]]:
         """Curtail a cleared slot's trades to the network limits and route the remainder.
 
-        Trades are in matching order; `expected_wh` is positive for export.
+        Trades are in matching order; `expected_wh` is positive for export. `is_shared` says
+        whether settlement shares all metered feed-in, with or without a contract.
+
+        Returns:
+            The result, and each member's curtailed sales in Wh that it may still feed in, because
+            withholding them would relieve no limit; empty if there are none.
         """
         started = time.perf_counter()
         if self.can_carry_all(slot, expected_wh):
             self.spent_s += time.perf_counter() - started
-            return Carried((), None)
+            return Carried((), None), []
         requested = [
             BusTrade(
                 str(trade.number),
@@ -127,8 +134,10 @@ class Lines:
             )
             for trade in trades
         }
-        apply_limits = self._build_curtailer(slot, expected_wh, trades)
-        undelivered, queue = curtail_and_route(requested, apply_limits, self._router, slot.length_s)
+        check = self._build_check(slot, expected_wh, trades)
+        (undelivered, queue, _), exempt = plan_delivery(
+            requested, check, self._router, is_shared=is_shared
+        )
         paths = None
         if self._router is not None and queue is not None:
             paths = self._router.paths(requested, ends, queue, slot.length_s)
@@ -144,17 +153,17 @@ class Lines:
             for trade in trades
             if trade.number in missing
         )
+        exempt_wh = [0] * len(self._members) if exempt else []
+        for trade in trades:
+            if trade.number in exempt:
+                exempt_wh[trade.seller] += exempt[trade.number]
         self.spent_s += time.perf_counter() - started
-        return Carried(cuts, paths)
+        return Carried(cuts, paths), exempt_wh
 
-    def _build_curtailer(
+    def _build_check(
         self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade]
-    ) -> Callable[[Sequence[BusTrade]], Sequence[DeliverableTrade]]:
-        """Return a function that curtails trades by power flow under the scenario's rule.
-
-        The members' expected exchange outside their trades is a fixed baseline, whatever is
-        curtailed.
-        """
+    ) -> SlotCheck:
+        """Return the check of a slot, whose baseline is the expected exchange outside trades."""
         baseline_wh = list(expected_wh)
         for trade in trades:
             baseline_wh[trade.seller] -= trade.energy_wh
@@ -166,19 +175,8 @@ class Lines:
         baseline_w, q_var = self._at_buses(
             np.stack([member_baseline_w, self._q_var(expected_w)], axis=1)
         )
-
-        def curtailed(left: Sequence[BusTrade]) -> Sequence[DeliverableTrade]:
-            return curtail(
-                self.model,
-                left,
-                baseline_w,
-                self.policy.rule,
-                self.policy.limits,
-                slot_length_s=slot.length_s,
-                baseline_q_var=q_var,
-            ).trades
-
-        return curtailed
+        policy = self.policy
+        return SlotCheck(self.model, baseline_w, q_var, policy.rule, policy.limits, slot.length_s)
 
     def observe(
         self,

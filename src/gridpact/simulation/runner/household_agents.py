@@ -54,6 +54,10 @@ class HomePlayers:
         """Let every home follow its plan in a slot in which it does not trade."""
         return self._population.deliver(index, self._population.orders_wh(index))
 
+    def allow_feed_in(self, index: int, exempt_wh: Sequence[int]) -> None:
+        """Let each member feed in this much of its curtailed sales when a slot is delivered."""
+        self._population.exempt_wh[:, index] = exempt_wh
+
     def _cut_wh(self, cuts: Sequence[TradeCut]) -> list[int]:
         """Return each member's total curtailed energy, as seller or buyer."""
         cut_wh = [0] * len(self._members)

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import Member
     from gridpact.core.model.grid import BusTrade, DeliverableTrade, FloatArray, Network, PowerFlow
     from gridpact.core.model.routes import PathQueue, Routing
+    from gridpact.energy.grid.feed_in import SlotCheck
 
 METHODS = {
     RoutingMethod.GREEDY: route_greedily,
@@ -106,7 +107,9 @@ class DeliverableFlows(NamedTuple):
     undelivered: tuple[Undelivered, ...]
     """Undelivered energy per trade in input order, with the first element that limited it."""
     queue: PathQueue | None
-    """Paths of the delivered energy; None without routing."""
+    """Paths of the delivered energy; None without routing, or if some of it has no path."""
+    causes: frozenset[tuple[str, str]] = frozenset()
+    """Pairs of a curtailed seller's bus and each element that limited one of its trades."""
 
 
 def curtail_and_route(
@@ -128,11 +131,14 @@ def curtail_and_route(
     """
     remaining, queue = list(trades), None
     limited_by: dict[int, str] = {}
+    causes: set[tuple[str, str]] = set()
+    seller_bus = {trade.made: trade.seller_bus for trade in trades}
     for _ in range(ROUNDS_MAX):
         deliverable = curtailed(remaining)
         for result, trade in zip(deliverable, remaining, strict=True):
             if result.curtailed_wh:
                 limited_by.setdefault(trade.made, result.bound_by[0] if result.bound_by else "")
+                causes.update((trade.seller_bus, element) for element in result.bound_by or [""])
         remaining = [
             replace(trade, energy_wh=result.delivered_wh) if result.curtailed_wh else trade
             for trade, result in zip(remaining, deliverable, strict=True)
@@ -145,6 +151,7 @@ def curtail_and_route(
         if not missing_wh:
             break
         limited_by = {result.trade: result.bound_by for result in routing.undelivered} | limited_by
+        causes.update((seller_bus[result.trade], result.bound_by) for result in routing.undelivered)
         remaining = [
             replace(trade, energy_wh=trade.energy_wh - missing_wh.get(trade.made, 0))
             for trade in remaining
@@ -154,7 +161,40 @@ def curtail_and_route(
         for trade, result in zip(trades, remaining, strict=True)
         if result.energy_wh < trade.energy_wh
     )
-    return DeliverableFlows(undelivered, queue)
+    return DeliverableFlows(undelivered, queue, frozenset(causes))
+
+
+def plan_delivery(
+    trades: Sequence[BusTrade], check: SlotCheck, router: Router | None, *, is_shared: bool
+) -> tuple[DeliverableFlows, dict[int, int]]:
+    """Curtail and route a slot's trades, so that sellers withhold only energy that harms the grid.
+
+    Args:
+        is_shared: settlement shares all metered feed-in. A cut that the seller still feeds in would
+            then be shared again, so it is not made.
+
+    Returns:
+        The flows, and by trade number the curtailed Wh that the seller may still feed in.
+    """
+    length_s = check.slot_length_s
+    flows = curtail_and_route(trades, lambda left: check.curtail(left).trades, router, length_s)
+    if not flows.undelivered or check.is_caused_by_feed_in(trades, flows.causes):
+        return flows, {}
+    cut_wh = {cut.trade: cut.energy_wh for cut in flows.undelivered}
+    results = check.reduce_feed_in(trades, [cut_wh.get(trade.made, 0) for trade in trades])
+    pairs = list(zip(trades, results, strict=True))
+    if not is_shared:
+        return flows, {trade.made: fed.delivered_wh for trade, fed in pairs if fed.delivered_wh}
+    undelivered = tuple(
+        Undelivered(trade.made, fed.curtailed_wh, next(iter(fed.bound_by), ""))
+        for trade, fed in pairs
+        if fed.curtailed_wh
+    )
+    left = [replace(trade, energy_wh=trade.energy_wh - fed.curtailed_wh) for trade, fed in pairs]
+    routing = None if router is None else router.route(left, length_s)
+    # The ledger accepts the paths of a slot only if they carry all its contracts.
+    queue = None if routing is None or routing.undelivered else routing.queue
+    return DeliverableFlows(undelivered, queue), {}
 
 
 class Peak(NamedTuple):
@@ -195,7 +235,7 @@ def route_slot(
         return curtail(model, left, zero_load_w, rule, limits, slot_length_s=slot_length_s).trades
 
     router = Router(network, limits, method)
-    undelivered, queue = curtail_and_route(trades, curtailed, router, slot_length_s)
+    undelivered, queue, _ = curtail_and_route(trades, curtailed, router, slot_length_s)
     if queue is None:
         raise InvariantError("no paths")
     return RoutedSlot(

@@ -103,6 +103,8 @@ class Population:
         """Measured net energy."""
         self.spilled_wh: IntArray = np.zeros(shape, dtype=np.int64)
         """Generation that was switched off."""
+        self.exempt_wh: IntArray = np.zeros(shape, dtype=np.int64)
+        """Curtailed sales that need not be spilled; set before the slot is delivered."""
         self._is_influenced = np.zeros(len(scenario.members), np.bool_)
         """Whether the market's results have reached a member's devices."""
         self._ahead_wh: IntArray = np.zeros((0, 0), dtype=np.int64)
@@ -221,8 +223,8 @@ class Population:
         """Simulate the physical delivery of a slot.
 
         A curtailed seller reduces its feed-in by the curtailed energy: its battery absorbs as much
-        as it can and the remaining PV output is spilled, so it is never metered or shared. A
-        curtailed buyer still draws its full demand. Without positions, nobody has traded.
+        as it can and the remaining PV output is spilled, except for `exempt_wh`. A curtailed buyer
+        still draws its full demand. Without positions, nobody has traded.
         """
         column = self._profiles.history + index
         pv_wh, base_load_wh = self._profiles.pv_wh[:, column], self._profiles.load_wh[:, column]
@@ -253,6 +255,7 @@ class Population:
                 self.spilled_wh[row, index] = slot.spilled_wh
         if curtailed_wh.any():
             self._is_influenced |= curtailed_wh != 0
+            curtailed_wh = curtailed_wh - self.exempt_wh[:, index]
             allowed_wh = np.maximum(0, expected_wh - curtailed_wh)
             over_wh = np.minimum(net_wh - allowed_wh, np.minimum(curtailed_wh, pv_wh))
             over_wh = np.where(selling, np.maximum(0, over_wh), 0)

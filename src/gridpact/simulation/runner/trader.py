@@ -23,13 +23,14 @@ from gridpact.core.model import (
     Profiles,
     RoundScores,
     Scenario,
+    Settlement,
     SharedEnergy,
     SlotGrid,
     SlotPaths,
     SlotResult,
     SlotState,
 )
-from gridpact.core.registry import MARKETS, load
+from gridpact.core.registry import MARKETS, Feature, load
 from gridpact.ledger.rules.keys import shared_key, slot_key
 from gridpact.ledger.rules.paths import PathsPayload, SetRoutes
 from gridpact.ledger.rules.transactions import Curtail, CurtailedTrade, CurtailmentPayload, Kind
@@ -109,6 +110,9 @@ class DayTrader:
         """First slot in which the households trade, if the ledger has traded before."""
         network = scenario.network
         self.lines = Lines(network, scenario.members) if network is not None else None
+        has_book = Feature.ORDER_BOOK not in MARKETS[scenario.mechanism].lacks
+        self._is_shared = has_book and scenario.settlement is Settlement.METERED
+        """Whether settlement also shares feed-in that has no contract."""
         self._routes = self.lines.routes() if self.lines is not None else None
         """Data with which the ledger verifies paths; None if paths are not recorded there."""
         self.carbon: CarbonRun | None = None
@@ -351,7 +355,11 @@ class DayTrader:
         if self.lines is None or not agreed.trades:
             return Carried((), None)
         slot = self.profiles.slots[index]
-        carried = self.lines.carry(slot, agreed.expected_wh, agreed.trades)
+        carried, exempt_wh = self.lines.carry(
+            slot, agreed.expected_wh, agreed.trades, is_shared=self._is_shared
+        )
+        if exempt_wh and (allow_feed_in := getattr(self.players, "allow_feed_in", None)):
+            allow_feed_in(index, exempt_wh)
         body = Curtail(self.scenario.market_id, slot.start_s, 0)
         await self.outbox.send_sound(
             self.outbox.by_operator(Kind.CURTAILMENT, body, payload)

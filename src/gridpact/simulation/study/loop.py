@@ -147,7 +147,10 @@ class SlotLoop:
             return Carried((), None), cut_wh
         columns = (trades.offer.tolist(), trades.bid.tolist(), trades.energy_wh.tolist())
         listed = list(map(Trade, range(len(trades)), *columns))
-        carried = self._lines.carry(slot, expected_wh, listed)
+        is_shared = self.scenario.settlement is Settlement.METERED
+        carried, exempt_wh = self._lines.carry(slot, expected_wh, listed, is_shared=is_shared)
+        if exempt_wh:
+            self.population.exempt_wh[:, self.index] = exempt_wh
         for cut in carried.cuts:
             cut_wh[listed[cut.trade].seller] += cut.curtailed_wh
             cut_wh[listed[cut.trade].buyer] += cut.curtailed_wh

@@ -11,7 +11,7 @@ from tests.unit.energy.grid.small_grids import cable, chain, network
 from tests.unit.simulation.runner.small_day import run, scenario_in, with_feeder
 
 from gridpact.core.errors import InputError
-from gridpact.core.model import LineKind, RunResult, Scenario
+from gridpact.core.model import LineKind, RunResult, Scenario, Settlement
 from gridpact.core.model.grid import GridLimits
 from gridpact.core.model.routes import RoutingMethod
 from gridpact.node import audit_ledger
@@ -77,10 +77,11 @@ def test_routing_changes_nothing_without_congestion(tmp_path: Path) -> None:
 
 def test_unroutable_energy_is_curtailed_and_settled_exactly(tmp_path: Path) -> None:
     """Opposite trades over the thin line cancel out in the power flow, but not as contracts."""
-    plain = run(routing_scenario(tmp_path / "a", None, 0.5, CROSSED), tmp_path / "a").result
-    village = run(
-        routing_scenario(tmp_path / "b", RoutingMethod.GREEDY, 0.5, CROSSED), tmp_path / "b"
+    unrouted, routed = (
+        replace(routing_scenario(tmp_path / name, method, 0.5, CROSSED), settlement=Settlement.FIRM)
+        for name, method in (("a", None), ("b", RoutingMethod.GREEDY))
     )
+    plain, village = run(unrouted, tmp_path / "a").result, run(routed, tmp_path / "b")
     result = village.result
     assert audit_ledger(village.ledger).ok
     assert result.money_residual_nano == 0
