@@ -23,7 +23,7 @@ from gridpact.core.units import (
 from gridpact.ledger.settlement.network_fees import price_limits
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from gridpact.apps.learning.episode import Episode
     from gridpact.core.model import Slot
@@ -31,6 +31,8 @@ if TYPE_CHECKING:
     from gridpact.simulation.study.loop import SlotLoop
 
 Vector = NDArray[np.float32]
+_ARRAY_ACTIONS_MIN = 16
+"""Number of learners from which decoding their actions together is faster."""
 
 
 class Observation(NamedTuple):
@@ -87,8 +89,7 @@ def build_views(episode: Episode, rows: Sequence[int]) -> list[MemberView]:
     lowest = max(0, lowest)
     band = max(0, highest - lowest)
     chosen = np.array(rows)
-    planned_wh, price_actions = _plan_orders(loop, lowest, band)
-    planned_wh = planned_wh[chosen]
+    planned_wh, price_actions = _plan_orders(loop, chosen, lowest, band)
     forecast_wh = population.expected_wh[chosen, first:end]
     ahead_wh = forecast_wh[:, index - first :]
     surplus_wh = np.maximum(0, ahead_wh).sum(axis=1)
@@ -117,22 +118,23 @@ def build_views(episode: Episode, rows: Sequence[int]) -> list[MemberView]:
     for column, name in enumerate(Observation._fields):
         observations[:, column] = fields[name]
     defaults = np.empty((len(rows), 3), np.float32)
-    defaults[:, 0], defaults[:, 1] = price_actions[chosen], planned_wh / order_max_wh
+    defaults[:, 0], defaults[:, 1] = price_actions, planned_wh / order_max_wh
     defaults[:, 2] = np.maximum(-1, np.minimum(1, setpoint_wh / np.maximum(1, battery_max_wh)))
     ranges = repeat(lowest), repeat(band), order_max_wh.tolist(), battery_max_wh.tolist()
     return list(map(MemberView, observations, defaults, *ranges))
 
 
-def _plan_orders(loop: SlotLoop, lowest: int, band: int) -> tuple[IntArray, FloatArray]:
-    """Return every member's default order in Wh, and its price as an action; 0 without a quote."""
+def _plan_orders(
+    loop: SlotLoop, rows: IntArray, lowest: int, band: int
+) -> tuple[IntArray, FloatArray]:
+    """Return the members' default orders in Wh, and their prices as actions; 0 without a quote."""
     members = len(loop.scenario.members)
-    price_actions = np.zeros(members)
-    if loop.is_over:
-        return np.zeros(members, np.int64), price_actions
-    planned_wh = np.array(loop.population.orders_wh(loop.index), np.int64)
-    quotes = loop.quoter.quote_columns(loop.index, planned_wh, loop.prices[loop.index])
-    price_actions[quotes.row] = 2 * (quotes.price_micro_per_kwh - lowest) / band - 1
-    return planned_wh, price_actions
+    planned_wh, price_actions = np.zeros(members, np.int64), np.zeros(members)
+    if not loop.is_over:
+        planned_wh[rows] = loop.population.compute_orders_wh(loop.index)[rows]
+        quotes = loop.quoter.preview(loop.index, planned_wh, loop.prices[loop.index])
+        price_actions[quotes.row] = 2 * (quotes.price_micro_per_kwh - lowest) / band - 1
+    return planned_wh[rows], price_actions[rows]
 
 
 def _read_batteries(loop: SlotLoop, slot: Slot, rows: Sequence[int]) -> IntArray:
@@ -147,6 +149,28 @@ def _read_batteries(loop: SlotLoop, slot: Slot, rows: Sequence[int]) -> IntArray
                 storage.max_uwh - storage.min_uwh,
             )
     return values
+
+
+def decode_actions(
+    actions: Mapping[str, object], views: Mapping[str, MemberView]
+) -> list[Decision]:
+    """Apply `decode_action` to each member of `views`, on one array if there are many."""
+    listed = [actions[member] for member in views]
+    if len(listed) >= _ARRAY_ACTIONS_MIN and all(map(_is_vector, listed)):
+        values = np.array(listed, np.float64).T
+        _, _, lowest, band, order_max_wh, battery_max_wh = zip(*views.values(), strict=True)
+        scales = np.array([band, order_max_wh, battery_max_wh])
+        # NaN compares false with everything.
+        if (abs(values) <= 1).all() and lowest[0] + scales.max(axis=1).sum() <= QUANTITY_MAX:
+            values[0] = (values[0] + 1) / 2
+            values *= scales
+            values[0] += lowest[0]
+            return list(map(Decision, *np.rint(values).astype(np.int64).tolist()))
+    return list(map(decode_action, views, listed, views.values()))
+
+
+def _is_vector(action: object) -> bool:
+    return type(action) is np.ndarray and action.shape == (3,) and action.dtype.kind == "f"
 
 
 def decode_action(member: str, action: object, view: MemberView) -> Decision:

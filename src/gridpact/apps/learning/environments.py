@@ -30,7 +30,7 @@ from gridpact.apps.learning.encoding import (
     Observation,
     Vector,
     build_views,
-    decode_action,
+    decode_actions,
 )
 from gridpact.apps.learning.episode import Episode
 from gridpact.apps.learning.steering import ReplayPlayers
@@ -172,15 +172,18 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
         episode = self._episode
         if episode is None or episode.loop.is_over:
             raise InputError([Problem("step", "no episode is running; call reset first")])
-        if wrong := sorted(map(repr, self._rows.keys() ^ actions.keys())):
+        if self._rows.keys() != actions.keys():
+            wrong = sorted(map(repr, self._rows.keys() ^ actions.keys()))
             text = f"missing or unknown: {', '.join(wrong)}; give one action for each of agents"
             raise InputError([Problem("actions", text)])
-        decisions = {
-            row: decode_device_action(name, actions[name], self._views[name], self._scales[name])
-            if self._steers_devices
-            else decode_action(name, actions[name], self._views[name])
-            for name, row in self._rows.items()
-        }
+        if self._steers_devices:
+            decoded = [
+                decode_device_action(name, actions[name], view, self._scales[name])
+                for name, view in self._views.items()
+            ]
+        else:
+            decoded = decode_actions(actions, self._views)
+        decisions = dict(zip(self._rows.values(), decoded, strict=True))
         amounts_nano = episode.step(decisions).amount_nano.tolist()
         observations, infos = self._observe(episode)
         rewards = {name: amounts_nano[row] / NANO_PER_CURRENCY for name, row in self._rows.items()}

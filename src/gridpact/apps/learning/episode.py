@@ -64,7 +64,7 @@ class Episode:
 
     def _restart(self) -> None:
         quoter = SteeredQuoter(self.scenario, self._profiles)
-        quoter.script = self.script
+        quoter.script, quoter.only_to_match = self.script, True
         market: SlotMarket = (LedgerMarket if self.reasons else ArrayMarket)(self.scenario)
         self.loop = SlotLoop(self.scenario, self._profiles, self._lines, quoter, market)
 

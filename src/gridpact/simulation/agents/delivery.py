@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.model.assets import HomeSlot, Shortfall
 from gridpact.core.units import PERMILLE, ceil_divide
+from gridpact.simulation.agents.battery_control import BatteryControl
 from gridpact.simulation.agents.command_limits import steer_runs, steer_vehicles
 from gridpact.simulation.agents.loads import slot_limits_wh
 from gridpact.simulation.agents.storage import Step, missing_cell_wh, step
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
 
 BATTERY = "battery"
 """Device name of the battery in shortfall records."""
-_NO_BATTERY = Step(0, 0, 0, 0, 0)
 
 
 @dataclass(slots=True)
@@ -75,11 +75,9 @@ def dispatch(
         heat_pump_wh = heat_step.draw_wh(state.building.heat_uwh, preheat_wh)
     surplus_wh = base_wh - flexible_wh - sum(runs_wh.values()) - heat_pump_wh
     vehicles, surplus_wh = _dispatch_vehicles(state, vehicles_wh, slot, surplus_wh)
-    battery = _dispatch_battery(state, plan, number, slot, surplus_wh, forecast_wh, unmatched_wh)
-    net_wh = surplus_wh - battery.charged_wh + battery.discharged_wh
-    export_max_wh = state.export_max_wh(slot)
-    if export_max_wh is not None:
-        net_wh = min(net_wh, export_max_wh)
+    control = BatteryControl(state, plan, number, slot, forecast_wh)
+    battery = control.correct(surplus_wh, unmatched_wh)
+    net_wh = control.compute_net_wh(surplus_wh, battery)
     return Dispatch(flexible_wh, runs_wh, vehicles, battery, net_wh, heat_pump_wh, heat_step)
 
 
@@ -139,7 +137,7 @@ def settle(
     if state.building is not None and devices.heat_step is not None:
         state.building.heat(slot, devices.heat_step, devices.heat_pump_wh)
     state.next_s, state.stored_uwh, state.commands = end_s, battery.stored_uwh, None
-    shortfalls = _find_shortfalls(state, due_uwh)
+    shortfalls = find_shortfalls(state, due_uwh)
     if shortfalls:
         state.missed_wh += _sum_missed_wh(state, shortfalls)
     if state.runs or state.parked:
@@ -213,53 +211,6 @@ def _dispatch_vehicles(
     return steps, surplus_wh
 
 
-def _dispatch_battery(
-    state: HomeState,
-    plan: HomePlan,
-    number: int,
-    slot: Slot,
-    surplus_wh: int,
-    forecast_wh: int,
-    unmatched_wh: int,
-) -> Step:
-    """Dispatch the battery as planned, corrected for forecast errors and unmatched orders.
-
-    The expected flow is the planned setpoint, limited by the current state of charge. The battery
-    absorbs deviations from the forecast surplus, so that the grid exchange stays as ordered. If
-    surplus would be spilled, a lower surplus first reduces the spill. Unsold energy is stored, and
-    energy that was bid for the battery but not bought is not charged.
-    """
-    storage, battery = state.storage_in(slot), state.home.battery
-    if storage is None or battery is None:
-        return _NO_BATTERY
-    export_wh, floor_uwh = state.export_max_wh(slot), plan.floor_uwh[number]
-
-    def limited(wanted_wh: int, left_wh: int) -> Step:
-        return step(
-            storage,
-            state.stored_uwh,
-            wanted_wh,
-            charge_limit_wh=None if battery.allow_grid_charging else max(0, left_wh),
-            discharge_limit_wh=None if export_wh is None else max(0, export_wh - left_wh),
-            floor_uwh=floor_uwh,
-        )
-
-    expected = limited(plan.wanted_wh[number], forecast_wh)
-    expected_wh = expected.charged_wh - expected.discharged_wh
-    deviation_wh = surplus_wh - forecast_wh
-    if not (deviation_wh or unmatched_wh):
-        return expected
-    if deviation_wh < 0 and export_wh is not None:
-        to_spill_wh = max(0, forecast_wh - expected_wh - export_wh)
-        deviation_wh = min(0, deviation_wh + to_spill_wh)
-    wanted_wh = expected_wh + deviation_wh
-    if unmatched_wh > 0:
-        wanted_wh += unmatched_wh
-    elif unmatched_wh < 0:
-        wanted_wh -= max(0, min(-unmatched_wh, expected_wh - max(0, forecast_wh)))
-    return limited(wanted_wh, surplus_wh)
-
-
 def _sum_missed_wh(state: HomeState, shortfalls: tuple[Shortfall, ...]) -> int:
     """Return the electricity, including charging losses, that loads and cars were short of."""
     efficiencies = {vehicle.name: vehicle.charge_permille for vehicle in state.home.vehicles}
@@ -270,7 +221,7 @@ def _sum_missed_wh(state: HomeState, shortfalls: tuple[Shortfall, ...]) -> int:
     )
 
 
-def _find_shortfalls(state: HomeState, due_uwh: int) -> tuple[Shortfall, ...]:
+def find_shortfalls(state: HomeState, due_uwh: int) -> tuple[Shortfall, ...]:
     """List the energy that is due but missing, given the state at the end of a slot."""
     name, end_s = state.home.participant_id, state.next_s
     shortfalls = []

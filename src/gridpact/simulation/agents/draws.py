@@ -28,7 +28,7 @@ def hash_members(tag: bytes, seed: int, start_s: int, ids: Iterable[bytes]) -> N
         hasher = begin()
         hasher.update(name)
         digests.append(hasher.digest())
-    return np.frombuffer(b"".join(digests), ">u8").reshape(-1, 4).T.astype(np.uint64)
+    return np.frombuffer(b"".join(digests), ">u8").reshape(-1, 4).T.astype(np.uint64, order="C")
 
 
 def draw(words: NDArray[np.uint64], choices: IntArray | int) -> IntArray:

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from gridpact.core.errors import InputError, InvariantError, Problem, invariant
 from gridpact.core.model.asset_checks import home_problems
@@ -27,8 +27,15 @@ from gridpact.core.model.assets import (
 from gridpact.core.model.slots import row_of
 from gridpact.core.quantize import QuantizeError
 from gridpact.core.units import QUANTITY_MAX
+from gridpact.simulation.agents.battery_control import BatteryControl
 from gridpact.simulation.agents.commands import Commands
-from gridpact.simulation.agents.delivery import Dispatch, dispatch, list_planned_wh, settle
+from gridpact.simulation.agents.delivery import (
+    Dispatch,
+    dispatch,
+    find_shortfalls,
+    list_planned_wh,
+    settle,
+)
 from gridpact.simulation.agents.home_state import home_state
 from gridpact.simulation.agents.horizon_builder import build_horizon
 from gridpact.simulation.agents.import_limits import build_limiter
@@ -40,11 +47,12 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.model import Slot, SlotRow
-    from gridpact.core.model.assets import Home
+    from gridpact.core.model.assets import Home, Shortfall
     from gridpact.core.model.grid_terms import LimitSchedule
     from gridpact.simulation.agents.home_state import HomeState, Run
     from gridpact.simulation.agents.horizon import Horizon, Outcome
     from gridpact.simulation.agents.local_prices import SlotOutlook
+    from gridpact.simulation.agents.storage import Step
 
 
 class HomePlanner:
@@ -87,6 +95,11 @@ class HomePlanner:
         self._due_uwh: list[int] = []
         self._prices = PlanPrices((), (), 0)
         self._day_ends: Sequence[int] = ()
+        others = home.flexible, home.deferrable, home.vehicles, home.heat_pump, self._limiter
+        self.has_only_battery = not any(others)
+        """Whether the home has no other device, so that `deliver_battery` applies."""
+        self._control: tuple[int, BatteryControl] | None = None
+        """Index and control of the next slot in such a home, once its order is known."""
 
     @property
     def state(self) -> HomeState:
@@ -133,7 +146,7 @@ class HomePlanner:
         )
         horizon = foresight.horizon
         outcome, rule, status, reason = self._decide(horizon)
-        self._forecast_wh, self._slots = forecast, ahead
+        self._forecast_wh, self._slots, self._control = forecast, ahead, None
         self._prices, self._day_ends = prices, day_ends
         self._starts_s = [slot.start_s for slot in ahead]
         self._due_uwh = [0] * slots if horizon.battery is None else horizon.battery.due_uwh
@@ -258,10 +271,10 @@ class HomePlanner:
     def replace_setpoint(self, start_s: int, battery_wh: int) -> None:
         """Override the battery's planned energy in the next slot; its limits still apply."""
         invariant(self._plan is not None, "a battery setpoint was replaced before the first plan")
-        if self._plan is not None:
+        if self._plan is not None and battery_wh != self.get_setpoint_wh(start_s):
             wanted_wh = list(self._plan.wanted_wh)
             wanted_wh[self._number(start_s)] = battery_wh
-            self._plan = replace(self._plan, wanted_wh=tuple(wanted_wh))
+            self._plan, self._control = replace(self._plan, wanted_wh=tuple(wanted_wh)), None
 
     def get_commands(self, start_s: int) -> Commands:
         """Return the commands for cars, loads and heat pump that repeat the next slot's plan."""
@@ -281,6 +294,9 @@ class HomePlanner:
         Returns:
             Net energy in Wh, positive for export.
         """
+        if self.has_only_battery:
+            _, control = self._prepare_battery(start_s)
+            return control.compute_net_wh(control.forecast_wh, control.expected)
         number = self._number(start_s)
         devices = self._dispatch(number, self._forecast_wh[number], 0, forecast=True)
         if self._limiter is not None:
@@ -309,12 +325,34 @@ class HomePlanner:
             raise InvariantError(f"load ({load_wh} Wh) or generation ({pv_wh} Wh) is negative")
         number = self._number(start_s)
         devices = self._dispatch(number, pv_wh - load_wh, unmatched_wh)
-        slot, due_uwh = self._slots[number], self._due_uwh[number]
+        slot, due_uwh, self._control = self._slots[number], self._due_uwh[number], None
         must_catch_up = self._limiter is not None and self._limiter.cut(devices, slot)
         flows = settle(self._state, devices, slot, load_wh=load_wh, pv_wh=pv_wh, due_uwh=due_uwh)
         if (self._state.admit_arrivals() or must_catch_up) and number + 1 < len(self._slots):
             self._plan_rest(number + 1)
         return flows
+
+    def deliver_battery(
+        self, start_s: int, surplus_wh: int, unmatched_wh: int
+    ) -> tuple[int, Step, tuple[Shortfall, ...]]:
+        """Dispatch a slot like `deliver`, in a third of the time, if `has_only_battery` is true.
+
+        Returns:
+            The metered energy, the battery's step, and its shortfall if it has one.
+        """
+        number, control = self._prepare_battery(start_s)
+        battery, state = control.correct(surplus_wh, unmatched_wh), self._state
+        state.next_s, state.stored_uwh = self._slots[number].end_s, battery.stored_uwh
+        self._control, due_uwh = None, self._due_uwh[number]
+        shortfalls = find_shortfalls(state, due_uwh) if due_uwh else ()
+        return control.compute_net_wh(surplus_wh, battery), battery, shortfalls
+
+    def _prepare_battery(self, start_s: int) -> tuple[int, BatteryControl]:
+        if self._control is None or start_s != self._state.next_s:
+            number, plan = self._number(start_s), cast("HomePlan", self._plan)
+            slot, forecast_wh = self._slots[number], self._forecast_wh[number]
+            self._control = number, BatteryControl(self._state, plan, number, slot, forecast_wh)
+        return self._control
 
     def _plan_rest(self, first: int) -> None:
         """Plan again from a slot of the current plan, with the same forecast and prices."""

@@ -73,6 +73,7 @@ class QuoteStrategies:
         self._by_id = np.array(sorted(range(len(names)), key=names.__getitem__), np.int64)
         self._max_percent = np.array([m.agent.shade_max_percent for m in members], np.int64)
         self._is_plugin = np.array([isinstance(m.agent.quoting, str) for m in members], np.bool_)
+        self._has_plugins = bool(self._is_plugin.any())
         self._adaptive = np.flatnonzero([m.agent.quoting is Quoting.ADAPTIVE for m in members])
         # A shade is the sum of a learned part (0 unless adaptive) and a random integer.
         self._choices = np.zeros((2, len(members)), np.int64)
@@ -85,8 +86,15 @@ class QuoteStrategies:
             initial = first_shade(members[row].agent.shade_max_percent)
             self._learned[row] = (shades or {}).get(names[row], initial)
 
-    def quote(self, net_wh: IntArray, prices: SlotPrices, slot: Slot) -> QuoteColumns:
-        """Return the quotes for each member's net energy, which is positive for a surplus."""
+    def quote(
+        self, net_wh: IntArray, prices: SlotPrices, slot: Slot, *, only_to_match: bool = False
+    ) -> QuoteColumns:
+        """Return the quotes for each member's net energy, which is positive for a surplus.
+
+        Args:
+            only_to_match: whether the quotes are matched and never recorded. If they are all on one
+                side, nothing can trade, and they quote their limits without drawing any numbers.
+        """
         lowest, buyer_limit = price_limits(self._payer, prices)
         seller_limit = max(0, lowest)
         band = buyer_limit - seller_limit
@@ -98,29 +106,37 @@ class QuoteStrategies:
             )
         rows = self._by_id[net_wh[self._by_id] != 0]
         energy_wh = net_wh[rows]
-        random_shades, delays_ms = self._draw(slot)
-        shades = (self._learned + random_shades)[rows]
-        plugins = self._is_plugin[rows].nonzero()[0]
-        # Plug-ins may keep state, so they are called in the order of the members.
-        for number in sorted(plugins.tolist(), key=rows.__getitem__):
-            member, chance = self._members[rows[number]], int(shades[number])
-            shades[number] = _request_shade(member, int(energy_wh[number]), slot, chance)
-        move, selling = band * shades // BAND_STEPS, energy_wh > 0
-        return QuoteColumns(
-            row=rows,
-            energy_wh=energy_wh,
-            price_micro_per_kwh=np.where(selling, seller_limit + move, buyer_limit - move),
-            limit_micro_per_kwh=np.where(selling, seller_limit, buyer_limit),
-            submitted_ms=(slot.start_s - slot.length_s) * MS_PER_S + delays_ms[rows],
-        )
+        selling = energy_wh > 0
+        limits = np.where(selling, seller_limit, buyer_limit)
+        opens_ms = (slot.start_s - slot.length_s) * MS_PER_S
+        # Plug-ins may keep state, so they are called in every slot, in the order of the members.
+        if only_to_match and not self._has_plugins and np.count_nonzero(selling) in (0, len(rows)):
+            return QuoteColumns(
+                rows, energy_wh, limits.copy(), limits, np.full_like(rows, opens_ms)
+            )
+        shades, delays_ms = self._draw(slot, rows)
+        if len(self._adaptive):
+            shades += self._learned[rows]
+        if self._has_plugins:
+            for number in sorted(self._is_plugin[rows].nonzero()[0].tolist(), key=rows.__getitem__):
+                member, chance = self._members[rows[number]], int(shades[number])
+                shades[number] = _request_shade(member, int(energy_wh[number]), slot, chance)
+        move = band * shades // BAND_STEPS
+        quoted = limits + np.where(selling, move, -move)
+        return QuoteColumns(rows, energy_wh, quoted, limits, opens_ms + delays_ms)
 
-    def _draw(self, slot: Slot) -> IntArray:
-        """Return each member's random shade and submission delay; learning asks twice a slot."""
+    def _draw(self, slot: Slot, rows: IntArray) -> IntArray:
+        """Return the random shades and submission delays of some members."""
         if slot is not self._drawn_slot:
             self._choices[1] = slot.length_s * MS_PER_S
+            # Learning asks twice a slot, first for the learners alone. Many are drawn only once.
+            if 2 * len(rows) < len(self._ids):
+                ids = [self._ids[row] for row in rows.tolist()]
+                words = hash_members(_TAG, self._seed, slot.start_s, ids)
+                return draw(words[:2], self._choices.take(rows, axis=1))
             words = hash_members(_TAG, self._seed, slot.start_s, self._ids)
             self._drawn_slot, self._drawn = slot, draw(words[:2], self._choices)
-        return self._drawn
+        return self._drawn.take(rows, axis=1)
 
     def learn(
         self, ordered_wh: Sequence[int] | IntArray, traded_wh: Sequence[int] | IntArray

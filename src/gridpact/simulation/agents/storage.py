@@ -141,8 +141,10 @@ def step(
     min_uwh, max_uwh, gain_uwh = storage.min_uwh, storage.max_uwh, storage.gain_uwh
     if not min_uwh <= stored_uwh <= max_uwh:
         raise InvariantError(f"a battery holds {stored_uwh} uWh, outside {min_uwh}..{max_uwh}")
-    rested_uwh = storage.after_rest_uwh(stored_uwh)
-    floor_uwh = max(floor_uwh, min_uwh)
+    rested_uwh = (
+        stored_uwh if storage.kept == storage.kept_of else storage.after_rest_uwh(stored_uwh)
+    )
+    floor_uwh = floor_uwh if floor_uwh > min_uwh else min_uwh  # noqa: FURB136 - `max` is slower
     if rested_uwh < floor_uwh:
         wanted_wh = max(wanted_wh, ceil_divide(floor_uwh - rested_uwh, gain_uwh))
     charged_wh = discharged_wh = 0

@@ -5,14 +5,13 @@ Rows are members in scenario order and columns are traded slots. Net energy is p
 
 from __future__ import annotations
 
-from operator import add, attrgetter
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
 
-from gridpact.core.model import Forecasting, HomeResult
+from gridpact.core.model import Forecasting
 from gridpact.core.model.assets import Planning, PlanOutcome
-from gridpact.core.units import SECONDS_PER_DAY, UWH_PER_WH
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.simulation.agents import (
     HomePlanner,
     LearnedForecast,
@@ -24,6 +23,7 @@ from gridpact.simulation.agents import (
 from gridpact.simulation.agents.backtested_forecast import backtested_path
 from gridpact.simulation.agents.local_shares import LocalShares
 from gridpact.simulation.runner.market_agents import Delivered
+from gridpact.simulation.runner.planned_home import PlannedHome
 from gridpact.simulation.scenario import homes_of, parse_zone
 from gridpact.simulation.scenario.grid_terms import build_limit_schedule
 from gridpact.simulation.scenario.homes import build_member_row, list_member_days
@@ -31,8 +31,8 @@ from gridpact.simulation.scenario.homes import build_member_row, list_member_day
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.core.model import ForecastErrors, Profiles, Scenario, SlotPrices
-    from gridpact.core.model.assets import Battery, Home, HomeSlot, PlanPrices, Shortfall
+    from gridpact.core.model import ForecastErrors, HomeResult, Profiles, Scenario, SlotPrices
+    from gridpact.core.model.assets import Battery, PlanPrices
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.agents.home_state import Run
 
@@ -76,13 +76,13 @@ class Population:
         needs_solver = any(home.planning is Planning.OPTIMISED for home in homes.values())
         solver = LinearSolver() if needs_solver else None
         limits = build_limit_schedule(scenario, profiles.row)
-        self._all_homes: dict[int, _PlannedHome] = {}
+        self._all_homes: dict[int, PlannedHome] = {}
         self._memberships: dict[int, range] = {}
         """Slots in which they are members, for the rows that join or leave."""
         for row, member in enumerate(scenario.members):
             if (home := homes.get(member.participant_id)) is not None:
                 slots = build_member_row(scenario, member, profiles.row)
-                self._all_homes[row] = _PlannedHome(home, HomePlanner(home, slots, solver, limits))
+                self._all_homes[row] = PlannedHome(home, HomePlanner(home, slots, solver, limits))
             if member.from_day or member.to_day:
                 days = [profiles.days[day] for day in list_member_days(scenario, member)]
                 self._memberships[row] = range(days[0][0], days[-1][1]) if days else range(0)
@@ -206,7 +206,12 @@ class Population:
 
     def orders_wh(self, index: int) -> list[int]:
         """Return the net energy that each member expects at its meter in a slot."""
-        expected: list[int] = self.expected_wh[:, index].tolist()
+        expected_wh: list[int] = self.compute_orders_wh(index).tolist()
+        return expected_wh
+
+    def compute_orders_wh(self, index: int) -> IntArray:
+        """Return `orders_wh` as an array."""
+        expected = self.expected_wh[:, index].copy()
         start_s = self._profiles.slots[index].start_s
         for row, home in self._homes.items():
             expected[row] = home.planner.expected_net_wh(start_s)
@@ -231,34 +236,32 @@ class Population:
         ordered_wh, matched_wh, curtailed_wh = (
             np.zeros((3, len(pv_wh)), np.int64) if positions is None else map(np.asarray, positions)
         )
-        selling = ordered_wh > 0
-        undelivered_wh = ordered_wh - matched_wh + np.where(selling, curtailed_wh, -curtailed_wh)
-        self._is_influenced |= undelivered_wh != 0
-        net_wh = self.metered_wh[:, index]
-        net_wh[:] = pv_wh - base_load_wh
+        undelivered_wh, is_curtailed = ordered_wh - matched_wh, np.count_nonzero(curtailed_wh)
+        if is_curtailed:
+            undelivered_wh += np.where(ordered_wh > 0, curtailed_wh, -curtailed_wh)
+        if np.count_nonzero(undelivered_wh):
+            self._is_influenced |= undelivered_wh != 0
+        net_wh = np.subtract(pv_wh, base_load_wh, out=self.metered_wh[:, index])
         load_wh: list[int] = base_load_wh.tolist()
         start_s = self._profiles.slots[index].start_s
         spilled_wh = 0
-        charged_wh, discharged_wh, left_uwh = ([0] * len(load_wh) for _ in range(3))
+        zeros = [0] * len(load_wh)
+        charged_wh, discharged_wh, left_uwh = zeros, zeros.copy(), zeros.copy()
+        generated_wh, unmatched_wh = pv_wh.tolist(), undelivered_wh.tolist()
         for row, home in self._homes.items():
-            slot = home.planner.deliver(
-                start_s, load_wh[row], pv_wh.item(row), unmatched_wh=undelivered_wh.item(row)
+            net_wh[row], load_wh[row], battery, home_spilled_wh = home.deliver(
+                start_s, load_wh[row], generated_wh[row], unmatched_wh[row]
             )
-            home.add(slot)
-            net_wh[row] = slot.net_wh
-            load_wh[row] = slot.load_wh + slot.flexible_wh + slot.deferrable_wh + slot.heat_pump_wh
-            load_wh[row] += slot.vehicle_charged_wh - slot.vehicle_discharged_wh
-            charged_wh[row], discharged_wh[row] = slot.charged_wh, slot.discharged_wh
-            left_uwh[row] = slot.stored_uwh
-            if slot.spilled_wh:
-                spilled_wh += slot.spilled_wh
-                self.spilled_wh[row, index] = slot.spilled_wh
-        if curtailed_wh.any():
+            charged_wh[row], discharged_wh[row], left_uwh[row], _, _ = battery
+            if home_spilled_wh:
+                spilled_wh += home_spilled_wh
+                self.spilled_wh[row, index] = home_spilled_wh
+        if is_curtailed:
             self._is_influenced |= curtailed_wh != 0
             curtailed_wh = curtailed_wh - self.exempt_wh[:, index]
             allowed_wh = np.maximum(0, expected_wh - curtailed_wh)
             over_wh = np.minimum(net_wh - allowed_wh, np.minimum(curtailed_wh, pv_wh))
-            over_wh = np.where(selling, np.maximum(0, over_wh), 0)
+            over_wh = np.where(ordered_wh > 0, np.maximum(0, over_wh), 0)
             net_wh -= over_wh
             self.spilled_wh[:, index] += over_wh
             spilled_wh += int(over_wh.sum())
@@ -267,7 +270,7 @@ class Population:
         return Delivered(
             net_wh.tolist(),
             load_wh,
-            int(pv_wh.sum()),
+            sum(generated_wh),
             charged_wh,
             discharged_wh,
             left_uwh,
@@ -284,54 +287,3 @@ class Population:
         """Return the totals of each home's battery, loads and vehicle, sorted by participant."""
         results = [home.result() for home in self._all_homes.values()]
         return tuple(sorted(results, key=lambda result: result.participant_id))
-
-
-class _PlannedHome:
-    """A home with its planner and running totals."""
-
-    def __init__(self, home: Home, planner: HomePlanner) -> None:
-        self.home, self.planner = home, planner
-        self.fallback_plans = 0
-        self.planned_wh: Sequence[int] = ()
-        """Planned net energy for each slot of the current day."""
-        self.spilled_wh = 0
-        self.sums = [0] * len(_SUMMED)
-        self.shortfalls: list[Shortfall] = []
-
-    def add(self, slot: HomeSlot) -> None:
-        """Add one slot to the totals."""
-        self.sums = list(map(add, self.sums, _get_summed(slot)))
-        self.spilled_wh += slot.spilled_wh
-        self.shortfalls.extend(slot.shortfalls)
-
-    def result(self) -> HomeResult:
-        """Return the home's energy totals and shortfalls over the slots delivered so far."""
-        building = self.planner.state.building
-        return HomeResult(
-            participant_id=self.home.participant_id,
-            planning=self.home.planning,
-            spilled_wh=self.spilled_wh,
-            fallback_plans=self.fallback_plans,
-            shortfalls=tuple(self.shortfalls),
-            heat_wh=building.supplied_uwh // UWH_PER_WH if building else 0,
-            cold_mkh=building.cold_mkh if building else 0,
-            heat_left_wh=building.heat_uwh // UWH_PER_WH if building else 0,
-            unfinished_wh=sum(self.planner.state.sum_unfinished_wh()),
-            stored_left_wh=self.planner.state.sum_stored_uwh() // UWH_PER_WH,
-            **dict(zip(_SUMMED, self.sums, strict=True)),
-        )
-
-
-_SUMMED = (
-    "charged_wh",
-    "discharged_wh",
-    "conversion_loss_uwh",
-    "self_discharge_uwh",
-    "deferrable_wh",
-    "flexible_wh",
-    "vehicle_charged_wh",
-    "vehicle_discharged_wh",
-    "heat_pump_wh",
-)
-"""Fields of `HomeSlot` that are summed into `HomeResult`."""
-_get_summed = attrgetter(*_SUMMED)

@@ -12,11 +12,15 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.model import PlacedOrder, Profiles, Scenario, SlotPrices
+    from gridpact.core.quantize import IntArray
     from gridpact.simulation.runner.population import Energies
 
 
 class Quoter:
     """Quotes for all members and adapts their bid shading."""
+
+    only_to_match = False
+    """Whether the quotes are never recorded; see `QuoteStrategies.quote`."""
 
     def __init__(self, scenario: Scenario, profiles: Profiles) -> None:
         self._scenario, self._profiles = scenario, profiles
@@ -24,8 +28,12 @@ class Quoter:
 
     def quote_columns(self, index: int, wanted_wh: Energies, prices: SlotPrices) -> QuoteColumns:
         """Return the quotes for each member's wanted energy, which is positive for an offer."""
-        slot = self._profiles.slots[index]
-        return self._strategies.quote(np.asarray(wanted_wh, np.int64), prices, slot)
+        slot, net_wh = self._profiles.slots[index], np.asarray(wanted_wh, np.int64)
+        return self._strategies.quote(net_wh, prices, slot, only_to_match=self.only_to_match)
+
+    def preview(self, index: int, wanted_wh: IntArray, prices: SlotPrices) -> QuoteColumns:
+        """Return the quotes of the members' own strategies, in full and without placing them."""
+        return self._strategies.quote(wanted_wh, prices, self._profiles.slots[index])
 
     def quote(self, index: int, wanted_wh: Sequence[int], prices: SlotPrices) -> list[PlacedOrder]:
         """Return the members' quotes for a slot as a list of orders."""

@@ -110,13 +110,13 @@ class SlotLoop:
         """Trade, deliver and settle the next slot."""
         index, slot = self.index, self.profiles.slots[self.index]
         first, end = self.profiles.days[self.day]
-        expected_wh = self.population.orders_wh(index)
+        expected_wh = self.population.compute_orders_wh(index)
         quotes = self.quoter.quote_columns(index, expected_wh, self.prices[index])
         cleared = self._market.clear(slot, self.tariffs[index - first], quotes)
         self.quoter.learn(cleared.ordered_wh, cleared.traded_wh)
         self.population.shares.record_clearing(index, cleared.state)
 
-        carried, cut_wh = self._carry(slot, expected_wh, cleared.trades)
+        carried, cut_wh = self._carry(slot, expected_wh.tolist(), cleared.trades)
         # Under metered settlement, sharing needs no trade, so households deliver as scheduled.
         is_metered = self.scenario.settlement is Settlement.METERED
         matched_wh = cleared.ordered_wh if is_metered else cleared.traded_wh

@@ -24,6 +24,7 @@ from gridpact.simulation.study.loop import Cleared
 from gridpact.simulation.study.settlement import (
     Bills,
     Contracts,
+    add_up,
     settle_firm,
     settle_metered,
     sum_by_member,
@@ -152,7 +153,7 @@ class ArrayMarket:
 
     def _check_range(self, energy_wh: IntArray, tariff: SlotTariff) -> None:
         # Below this bound, the product of two energies or of a price sum and an energy fits int64.
-        total_wh = int(energy_wh.sum())
+        total_wh = add_up(energy_wh)
         if total_wh > QUANTITY_MAX:
             raise NotCoveredError(f"a slot has {total_wh} Wh, more than {QUANTITY_MAX}")
         grid_prices = abs(tariff.retail_micro_per_kwh) + abs(tariff.feed_in_micro_per_kwh)
@@ -167,8 +168,8 @@ def _build_state(
     """Return the public totals of a cleared slot."""
     traded_wh = second_stage_wh = turnover_nano = 0
     if len(trades):
-        traded_wh, turnover_nano = int(trades.energy_wh.sum()), int(trades.payment_nano.sum())
-        second_stage_wh = int(trades.energy_wh[trades.stage > 1].sum())
+        traded_wh, turnover_nano = add_up(trades.energy_wh), add_up(trades.payment_nano)
+        second_stage_wh = add_up(trades.energy_wh[trades.stage > 1])
     price = NO_REFERENCE_PRICE if reference is None or not traded_wh else reference
     totals = (orders, len(trades), traded_wh, 0, second_stage_wh, turnover_nano)
     return SlotState(Phase.CLEARED, 0, tariff, *totals, price, 0, 0, b"")

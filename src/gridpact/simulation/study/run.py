@@ -36,6 +36,7 @@ from gridpact.simulation.study.frames import FrameBuilder
 from gridpact.simulation.study.loop import SlotLoop
 from gridpact.simulation.study.market import ArrayMarket
 from gridpact.simulation.study.results import ARRAYS, Study, summarize_run
+from gridpact.simulation.study.settlement import add_up
 from gridpact.simulation.study.transactions import TransactionCounter
 
 if TYPE_CHECKING:
@@ -170,8 +171,8 @@ class _ArrayStudy:
         state = msgspec.structs.replace(
             record.cleared.state,
             curtailed_wh=sum(cut.curtailed_wh for cut in record.carried.cuts),
-            grid_import_wh=int(bills.grid_import_wh.sum()),
-            grid_export_wh=int(bills.grid_export_wh.sum()),
+            grid_import_wh=add_up(bills.grid_import_wh),
+            grid_export_wh=add_up(bills.grid_export_wh),
         )
         return summarize_slot(
             record.slot, state, delivered, self._market.shared, record.carried.paths
@@ -183,7 +184,7 @@ class _ArrayStudy:
         bought_wh = bills.bought_wh
         if self._market.shared is None:  # Under firm settlement, unused purchases go to the grid.
             bought_wh = np.maximum(bought_wh - bills.grid_export_wh, 0)
-        return int(bought_wh.sum()), int(bills.grid_import_wh.sum())
+        return add_up(bought_wh), add_up(bills.grid_import_wh)
 
     def _sum_carbon(self, rows: list[TracedSlot], frame: pl.DataFrame) -> CarbonTotals | None:
         if self._carbon is None:

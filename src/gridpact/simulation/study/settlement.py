@@ -78,10 +78,10 @@ def settle_metered(
         due_wh = np.abs(contracts.ordered_wh[rows])
         return trades.energy_wh * np.minimum(metered_wh[rows], due_wh) // due_wh
 
-    contracted_wh, need_wh, surplus_wh = 0, int(import_wh.sum()), int(export_wh.sum())
+    contracted_wh, need_wh, surplus_wh = 0, add_up(import_wh), add_up(export_wh)
     if len(trades):
         counted_wh = np.minimum(confirm(trades.offer, export_wh), confirm(trades.bid, import_wh))
-        trades, contracted_wh = replace(trades, energy_wh=counted_wh), int(counted_wh.sum())
+        trades, contracted_wh = replace(trades, energy_wh=counted_wh), add_up(counted_wh)
     exchange = _sum_trades(trades, len(import_wh))
     shared_wh, price = 0, None
     if leaves_room(contracts.tariff):
@@ -98,12 +98,13 @@ def settle_metered(
             sold_wh = split_in_proportion(rest_wh, export_wh - exchange.sold_wh, contracts.id_rank)
             shares = (bought_wh, sold_wh, price * bought_wh, price * sold_wh)
             exchange = _Exchange(*map(np.add, exchange, shares))
-    shortage_wh, rest_of_export_wh = import_wh - exchange.bought_wh, export_wh - exchange.sold_wh
-    turnover_nano = int(exchange.paid_nano.sum()) if shared_wh or contracted_wh else 0
-    return (
-        _build_bills(contracts, exchange, shortage_wh, rest_of_export_wh),
-        SharedEnergy(surplus_wh, need_wh, shared_wh, contracted_wh, turnover_nano, price),
-    )
+    if shared_wh or contracted_wh:
+        turnover_nano = add_up(exchange.paid_nano)
+        shortage_wh, excess_wh = import_wh - exchange.bought_wh, export_wh - exchange.sold_wh
+        bills = _build_bills(contracts, exchange, shortage_wh, excess_wh)
+    else:  # as in every night
+        turnover_nano, bills = 0, _build_bills(contracts, None, import_wh, export_wh)
+    return bills, SharedEnergy(surplus_wh, need_wh, shared_wh, contracted_wh, turnover_nano, price)
 
 
 def split_in_proportion(total: int, weights: IntArray, rank: IntArray) -> IntArray:
@@ -112,12 +113,17 @@ def split_in_proportion(total: int, weights: IntArray, rank: IntArray) -> IntArr
     >>> split_in_proportion(10, np.array([4, 4, 4]), np.array([2, 0, 1]))
     array([3, 4, 3])
     """
-    weight_sum = int(weights.sum())
+    weight_sum = add_up(weights)
     if total == weight_sum:
         return weights
     parts, remainders = np.divmod(total * weights, weight_sum)
-    parts[np.lexsort((rank, -remainders))[: total - int(parts.sum())]] += 1
+    parts[np.lexsort((rank, -remainders))[: total - add_up(parts)]] += 1
     return parts
+
+
+def add_up(values: IntArray) -> int:
+    """Return the sum of an array, without the overhead of its method `sum`."""
+    return int(np.add.reduce(values))
 
 
 def sum_by_member(rows: IntArray, values: IntArray, members: int) -> IntArray:
@@ -140,14 +146,22 @@ def _sum_trades(trades: Trades, members: int) -> _Exchange:
 
 
 def _build_bills(
-    contracts: Contracts, exchange: _Exchange, grid_import_wh: IntArray, grid_export_wh: IntArray
+    contracts: Contracts,
+    exchange: _Exchange | None,
+    grid_import_wh: IntArray,
+    grid_export_wh: IntArray,
 ) -> Bills:
-    tariff, (bought_wh, sold_wh, paid_nano, sales_nano) = contracts.tariff, exchange
+    tariff = contracts.tariff
+    import_nano = -tariff.retail_micro_per_kwh * grid_import_wh
+    export_nano = tariff.feed_in_micro_per_kwh * grid_export_wh
+    if exchange is None:
+        none, total_nano = np.zeros(len(import_nano), np.int64), import_nano + export_nano
+        amounts_nano = (none, none, none, import_nano, export_nano, total_nano)
+        return Bills(none, none, grid_import_wh, grid_export_wh, *amounts_nano)
+    bought_wh, sold_wh, paid_nano, sales_nano = exchange
     buyer_fee = fee_micro_per_kwh(contracts.payer, Side.BID, tariff)
     seller_fee = fee_micro_per_kwh(contracts.payer, Side.OFFER, tariff)
     fees_nano = -buyer_fee * bought_wh - seller_fee * sold_wh
-    import_nano = -tariff.retail_micro_per_kwh * grid_import_wh
-    export_nano = tariff.feed_in_micro_per_kwh * grid_export_wh
     total_nano = sales_nano - paid_nano + fees_nano + import_nano + export_nano
     energies_wh = (bought_wh, sold_wh, grid_import_wh, grid_export_wh)
     amounts_nano = (-paid_nano, sales_nano, fees_nano, import_nano, export_nano, total_nano)
