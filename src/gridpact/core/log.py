@@ -4,13 +4,10 @@ from __future__ import annotations
 
 import logging
 import sys
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, cast
 
-import structlog
-from structlog.typing import FilteringBoundLogger
-
-_WARNINGS_ONLY = structlog.make_filtering_bound_logger(logging.WARNING)
-_DEFAULT_FACTORY = structlog.PrintLoggerFactory()
+if TYPE_CHECKING:
+    from structlog.typing import FilteringBoundLogger
 
 
 def get_logger(name: str) -> FilteringBoundLogger:
@@ -29,14 +26,14 @@ class _LazyLogger:
         self._name = name
 
     def __getattr__(self, method: str) -> Any:
+        import structlog  # It takes long to load, and most studies never log.
+
+        factory, default = structlog.get_config()["logger_factory"], structlog.PrintLoggerFactory()
+        has_default_output = type(factory) is type(default) and vars(factory) == vars(default)
+        warnings_only = structlog.make_filtering_bound_logger(logging.WARNING)
         logger = structlog.wrap_logger(
-            structlog.PrintLogger(sys.stderr) if _has_default_output() else None,
-            wrapper_class=None if structlog.is_configured() else _WARNINGS_ONLY,
+            structlog.PrintLogger(sys.stderr) if has_default_output else None,
+            wrapper_class=None if structlog.is_configured() else warnings_only,
             logger_factory_args=(self._name,),
         )
         return getattr(logger, method)
-
-
-def _has_default_output() -> bool:
-    factory = structlog.get_config()["logger_factory"]
-    return type(factory) is structlog.PrintLoggerFactory and vars(factory) == vars(_DEFAULT_FACTORY)

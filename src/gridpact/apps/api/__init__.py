@@ -1,20 +1,24 @@
 """gridpact from Python: whole runs as data frames, one clearing on arrays, proofs and audits.
 
-`import gridpact` offers the same names and loads this package when the first of them is used.
+`import gridpact` offers the same names. Each loads its module when it is first used.
 """
 
-from gridpact.apps.api.audits import audit
-from gridpact.apps.api.clearing import Clearing, clear_auction
-from gridpact.apps.api.learning import member_env, parallel_env
-from gridpact.apps.api.microgrids import clear_microgrids, load_microgrids
-from gridpact.apps.api.results import Manifest, Result
-from gridpact.apps.api.runs import choose_scenario, run
-from gridpact.apps.api.sweep_results import SweepGains
-from gridpact.apps.api.sweeps import sweep, sweep_gains
-from gridpact.apps.api.tracing import CarbonTrace, trace
-from gridpact.apps.api.verification import ProvedBill, ProvedCarbon, verify_bill, verify_carbon
-from gridpact.markets.order_book.agents.strategies import LastResult, Quote, QuoteContext
-from gridpact.markets.plugin.book import OrderBook
+from importlib import import_module
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from gridpact.apps.api.audits import audit
+    from gridpact.apps.api.clearing import Clearing, clear_auction
+    from gridpact.apps.api.learning import member_env, parallel_env
+    from gridpact.apps.api.microgrids import clear_microgrids, load_microgrids
+    from gridpact.apps.api.results import Manifest, Result
+    from gridpact.apps.api.runs import choose_scenario, run
+    from gridpact.apps.api.sweep_results import SweepGains
+    from gridpact.apps.api.sweeps import sweep, sweep_gains
+    from gridpact.apps.api.tracing import CarbonTrace, trace
+    from gridpact.apps.api.verification import ProvedBill, ProvedCarbon, verify_bill, verify_carbon
+    from gridpact.markets.order_book.agents.strategies import LastResult, Quote, QuoteContext
+    from gridpact.markets.plugin.book import OrderBook
 
 __all__ = [
     "CarbonTrace",
@@ -42,3 +46,38 @@ __all__ = [
     "verify_bill",
     "verify_carbon",
 ]
+_MODULES = {
+    "CarbonTrace": "apps.api.tracing",
+    "Clearing": "apps.api.clearing",
+    "LastResult": "markets.order_book.agents.strategies",
+    "Manifest": "apps.api.results",
+    "OrderBook": "markets.plugin.book",
+    "ProvedBill": "apps.api.verification",
+    "ProvedCarbon": "apps.api.verification",
+    "Quote": "markets.order_book.agents.strategies",
+    "QuoteContext": "markets.order_book.agents.strategies",
+    "Result": "apps.api.results",
+    "SweepGains": "apps.api.sweep_results",
+    "audit": "apps.api.audits",
+    "choose_scenario": "apps.api.runs",
+    "clear_auction": "apps.api.clearing",
+    "clear_microgrids": "apps.api.microgrids",
+    "load_microgrids": "apps.api.microgrids",
+    "member_env": "apps.api.learning",
+    "parallel_env": "apps.api.learning",
+    "run": "apps.api.runs",
+    "sweep": "apps.api.sweeps",
+    "sweep_gains": "apps.api.sweeps",
+    "trace": "apps.api.tracing",
+    "verify_bill": "apps.api.verification",
+    "verify_carbon": "apps.api.verification",
+}
+
+
+def __getattr__(name: str) -> object:
+    """Load a name from its module when it is first used."""
+    if name not in _MODULES:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    value: object = getattr(import_module(f"gridpact.{_MODULES[name]}"), name)
+    globals()[name] = value
+    return value

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from itertools import repeat
 from math import nan
+from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from gridpact.apps.learning.steering import Decision
+from gridpact.apps.learning.steering import Decision, Decisions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.quantize import round_half_even
 from gridpact.core.units import (
@@ -21,17 +22,18 @@ from gridpact.core.units import (
     WH_PER_KWH,
 )
 from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.simulation.agents.quote_strategies import BAND_STEPS
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from gridpact.apps.learning.episode import Episode
-    from gridpact.core.model import Slot
-    from gridpact.core.quantize import FloatArray, IntArray
+    from gridpact.core.quantize import IntArray
     from gridpact.simulation.study.loop import SlotLoop
 
 Vector = NDArray[np.float32]
-_ARRAY_ACTIONS_MIN = 16
+_KW_S_PER_WH = SECONDS_PER_HOUR / WH_PER_KWH
+_ARRAY_ACTIONS_MIN = 8
 """Number of learners from which decoding their actions together is faster."""
 
 
@@ -60,6 +62,14 @@ class Observation(NamedTuple):
     last_reward: float
 
 
+_FIELD = {name: number for number, name in enumerate(Observation._fields)}
+_BATTERY = slice(_FIELD["battery_max_kw"], _FIELD["battery_kwh"] + 1)
+_TARIFF = slice(_FIELD["retail_price"], _FIELD["network_fee"] + 1)
+_get_tariff = attrgetter(
+    "retail_micro_per_kwh", "feed_in_micro_per_kwh", "network_fee_micro_per_kwh"
+)
+
+
 class MemberView(NamedTuple):
     """A member's observation before a slot, with the ranges that scale its action."""
 
@@ -71,102 +81,112 @@ class MemberView(NamedTuple):
     battery_max_wh: int
 
 
-def build_views(episode: Episode, rows: Sequence[int]) -> list[MemberView]:
-    """Return the members' views, from forecasts, tariffs and past slots only.
+class Views(NamedTuple):
+    """The fields of `MemberView` for all learners, with one row each."""
 
-    After the last slot, forecasts and tariffs are those of that slot.
-    """
-    scenario, loop, last = episode.scenario, episode.loop, episode.last
-    population = loop.population
-    first, end = loop.profiles.days[loop.day]
-    index = min(loop.index, end - 1)
-    slot, prices = loop.profiles.slots[index], loop.prices[index]
-    kw_per_wh, last_kw_per_wh = (
-        SECONDS_PER_HOUR / WH_PER_KWH / loop.profiles.slots[number].length_s
-        for number in (index, max(0, loop.index - 1))
-    )
-    lowest, highest = price_limits(scenario.fee_payer, prices)
-    lowest = max(0, lowest)
-    band = max(0, highest - lowest)
-    chosen = np.array(rows)
-    planned_wh, price_actions = _plan_orders(loop, chosen, lowest, band)
-    forecast_wh = population.expected_wh[chosen, first:end]
-    ahead_wh = forecast_wh[:, index - first :]
-    surplus_wh = np.maximum(0, ahead_wh).sum(axis=1)
-    battery_max_wh, setpoint_wh, usable_uwh, capacity_uwh = _read_batteries(loop, slot, rows)
-    peak_wh = np.abs(forecast_wh).max(axis=1)
-    order_max_wh = np.maximum(np.maximum(1, np.abs(planned_wh)), peak_wh + battery_max_wh)
-    fields = {
-        "day_share": (loop.index - first) / (end - first),
-        "forecast_kw": ahead_wh[:, 0] * kw_per_wh,
-        "surplus_ahead_kwh": surplus_wh / WH_PER_KWH,
-        "demand_ahead_kwh": (surplus_wh - ahead_wh.sum(axis=1)) / WH_PER_KWH,
-        "order_max_kw": order_max_wh * kw_per_wh,
-        "battery_max_kw": battery_max_wh * kw_per_wh,
-        "battery_share": usable_uwh / np.maximum(1, capacity_uwh),
-        "battery_kwh": usable_uwh / UWH_PER_WH / WH_PER_KWH,
-        "retail_price": prices.retail_micro_per_kwh / MICRO_PER_CURRENCY,
-        "feed_in_price": prices.feed_in_micro_per_kwh / MICRO_PER_CURRENCY,
-        "network_fee": prices.network_fee_micro_per_kwh / MICRO_PER_CURRENCY,
-        "last_price": last.price_micro_per_kwh / MICRO_PER_CURRENCY,
-        "last_ordered_kw": last.ordered_wh[chosen] * last_kw_per_wh,
-        "last_traded_kw": last.traded_wh[chosen] * last_kw_per_wh,
-        "last_metered_kw": last.metered_wh[chosen] * last_kw_per_wh,
-        "last_reward": last.amount_nano[chosen] / NANO_PER_CURRENCY,
-    }
-    observations = np.empty((len(rows), len(fields)), np.float32)
-    for column, name in enumerate(Observation._fields):
-        observations[:, column] = fields[name]
-    defaults = np.empty((len(rows), 3), np.float32)
-    defaults[:, 0], defaults[:, 1] = price_actions, planned_wh / order_max_wh
-    defaults[:, 2] = np.maximum(-1, np.minimum(1, setpoint_wh / np.maximum(1, battery_max_wh)))
-    ranges = repeat(lowest), repeat(band), order_max_wh.tolist(), battery_max_wh.tolist()
-    return list(map(MemberView, observations, defaults, *ranges))
+    observations: Vector
+    default_actions: Vector
+    lowest_micro_per_kwh: int
+    band_micro_per_kwh: int
+    order_max_wh: IntArray
+    battery_max_wh: IntArray
+
+    def split(self) -> list[MemberView]:
+        """Return each learner's own view."""
+        observations, defaults, lowest, band, order_max_wh, battery_max_wh = self
+        ranges = repeat(lowest), repeat(band), order_max_wh.tolist(), battery_max_wh.tolist()
+        return list(map(MemberView, observations, defaults, *ranges))
 
 
-def _plan_orders(
-    loop: SlotLoop, rows: IntArray, lowest: int, band: int
-) -> tuple[IntArray, FloatArray]:
-    """Return the members' default orders in Wh, and their prices as actions; 0 without a quote."""
-    members = len(loop.scenario.members)
-    planned_wh, price_actions = np.zeros(members, np.int64), np.zeros(members)
-    if not loop.is_over:
-        planned_wh[rows] = loop.population.compute_orders_wh(loop.index)[rows]
-        quotes = loop.quoter.preview(loop.index, planned_wh, loop.prices[loop.index])
-        price_actions[quotes.row] = 2 * (quotes.price_micro_per_kwh - lowest) / band - 1
-    return planned_wh[rows], price_actions[rows]
+class Observer:
+    """Builds the views of an episode's learners, from forecasts, tariffs and past slots only."""
 
+    def __init__(self, episode: Episode, rows: IntArray) -> None:
+        self._episode, self._rows = episode, rows
+        self._day = -1
 
-def _read_batteries(loop: SlotLoop, slot: Slot, rows: Sequence[int]) -> IntArray:
-    """Return the members' power limits and setpoints in Wh, then usable energy and capacity."""
-    values = np.zeros((4, len(rows)), np.int64)
-    for number, planner in enumerate(map(loop.population.get_planner, rows)):
-        if planner is not None and (storage := planner.state.storage_in(slot)) is not None:
-            values[:, number] = (
-                max(storage.charge_max_wh, storage.discharge_max_wh),
-                0 if loop.is_over else planner.get_setpoint_wh(slot.start_s),
-                planner.stored_uwh - storage.min_uwh,
-                storage.max_uwh - storage.min_uwh,
+    def build_views(self) -> Views:
+        """Return the views before the next slot; after the last, forecasts and tariffs are its."""
+        loop, last, rows = self._episode.loop, self._episode.last, self._rows
+        first, end = loop.profiles.days[loop.day]
+        if loop.day != self._day:
+            self._begin_day(loop, first, end)
+        index = min(loop.index, end - 1)
+        slot, prices = loop.profiles.slots[index], loop.prices[index]
+        kw_per_wh = _KW_S_PER_WH / slot.length_s
+        last_kw_per_wh = _KW_S_PER_WH / loop.profiles.slots[max(0, loop.index - 1)].length_s
+        lowest, highest = price_limits(loop.scenario.fee_payer, prices)
+        lowest = max(0, lowest)
+        band = max(0, highest - lowest)
+
+        # A column holds the fields of one learner until the end.
+        fields, defaults = self._known[index - first].copy(), np.zeros((3, len(rows)))
+        battery_max_wh = np.zeros(len(rows), np.int64)
+        for number, planner in loop.population.list_planners(rows):
+            if (storage := planner.state.storage_in(slot)) is None:
+                continue
+            max_wh = battery_max_wh[number] = max(storage.charge_max_wh, storage.discharge_max_wh)
+            usable_uwh = planner.stored_uwh - storage.min_uwh
+            fields[_BATTERY, number] = (
+                max_wh * kw_per_wh,
+                usable_uwh / max(1, storage.max_uwh - storage.min_uwh),
+                usable_uwh / UWH_PER_WH / WH_PER_KWH,
             )
-    return values
+            setpoint_wh = 0 if loop.is_over else planner.get_setpoint_wh(slot.start_s)
+            defaults[2, number] = max(-1, min(1, setpoint_wh / max(1, max_wh)))
+        order_max_wh = np.maximum(1, self._peak_wh + battery_max_wh)
+        if not loop.is_over:
+            planned_wh = loop.population.compute_orders_wh(index)[rows]
+            order_max_wh = np.maximum(abs(planned_wh), order_max_wh)
+            defaults[1] = planned_wh / order_max_wh
+            if band:
+                chances = self._chances[index - first]
+                shades = loop.quoter.strategies.choose_shades(rows, planned_wh, chances, slot)
+                # A seller shades upwards from the action -1, and a buyer downwards from 1.
+                defaults[0] = (
+                    np.sign(planned_wh) * (2 * (band * shades // BAND_STEPS) - band) / band
+                )
+        fields[_FIELD["day_share"]] = (loop.index - first) / (end - first)
+        fields[_FIELD["order_max_kw"]] = order_max_wh * kw_per_wh
+        fields[_FIELD["last_price"]] = last.price_micro_per_kwh / MICRO_PER_CURRENCY
+        fields[_FIELD["last_ordered_kw"]] = last.ordered_wh[rows] * last_kw_per_wh
+        fields[_FIELD["last_traded_kw"]] = last.traded_wh[rows] * last_kw_per_wh
+        fields[_FIELD["last_metered_kw"]] = last.metered_wh[rows] * last_kw_per_wh
+        fields[_FIELD["last_reward"]] = last.amount_nano[rows] / NANO_PER_CURRENCY
+        default_actions = defaults.T.astype(np.float32, order="C")
+        return Views(fields.T.copy(), default_actions, lowest, band, order_max_wh, battery_max_wh)
+
+    def _begin_day(self, loop: SlotLoop, first: int, end: int) -> None:
+        """Compute the fields that follow from a day's forecast and tariffs, for all its slots."""
+        forecast_wh = loop.population.expected_wh[self._rows, first:end].T
+        lengths_s = np.array([[slot.length_s] for slot in loop.profiles.slots[first:end]])
+        tariffs = np.array([[_get_tariff(prices)] for prices in loop.prices[first:end]])
+        known = np.zeros((end - first, len(_FIELD), len(self._rows)), np.float32)
+        known[:, _FIELD["forecast_kw"]] = forecast_wh * (_KW_S_PER_WH / lengths_s)
+        for name, sign in (("surplus_ahead_kwh", 1), ("demand_ahead_kwh", -1)):
+            ahead_wh = np.maximum(0, sign * forecast_wh)[::-1].cumsum(axis=0)[::-1]
+            known[:, _FIELD[name]] = ahead_wh / WH_PER_KWH
+        known[:, _TARIFF] = tariffs.swapaxes(1, 2) / MICRO_PER_CURRENCY
+        self._chances = loop.quoter.strategies.draw_chances(
+            self._rows, loop.profiles.slots[first:end]
+        )
+        self._day, self._known, self._peak_wh = loop.day, known, abs(forecast_wh).max(axis=0)
 
 
 def decode_actions(
-    actions: Mapping[str, object], views: Mapping[str, MemberView]
-) -> list[Decision]:
-    """Apply `decode_action` to each member of `views`, on one array if there are many."""
-    listed = [actions[member] for member in views]
+    members: Sequence[str], rows: IntArray, actions: Mapping[str, object], views: Views
+) -> Decisions:
+    """Apply `decode_action` to each learner, on one array if there are many."""
+    listed = [actions[member] for member in members]
     if len(listed) >= _ARRAY_ACTIONS_MIN and all(map(_is_vector, listed)):
-        values = np.array(listed, np.float64).T
-        _, _, lowest, band, order_max_wh, battery_max_wh = zip(*views.values(), strict=True)
-        scales = np.array([band, order_max_wh, battery_max_wh])
-        # NaN compares false with everything.
-        if (abs(values) <= 1).all() and lowest[0] + scales.max(axis=1).sum() <= QUANTITY_MAX:
-            values[0] = (values[0] + 1) / 2
-            values *= scales
-            values[0] += lowest[0]
-            return list(map(Decision, *np.rint(values).astype(np.int64).tolist()))
-    return list(map(decode_action, views, listed, views.values()))
+        values, (*_, lowest, band, order_max_wh, battery_max_wh) = np.array(listed, float).T, views
+        largest = lowest + band + order_max_wh.max() + battery_max_wh.max()
+        if (abs(values) <= 1).all() and largest <= QUANTITY_MAX:  # NaN fails the comparison.
+            price, quantity, battery = values
+            scaled = lowest + (price + 1) / 2 * band, quantity * order_max_wh
+            whole = np.rint([*scaled, battery * battery_max_wh]).astype(np.int64)
+            return Decisions(rows, whole[0], whole[1], whole[2])
+    return Decisions.stack(rows, list(map(decode_action, members, listed, views.split())))
 
 
 def _is_vector(action: object) -> bool:

@@ -28,12 +28,12 @@ from gridpact.apps.learning.devices import (
 from gridpact.apps.learning.encoding import (
     MemberView,
     Observation,
+    Observer,
     Vector,
-    build_views,
     decode_actions,
 )
 from gridpact.apps.learning.episode import Episode
-from gridpact.apps.learning.steering import ReplayPlayers
+from gridpact.apps.learning.steering import Decisions, ReplayPlayers
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.simulation.runner import run_scenario
@@ -103,10 +103,10 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
         self._episode_days = episode_days
         self._rng = np.random.default_rng(scenario.seed)
         self._episode: Episode | None = None
-        self._views: dict[str, MemberView] = {}
+        self._row_array = np.array(list(self._rows.values()))
         self.agents: list[str] = []
         self._steers_devices = steer_devices
-        self._scales: dict[str, Commands] = {}
+        self._device_views: list[tuple[MemberView, Commands]] = []
         self._unserved: dict[str, UnservedEnergy] = {}
         if steer_devices:
             self.observation_names = Observation._fields + DeviceObservation._fields
@@ -152,6 +152,7 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
             first = int(self._rng.choice(self.first_days))
         selected = select_days(seeded, self._profiles, first, self._episode_days)
         self._episode = Episode(*selected, self._lines)
+        self._observer = Observer(self._episode, self._row_array)
         self.agents = list(self.possible_agents)
         if self._steers_devices:
             self._unserved = {name: UnservedEnergy() for name in self._rows}
@@ -178,12 +179,12 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
             raise InputError([Problem("actions", text)])
         if self._steers_devices:
             decoded = [
-                decode_device_action(name, actions[name], view, self._scales[name])
-                for name, view in self._views.items()
+                decode_device_action(name, actions[name], *view)
+                for name, view in zip(self._rows, self._device_views, strict=True)
             ]
+            decisions = Decisions.stack(self._row_array, decoded)
         else:
-            decoded = decode_actions(actions, self._views)
-        decisions = dict(zip(self._rows.values(), decoded, strict=True))
+            decisions = decode_actions(list(self._rows), self._row_array, actions, self._views)
         amounts_nano = episode.step(decisions).amount_nano.tolist()
         observations, infos = self._observe(episode)
         rewards = {name: amounts_nano[row] / NANO_PER_CURRENCY for name, row in self._rows.items()}
@@ -235,20 +236,20 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
         return Result(finished, folder)
 
     def _observe(self, episode: Episode) -> tuple[dict[str, Vector], dict[str, Info]]:
-        views = build_views(episode, list(self._rows.values()))
-        self._views = dict(zip(self._rows, views, strict=True))
+        self._views = self._observer.build_views()
+        observations: Iterable[Vector] = self._views.observations
+        defaults: Iterable[Vector] = self._views.default_actions
         if self._steers_devices:
-            for name, row in self._rows.items():
-                self._views[name], self._scales[name] = add_devices(episode, row, self._views[name])
-        amounts_nano = episode.last.amount_nano.tolist()
+            views = zip(self._rows.values(), self._views.split(), strict=True)
+            self._device_views = [add_devices(episode, row, view) for row, view in views]
+            observations = [view.observation for view, _ in self._device_views]
+            defaults = [view.default_action for view, _ in self._device_views]
+        amounts_nano = episode.last.amount_nano[self._row_array].tolist()
         infos = {
-            name: {
-                "default_action": self._views[name].default_action,
-                "reward_nano": amounts_nano[row],
-            }
-            for name, row in self._rows.items()
+            name: {"default_action": default, "reward_nano": amount_nano}
+            for name, default, amount_nano in zip(self._rows, defaults, amounts_nano, strict=False)
         }
-        return {name: view.observation for name, view in self._views.items()}, infos
+        return dict(zip(self._rows, observations, strict=False)), infos
 
 
 class MemberEnv(gymnasium.Env[Vector, Vector]):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -15,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.model import Profiles, Scenario, SlotPrices
+    from gridpact.core.quantize import IntArray
     from gridpact.simulation.agents.commands import Commands
     from gridpact.simulation.agents.quote_strategies import QuoteColumns
     from gridpact.simulation.runner.market_agents import Agreed
@@ -34,16 +34,30 @@ class Decision(NamedTuple):
     """Commands for cars, deferrable loads and the heat pump; None leaves them to the plan."""
 
 
-Decisions = Mapping[int, Decision]
-"""The decisions of one slot, by the member's row."""
+class Decisions(NamedTuple):
+    """The decisions of one slot. Arrays have one entry for each learner."""
+
+    rows: IntArray
+    price_micro_per_kwh: IntArray
+    energy_wh: IntArray
+    battery_wh: IntArray
+    commands: Sequence[Commands | None] = ()
+    """Each learner's commands; empty if none steers devices."""
+
+    @classmethod
+    def stack(cls, rows: IntArray, decisions: Sequence[Decision]) -> Decisions:
+        """Combine the decisions of the members in `rows`."""
+        *numbers, commands = zip(*decisions, strict=True)
+        prices, energies_wh, batteries_wh = np.array(numbers, np.int64)
+        return cls(rows, prices, energies_wh, batteries_wh, commands)
 
 
 def steer_homes(population: Population, start_s: int, decisions: Decisions) -> None:
     """Replace the planned setpoints of the next slot."""
-    for row, decision in decisions.items():
-        if (planner := population.get_planner(row)) is not None:
-            planner.replace_setpoint(start_s, decision.battery_wh)
-            planner.state.commands = decision.commands
+    for number, planner in population.list_planners(decisions.rows):
+        planner.replace_setpoint(start_s, decisions.battery_wh.item(number))
+        if decisions.commands:
+            planner.state.commands = decisions.commands[number]
 
 
 class SteeredQuoter(Quoter):
@@ -54,17 +68,13 @@ class SteeredQuoter(Quoter):
 
     def quote_columns(self, index: int, wanted_wh: Energies, prices: SlotPrices) -> QuoteColumns:
         """Return the quotes; a decision keeps the member's limit price and submission time."""
-        decisions = self.script[index] if index < len(self.script) else {}
-        if not decisions:
-            return super().quote_columns(index, wanted_wh, prices)
-        decided_prices, decided_wh, *_ = zip(*decisions.values(), strict=True)
-        rows, energies_wh = np.array(list(decisions)), np.array(wanted_wh, np.int64)
-        energies_wh[rows] = decided_wh
+        decisions, energies_wh = self.script[index], np.array(wanted_wh, np.int64)
+        energies_wh[decisions.rows] = decisions.energy_wh
         quotes = super().quote_columns(index, energies_wh, prices)
-        by_member = np.zeros_like(energies_wh)
+        by_member = np.empty(len(energies_wh), np.int64)
         by_member[quotes.row] = quotes.price_micro_per_kwh
-        by_member[rows] = decided_prices
-        quotes.price_micro_per_kwh[:] = by_member[quotes.row]
+        by_member[decisions.rows] = decisions.price_micro_per_kwh
+        by_member.take(quotes.row, out=quotes.price_micro_per_kwh)
         return quotes
 
 

@@ -73,8 +73,9 @@ def _fill(levels: IntArray, energy_wh: IntArray, volume_wh: int, tie: TieRule) -
         # Only the level in which the volume ends can be partly filled.
         marginal = levels[ends.searchsorted(volume_wh)]
         level = slice(levels.searchsorted(marginal), levels.searchsorted(marginal, "right"))
-        level_wh = sum(fills_wh[level].tolist())
-        fills_wh[level] = split_by_largest_remainder(level_wh, energy_wh[level].tolist())
+        if level.stop - level.start > 1:
+            level_wh = sum(fills_wh[level].tolist())
+            fills_wh[level] = split_by_largest_remainder(level_wh, energy_wh[level].tolist())
     return fills_wh
 
 

@@ -79,8 +79,6 @@ class QuoteStrategies:
         self._choices = np.zeros((2, len(members)), np.int64)
         """Exclusive upper bounds of each member's random shade and submission delay."""
         self._choices[0] = [_count_choices(member) for member in members]
-        self._drawn_slot: Slot | None = None
-        self._drawn: IntArray = np.zeros_like(self._choices)
         self._learned = np.zeros(len(members), np.int64)
         for row in self._adaptive.tolist():
             initial = first_shade(members[row].agent.shade_max_percent)
@@ -109,34 +107,36 @@ class QuoteStrategies:
         selling = energy_wh > 0
         limits = np.where(selling, seller_limit, buyer_limit)
         opens_ms = (slot.start_s - slot.length_s) * MS_PER_S
-        # Plug-ins may keep state, so they are called in every slot, in the order of the members.
+        # Plug-ins may keep state, so they are called in every slot.
         if only_to_match and not self._has_plugins and np.count_nonzero(selling) in (0, len(rows)):
             return QuoteColumns(
-                rows, energy_wh, limits.copy(), limits, np.full_like(rows, opens_ms)
+                rows, energy_wh, limits.copy(), limits, np.full(len(rows), opens_ms)
             )
-        shades, delays_ms = self._draw(slot, rows)
-        if len(self._adaptive):
-            shades += self._learned[rows]
-        if self._has_plugins:
-            for number in sorted(self._is_plugin[rows].nonzero()[0].tolist(), key=rows.__getitem__):
-                member, chance = self._members[rows[number]], int(shades[number])
-                shades[number] = _request_shade(member, int(energy_wh[number]), slot, chance)
-        move = band * shades // BAND_STEPS
+        self._choices[1] = slot.length_s * MS_PER_S
+        words = hash_members(_TAG, self._seed, slot.start_s, self._ids)
+        chances, delays_ms = draw(words[:2], self._choices).take(rows, axis=1)
+        move = band * self.choose_shades(rows, energy_wh, chances, slot) // BAND_STEPS
         quoted = limits + np.where(selling, move, -move)
         return QuoteColumns(rows, energy_wh, quoted, limits, opens_ms + delays_ms)
 
-    def _draw(self, slot: Slot, rows: IntArray) -> IntArray:
-        """Return the random shades and submission delays of some members."""
-        if slot is not self._drawn_slot:
-            self._choices[1] = slot.length_s * MS_PER_S
-            # Learning asks twice a slot, first for the learners alone. Many are drawn only once.
-            if 2 * len(rows) < len(self._ids):
-                ids = [self._ids[row] for row in rows.tolist()]
-                words = hash_members(_TAG, self._seed, slot.start_s, ids)
-                return draw(words[:2], self._choices.take(rows, axis=1))
-            words = hash_members(_TAG, self._seed, slot.start_s, self._ids)
-            self._drawn_slot, self._drawn = slot, draw(words[:2], self._choices)
-        return self._drawn.take(rows, axis=1)
+    def draw_chances(self, rows: IntArray, slots: Sequence[Slot]) -> IntArray:
+        """Return the random part of some members' bid shading, with shape (slots, rows)."""
+        ids = [self._ids[row] for row in rows.tolist()]
+        words = [hash_members(_TAG, self._seed, slot.start_s, ids)[0] for slot in slots]
+        return draw(np.array(words), self._choices[0, rows])
+
+    def choose_shades(
+        self, rows: IntArray, energy_wh: IntArray, chances: IntArray, slot: Slot
+    ) -> IntArray:
+        """Return some members' bid shading in millionths of the band, given its random part."""
+        shades = chances + self._learned[rows]
+        if self._has_plugins:
+            plugins = np.flatnonzero(self._is_plugin[rows] & (energy_wh != 0))
+            # Plug-ins may keep state, so they are called in the order of the members.
+            for number in sorted(plugins.tolist(), key=rows.__getitem__):
+                member, chance = self._members[rows[number]], int(shades[number])
+                shades[number] = _request_shade(member, int(energy_wh[number]), slot, chance)
+        return shades
 
     def learn(
         self, ordered_wh: Sequence[int] | IntArray, traded_wh: Sequence[int] | IntArray

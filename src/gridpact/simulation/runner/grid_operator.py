@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Member, NetworkPolicy, Slot
     from gridpact.core.model.grid import PowerFlow
-    from gridpact.core.quantize import FloatArray
+    from gridpact.core.quantize import FloatArray, IntArray
     from gridpact.ledger.rules.paths import RoutesPayload
     from gridpact.simulation.runner.market_agents import Delivered, Trade
 
@@ -85,7 +85,7 @@ class Lines:
         """Return the data from which replicas recompute the paths; None without routing."""
         return None if self._router is None else self._router.routes(self._members)
 
-    def can_carry_all(self, slot: Slot, expected_wh: Sequence[int]) -> bool:
+    def can_carry_all(self, slot: Slot, expected_wh: Sequence[int] | IntArray) -> bool:
         """Return True only if `carry` would neither curtail nor route anything in this slot.
 
         Trades only divide the expected exchange, so the flow with all of them is the same for any.

@@ -45,6 +45,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.runner.market_agents import MemberMeter, Players
 
+_SUBSTITUTED = int(Quality.SUBSTITUTED)
 _SLOTS_AT_ONCE = 24
 """Number of slots whose late readings are drawn together, to share the cost of array calls."""
 _TAG = b"gridpact/late/v1"
@@ -119,16 +120,23 @@ class MeterValues:
         At settlement, substitutes stand in for the late readings. If none is late, both results
         are the same object.
         """
-        actual = self._measure(first, end)
-        late = self._get_late(first, end)
+        return self._read(slice(first, end), self._get_late(first, end))
+
+    def read_slot(self, index: int) -> tuple[ReadingColumns, ReadingColumns]:
+        """Return the result of `read_columns` for one slot, with the shape (meters,)."""
+        return self._read(index, self._get_late(index, index + 1)[:, 0])
+
+    def _read(
+        self, slots: slice | int, late: NDArray[np.bool_]
+    ) -> tuple[ReadingColumns, ReadingColumns]:
+        actual = self._measure(slots)
         if not np.count_nonzero(late):
             return actual, actual
-        substitute_wh = self._players.substitute_wh[:, first:end]
-        in_time = ReadingColumns(
-            np.where(late, np.uint8(Quality.SUBSTITUTED), actual.quality),
-            np.where(late, np.maximum(0, -substitute_wh), actual.import_wh),
-            np.where(late, np.maximum(0, substitute_wh), actual.export_wh),
-        )
+        substitute_wh = self._players.substitute_wh[:, slots][late]
+        in_time = ReadingColumns(*[column.copy() for column in actual])  # type: ignore[arg-type]
+        in_time.quality[late] = _SUBSTITUTED
+        in_time.import_wh[late] = np.maximum(0, -substitute_wh)
+        in_time.export_wh[late] = np.maximum(0, substitute_wh)
         return in_time, actual
 
     def read_in_time(self, index: int) -> list[SlotReading]:
@@ -137,17 +145,21 @@ class MeterValues:
 
     def read_actual(self, index: int) -> list[SlotReading]:
         """Return each meter's actual reading for a slot."""
-        return self._measure(index, index + 1).list_readings()[0]
+        return self._measure(slice(index, index + 1)).list_readings()[0]
 
-    def _measure(self, first: int, end: int) -> ReadingColumns:
-        net_wh = self._players.metered_wh[:, first:end]
-        import_wh, export_wh = np.maximum(0, -net_wh), np.maximum(0, net_wh)
+    def _measure(self, slots: slice | int) -> ReadingColumns:
+        net_wh = self._players.metered_wh[:, slots]
+        export_wh = np.maximum(0, net_wh)
+        import_wh = export_wh - net_wh
         if self._with_registers:
             numbers, rows = np.array(self._with_registers).T
-            columns = slice(self._profiles.history + first, self._profiles.history + end)
-            recorded = self._profiles.load_wh[rows, columns], self._profiles.pv_wh[rows, columns]
+            profiles, traded = self._profiles, slice(self._profiles.history, None)
+            recorded = (
+                profiles.load_wh[:, traded][rows, slots],
+                profiles.pv_wh[:, traded][rows, slots],
+            )
             import_wh[numbers], export_wh[numbers] = move_registers(*recorded, net_wh[numbers])
-        return ReadingColumns(self._quality[self._rows, first:end], import_wh, export_wh)
+        return ReadingColumns(self._quality[:, slots][self._rows], import_wh, export_wh)
 
     def _get_late(self, first: int, end: int) -> NDArray[np.bool_]:
         """Return which readings are late, by meter and slot. Later slots are drawn with them."""
@@ -167,7 +179,7 @@ class MeterValues:
             seed, slots = self._scenario.seed, self._profiles.slots[first:end]
             words = [hash_members(_TAG, seed, slot.start_s, self._ids)[0] for slot in slots]
             late = draw(np.array(words).T, PERMILLE) < permille
-            late &= self._quality[:, first:end] != int(Quality.SUBSTITUTED)
+            late &= self._quality[:, first:end] != _SUBSTITUTED
         return late
 
 

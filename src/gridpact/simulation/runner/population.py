@@ -163,6 +163,11 @@ class Population:
         """Return the planner of a member's home, or None if the member has no devices."""
         return self._homes[row].planner if row in self._homes else None
 
+    def list_planners(self, rows: IntArray) -> list[tuple[int, HomePlanner]]:
+        """Return the position in `rows` and the planner of each of these members that has one."""
+        homes = self._homes
+        return [(i, homes[row].planner) for i, row in enumerate(rows.tolist()) if row in homes]
+
     def movable_runs(self) -> list[tuple[int, Run, Sequence[int]]]:
         """Return (member's row, load, planned Wh) for each non-interruptible load yet to start."""
         runs = [

@@ -12,7 +12,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.model import PlacedOrder, Profiles, Scenario, SlotPrices
-    from gridpact.core.quantize import IntArray
     from gridpact.simulation.runner.population import Energies
 
 
@@ -24,16 +23,12 @@ class Quoter:
 
     def __init__(self, scenario: Scenario, profiles: Profiles) -> None:
         self._scenario, self._profiles = scenario, profiles
-        self._strategies = QuoteStrategies(scenario.members, scenario.seed, scenario.fee_payer)
+        self.strategies = QuoteStrategies(scenario.members, scenario.seed, scenario.fee_payer)
 
     def quote_columns(self, index: int, wanted_wh: Energies, prices: SlotPrices) -> QuoteColumns:
         """Return the quotes for each member's wanted energy, which is positive for an offer."""
         slot, net_wh = self._profiles.slots[index], np.asarray(wanted_wh, np.int64)
-        return self._strategies.quote(net_wh, prices, slot, only_to_match=self.only_to_match)
-
-    def preview(self, index: int, wanted_wh: IntArray, prices: SlotPrices) -> QuoteColumns:
-        """Return the quotes of the members' own strategies, in full and without placing them."""
-        return self._strategies.quote(wanted_wh, prices, self._profiles.slots[index])
+        return self.strategies.quote(net_wh, prices, slot, only_to_match=self.only_to_match)
 
     def quote(self, index: int, wanted_wh: Sequence[int], prices: SlotPrices) -> list[PlacedOrder]:
         """Return the members' quotes for a slot as a list of orders."""
@@ -41,4 +36,4 @@ class Quoter:
 
     def learn(self, ordered_wh: Energies, traded_wh: Energies) -> None:
         """Update the bid shading of adaptive members from their ordered and traded energy."""
-        self._strategies.learn(ordered_wh, traded_wh)
+        self.strategies.learn(ordered_wh, traded_wh)

@@ -10,7 +10,7 @@ from gridpact.core.model import Settlement
 from gridpact.simulation.runner.genesis import list_tariffs
 from gridpact.simulation.runner.grid_operator import Carried
 from gridpact.simulation.runner.market_agents import MemberMeter, Trade
-from gridpact.simulation.runner.metering import MeterValues, ReadingColumns
+from gridpact.simulation.runner.metering import MeterValues
 from gridpact.simulation.runner.population import Population, Positions
 from gridpact.simulation.scenario import prices_of
 
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.agents.quote_strategies import QuoteColumns
     from gridpact.simulation.runner.grid_operator import Lines
     from gridpact.simulation.runner.market_agents import Delivered
+    from gridpact.simulation.runner.metering import ReadingColumns
     from gridpact.simulation.runner.quoter import Quoter
 
 
@@ -116,14 +117,14 @@ class SlotLoop:
         self.quoter.learn(cleared.ordered_wh, cleared.traded_wh)
         self.population.shares.record_clearing(index, cleared.state)
 
-        carried, cut_wh = self._carry(slot, expected_wh.tolist(), cleared.trades)
+        carried, cut_wh = self._carry(slot, expected_wh, cleared.trades)
         # Under metered settlement, sharing needs no trade, so households deliver as scheduled.
         is_metered = self.scenario.settlement is Settlement.METERED
         matched_wh = cleared.ordered_wh if is_metered else cleared.traded_wh
         positions = Positions(cleared.ordered_wh, matched_wh, cut_wh)
         delivered = self.population.deliver(index, expected_wh, positions)
 
-        in_time, actual = self._read_meters(index)
+        in_time, actual = self._values.read_slot(index)
         amount_nano = self._market.settle(carried.cuts, in_time, actual)
         self.index += 1
         if self.index == end and not self.is_over:
@@ -138,9 +139,7 @@ class SlotLoop:
         """Tariffs of the current day's slots."""
         self.population.begin_day(first, end)
 
-    def _carry(
-        self, slot: Slot, expected_wh: Sequence[int], trades: Trades
-    ) -> tuple[Carried, IntArray]:
+    def _carry(self, slot: Slot, expected_wh: IntArray, trades: Trades) -> tuple[Carried, IntArray]:
         """Return the curtailments of a slot, and each member's curtailed energy."""
         cut_wh = np.zeros(len(expected_wh), np.int64)
         if self._lines is None or not len(trades) or self._lines.can_carry_all(slot, expected_wh):
@@ -148,20 +147,12 @@ class SlotLoop:
         columns = (trades.offer.tolist(), trades.bid.tolist(), trades.energy_wh.tolist())
         listed = list(map(Trade, range(len(trades)), *columns))
         is_shared = self.scenario.settlement is Settlement.METERED
-        carried, exempt_wh = self._lines.carry(slot, expected_wh, listed, is_shared=is_shared)
+        carried, exempt_wh = self._lines.carry(
+            slot, expected_wh.tolist(), listed, is_shared=is_shared
+        )
         if exempt_wh:
             self.population.exempt_wh[:, self.index] = exempt_wh
         for cut in carried.cuts:
             cut_wh[listed[cut.trade].seller] += cut.curtailed_wh
             cut_wh[listed[cut.trade].buyer] += cut.curtailed_wh
         return carried, cut_wh
-
-    def _read_meters(self, index: int) -> tuple[ReadingColumns, ReadingColumns]:
-        in_time, actual = self._values.read_columns(index, index + 1)
-        flat = _drop_slot_axis(actual)
-        return flat if in_time is actual else _drop_slot_axis(in_time), flat
-
-
-def _drop_slot_axis(readings: ReadingColumns) -> ReadingColumns:
-    quality, import_wh, export_wh = readings
-    return ReadingColumns(quality[:, 0], import_wh[:, 0], export_wh[:, 0])

@@ -134,9 +134,12 @@ class ArrayMarket:
     ) -> IntArray:
         """Return each order's worst-case cost per kWh, as `Terms.exposure_nano` defines it."""
         payer, limit = self._scenario.fee_payer, quotes.limit_micro_per_kwh
+        buying = limit + fee_micro_per_kwh(payer, Side.BID, tariff)
+        if not np.count_nonzero(is_offer):
+            return buying
         selling = fee_micro_per_kwh(payer, Side.OFFER, tariff) - limit
         selling = selling + tariff.retail_micro_per_kwh if self._is_firm else np.maximum(selling, 0)
-        return np.where(is_offer, selling, limit + fee_micro_per_kwh(payer, Side.BID, tariff))
+        return np.where(is_offer, selling, buying)
 
     def _build_side(self, quotes: QuoteColumns, rows: IntArray, terms: BookTerms) -> Orders:
         """Return the quotes at `rows` as the bids or offers of the book, as `clear_slot` does."""

@@ -82,7 +82,6 @@ def settle_metered(
     if len(trades):
         counted_wh = np.minimum(confirm(trades.offer, export_wh), confirm(trades.bid, import_wh))
         trades, contracted_wh = replace(trades, energy_wh=counted_wh), add_up(counted_wh)
-    exchange = _sum_trades(trades, len(import_wh))
     shared_wh, price = 0, None
     if leaves_room(contracts.tariff):
         shared_wh = min(need_wh, surplus_wh)
@@ -90,15 +89,15 @@ def settle_metered(
             price = int(trades.price_sum_micro_per_kwh @ trades.energy_wh) // (2 * contracted_wh)
         else:
             price = sum(price_limits(contracts.payer, contracts.tariff)) // 2
-        rest_wh = shared_wh - contracted_wh
-        if rest_wh:
+    if shared_wh or contracted_wh:
+        exchange = _sum_trades(trades, len(import_wh))
+        if price is not None and (rest_wh := shared_wh - contracted_wh):
             bought_wh = split_in_proportion(
                 rest_wh, import_wh - exchange.bought_wh, contracts.id_rank
             )
             sold_wh = split_in_proportion(rest_wh, export_wh - exchange.sold_wh, contracts.id_rank)
             shares = (bought_wh, sold_wh, price * bought_wh, price * sold_wh)
             exchange = _Exchange(*map(np.add, exchange, shares))
-    if shared_wh or contracted_wh:
         turnover_nano = add_up(exchange.paid_nano)
         shortage_wh, excess_wh = import_wh - exchange.bought_wh, export_wh - exchange.sold_wh
         bills = _build_bills(contracts, exchange, shortage_wh, excess_wh)
