@@ -10,11 +10,13 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
+from gridpact.apps.api.audits import audit
 from gridpact.apps.api.trade_frames import build_orders, build_scores, build_trades
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import RunResult
 from gridpact.core.version import __version__
 from gridpact.node import LedgerStore, prove_bill
+from gridpact.node.verification.audit import AuditReport
 from gridpact.node.verification.prover import prove_carbon
 from gridpact.simulation.reports.commands import NO_LEDGER
 from gridpact.simulation.reports.export.columns import ORDERS
@@ -29,7 +31,6 @@ if TYPE_CHECKING:
     import polars as pl
 
     from gridpact.ledger.kernel.proofs import ProofFile
-    from gridpact.node.verification.audit import AuditReport
     from gridpact.simulation.runner.trade_log import TradeLog
 
 
@@ -206,8 +207,6 @@ class Result:
             StoreError: the ledger is missing or corrupt.
         """
         root, rule = self.result.ledger.record_hash, self.result.scenario.rule
-        from gridpact.apps.api.audits import audit  # It loads the rules of all markets.
-
         return audit(self.ledger, root, market=rule)
 
     def prove_bill(self, participant: str, day: str = "") -> bytes:

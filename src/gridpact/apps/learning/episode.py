@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from gridpact.apps.learning.slot_market import LedgerMarket
 from gridpact.apps.learning.steering import SteeredQuoter, steer_homes
 from gridpact.simulation.study.coverage import NotCoveredError, list_uncovered
 from gridpact.simulation.study.loop import SlotLoop
@@ -64,13 +65,7 @@ class Episode:
     def _restart(self) -> None:
         quoter = SteeredQuoter(self.scenario, self._profiles)
         quoter.script, quoter.only_to_match = self.script, True
-        market: SlotMarket
-        if self.reasons:
-            from gridpact.apps.learning.slot_market import LedgerMarket  # loads all ledger rules
-
-            market = LedgerMarket(self.scenario)
-        else:
-            market = ArrayMarket(self.scenario)
+        market: SlotMarket = (LedgerMarket if self.reasons else ArrayMarket)(self.scenario)
         self.loop = SlotLoop(self.scenario, self._profiles, self._lines, quoter, market)
 
     def _catch_up(self) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from operator import attrgetter
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
@@ -143,6 +144,12 @@ class Orders:
         return len(self.price_micro_per_kwh)
 
 
+class ValidOrders(Orders):
+    """Orders that obey all rules by construction, so that matching need not check them."""
+
+    __slots__ = ()
+
+
 def _is_int64(value: object) -> bool:
     """Whether this is a whole number that an int64 array holds."""
     return isinstance(value, int | np.integer) and abs(int(value)) <= INT64_MAX
@@ -156,6 +163,7 @@ _BOUNDS = (
     ("rank", 0, QUANTITY_MAX, "number the orders by their sorted ids, from 0"),
 )
 """Name, minimum, maximum and remedy for the error message of each column."""
+_get_columns = attrgetter(*(name for name, *_ in _BOUNDS))
 _LOWS, _HIGHS = np.array([bounds[1:3] for bounds in _BOUNDS], np.int64).T[:, :, np.newaxis]
 
 
@@ -168,6 +176,8 @@ def check_books(bids: Orders, offers: Orders) -> tuple[Columns, Columns]:
     Raises:
         InputError: all violations on both sides.
     """
+    if isinstance(bids, ValidOrders) and isinstance(offers, ValidOrders):
+        return _get_columns(bids), _get_columns(offers)
     bid_columns, offer_columns = both_columns(bids, offers)
     problems: list[Problem] = []
     _check_values("bids", bid_columns, problems)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.ledger.orderbook.matching import Matching, Trades, match_quotes
-from gridpact.ledger.orderbook.orders import Orders
+from gridpact.ledger.orderbook.orders import Orders, ValidOrders
 
 if TYPE_CHECKING:
     from gridpact.core.model import TieRule
@@ -65,4 +65,5 @@ def _requote(orders: Orders, rows: IntArray, left: IntArray, price: int) -> Orde
     """Return the selected orders with their remaining energy, all quoted at one price."""
     quotes = np.full(len(rows), price, np.int64)
     senders = orders.senders.at(rows) if orders.senders is not None else None
-    return Orders(quotes, left[rows], quotes, orders.submitted_ms[rows], orders.rank[rows], senders)
+    columns = quotes, left[rows], quotes, orders.submitted_ms[rows], orders.rank[rows]
+    return ValidOrders(*columns, senders)  # The first stage has checked them.

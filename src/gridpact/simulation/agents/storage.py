@@ -191,7 +191,7 @@ def path(
         repeat(0, slots) if floor_uwh is None else floor_uwh,
         strict=True,
     ):
-        result = step(
+        charged_wh, discharged_wh, stored_uwh, _, _ = step(
             storage,
             stored_uwh,
             wanted,
@@ -199,8 +199,7 @@ def path(
             discharge_limit_wh=discharge,
             floor_uwh=floor,
         )
-        stored_uwh = result.stored_uwh
-        battery_wh.append(result.charged_wh - result.discharged_wh)
+        battery_wh.append(charged_wh - discharged_wh)
         states_uwh.append(stored_uwh)
     return Path(battery_wh, states_uwh)
 
@@ -225,6 +224,8 @@ def floors_uwh(
 
     Source: [CESDT23], eq. (11). Ours: the paper leaves open how the end of the day is reached.
     """
+    if not any(due_uwh):
+        return [storage.min_uwh for storage in storages]
     floors: list[int] = []
     needed_uwh = 0
     for storage, due, charge in zip(

@@ -14,7 +14,7 @@ from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.kernel import Account
 from gridpact.ledger.orderbook.lots import ranked_by_lot
 from gridpact.ledger.orderbook.matching import Trades
-from gridpact.ledger.orderbook.orders import BookTerms, Orders, Senders
+from gridpact.ledger.orderbook.orders import BookTerms, Orders, Senders, ValidOrders
 from gridpact.ledger.orderbook.rules import book_name
 from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE
 from gridpact.ledger.rules.tariffs import leaves_room
@@ -144,7 +144,7 @@ class ArrayMarket:
     def _build_side(self, quotes: QuoteColumns, rows: IntArray, terms: BookTerms) -> Orders:
         """Return the quotes at `rows` as the bids or offers of the book, as `clear_slot` does."""
         name = book_name(self._scenario.market_id, terms.slot.start_s)
-        orders = Orders(
+        orders = ValidOrders(  # Prices are in the band, and `_check_range` has bounded the energy.
             quotes.price_micro_per_kwh[rows],
             np.abs(quotes.energy_wh[rows]),
             quotes.limit_micro_per_kwh[rows],
