@@ -151,7 +151,9 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
         if first is None:
             first = int(self._rng.choice(self.first_days))
         selected = select_days(seeded, self._profiles, first, self._episode_days)
-        self._episode = Episode(*selected, self._lines)
+        # Once funds were short, later episodes would probably have to start again too.
+        skips_late = self._episode is None or self._episode.skips_late
+        self._episode = Episode(*selected, self._lines, skips_late=skips_late)
         self._observer = Observer(self._episode, self._row_array)
         self.agents = list(self.possible_agents)
         if self._steers_devices:

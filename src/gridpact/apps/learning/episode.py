@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from gridpact.apps.learning.funds import FundsBound
 from gridpact.apps.learning.slot_market import LedgerMarket
 from gridpact.apps.learning.steering import SteeredQuoter, steer_homes
+from gridpact.core.model import Settlement
 from gridpact.simulation.study.coverage import NotCoveredError, list_uncovered
 from gridpact.simulation.study.loop import SlotLoop
 from gridpact.simulation.study.market import ArrayMarket
@@ -17,7 +20,6 @@ if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.runner.grid_operator import Lines
-    from gridpact.simulation.study.loop import SlotMarket
 
 
 class SlotOutcome(NamedTuple):
@@ -39,16 +41,25 @@ class Episode:
         scenario: a scenario for which `list_unsupported` is empty.
         profiles: its load and generation.
         lines: its network, if it has one.
+        skips_late: whether to omit late readings for as long as they cannot change a result.
     """
 
-    def __init__(self, scenario: Scenario, profiles: Profiles, lines: Lines | None) -> None:
+    def __init__(
+        self, scenario: Scenario, profiles: Profiles, lines: Lines | None, *, skips_late: bool
+    ) -> None:
         self.scenario, self._profiles, self._lines = scenario, profiles, lines
         self.reasons = list_uncovered(scenario)
         """Reasons why the episode does not run on arrays; empty if it does."""
+        self.skips_late = (
+            skips_late
+            and scenario.metering.late_permille > 0
+            and scenario.settlement is Settlement.METERED
+        )
         self.script: list[Decisions] = []
         """The decisions of the slots so far."""
         zeros = np.zeros(len(scenario.members), np.int64)
         self.last = SlotOutcome(zeros, zeros, zeros, zeros, 0)
+        self._funds: FundsBound | None = None
         self._restart()
 
     def step(self, decisions: Decisions) -> SlotOutcome:
@@ -65,15 +76,24 @@ class Episode:
     def _restart(self) -> None:
         quoter = SteeredQuoter(self.scenario, self._profiles)
         quoter.script, quoter.only_to_match = self.script, True
-        market: SlotMarket = (LedgerMarket if self.reasons else ArrayMarket)(self.scenario)
-        self.loop = SlotLoop(self.scenario, self._profiles, self._lines, quoter, market)
+        scenario, self._funds = self.scenario, None
+        market = LedgerMarket(scenario) if self.reasons else ArrayMarket(scenario)
+        if self.skips_late and not self.reasons:
+            scenario = replace(scenario, metering=replace(scenario.metering, late_permille=0))
+        self.loop = SlotLoop(scenario, self._profiles, self._lines, quoter, market)
+        if self.skips_late and isinstance(market, ArrayMarket):
+            self._funds = FundsBound(self.loop, market)
 
     def _catch_up(self) -> None:
         """Simulate each slot that has recorded decisions but has not been simulated yet."""
-        loop = self.loop
-        for decisions in self.script[loop.index :]:
+        while (loop := self.loop).index < len(self.script):
+            decisions = self.script[loop.index]
             steer_homes(loop.population, loop.profiles.slots[loop.index].start_s, decisions)
             record = loop.step()
+            if self._funds is not None and not self._funds.covers(record):
+                self.skips_late = False
+                self._restart()
+                continue
             ordered_wh, traded_wh, _, state = record.cleared
             self.last = SlotOutcome(
                 record.amount_nano,

@@ -70,7 +70,7 @@ class ArrayMarket:
         fixed_nano = {AccountMode.PREPAID: 0, AccountMode.POSTPAID: Account.DEBT_MAX}
         limits_nano = [fixed_nano.get(item.mode, item.limit_micro * 1000) for item in accounts]
         deposits_nano = [item.deposit_micro * 1000 for item in accounts]
-        self._headroom_nano = np.array(deposits_nano, np.int64) + np.array(limits_nano, np.int64)
+        self.headroom_nano = np.array(deposits_nano, np.int64) + np.array(limits_nano, np.int64)
         """Balance plus credit limit."""
         self._corrections_nano = np.zeros(len(members), np.int64)
         """Corrections for late readings, which reach the balances when the day is final."""
@@ -84,7 +84,7 @@ class ArrayMarket:
         self._check_range(energy_wh, tariff)
         is_offer = quotes.energy_wh > 0
         escrow_nano = self._compute_exposure(is_offer, quotes, tariff) * energy_wh
-        is_funded = escrow_nano <= self._headroom_nano[quotes.row]
+        is_funded = escrow_nano <= self.headroom_nano[quotes.row]
         ordered_wh = np.zeros(members, np.int64)
         ordered_wh[quotes.row] = quotes.energy_wh * is_funded
         bids, offers = (is_funded & ~is_offer).nonzero()[0], (is_funded & is_offer).nonzero()[0]
@@ -113,14 +113,14 @@ class ArrayMarket:
             energy_wh[[cut.trade for cut in cuts]] -= [cut.curtailed_wh for cut in cuts]
             contracts = contracts._replace(trades=replace(contracts.trades, energy_wh=energy_wh))
         billed_nano = self._bill(contracts, in_time)
-        self._headroom_nano += billed_nano
+        self.headroom_nano += billed_nano
         if actual is not in_time:
             self._corrections_nano += self._bill(contracts, actual) - billed_nano
         return self.bills.total_nano
 
     def end_day(self) -> None:
         """Post the day's corrections to the balances."""
-        self._headroom_nano += self._corrections_nano
+        self.headroom_nano += self._corrections_nano
         self._corrections_nano.fill(0)
 
     def _bill(self, contracts: Contracts, readings: ReadingColumns) -> IntArray:

@@ -11,6 +11,7 @@ from gymnasium.utils.env_checker import check_env
 from pettingzoo.test import parallel_api_test, parallel_seed_test
 
 import gridpact
+from gridpact.apps.learning.funds import FundsBound
 from gridpact.core.errors import InputError, SettingWarning
 from gridpact.core.model import (
     AccountMode,
@@ -109,6 +110,34 @@ def test_an_episode_that_leaves_the_arrays_earns_the_same(name, monkeypatch):
     assert env.engine == "arrays"
     assert play(env) == totals
     assert env.engine == "rules: the amounts of money could exceed 64 bits"
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_skipping_late_readings_changes_no_reward(seed, monkeypatch):
+    # These deposits last for part of an episode, so late readings begin to matter at some slot.
+    account = AccountPolicy(AccountMode.PREPAID, 0, 700_000 * (1 + seed))
+    scenario = replace(
+        change_members(VILLAGE, account=account),
+        metering=MeteringPolicy(late_permille=600),
+        slot_length_s=3 * 3600,
+    )
+    skipping = play(gridpact.parallel_env(scenario, episode_days=3), seed)
+    monkeypatch.setattr(FundsBound, "covers", lambda *_: False)
+    assert play(gridpact.parallel_env(scenario, episode_days=3), seed) == skipping
+
+
+def test_many_actions_are_decoded_like_single_ones():
+    scenario = replace(builtin_scenario(), slot_length_s=6 * 3600, network=None, carbon=None)
+    rewards = []
+    for convert in (np.asarray, list):
+        env, rng = gridpact.parallel_env(scenario), np.random.default_rng(1)
+        env.reset(seed=1)
+        for wrong in (np.array([0, np.nan, 0]), np.array([1.5, 0, 0]), np.ones(3, bool)):
+            with pytest.raises(InputError):
+                env.step(dict.fromkeys(env.agents, IDLE) | {env.agents[-1]: wrong})
+        steps = [{name: convert(rng.uniform(-1, 1, 3)) for name in env.agents} for _ in range(4)]
+        rewards.append([env.step(actions)[1] for actions in steps])
+    assert rewards[0] == rewards[1]
 
 
 def test_rewards_add_up_to_the_bills_when_lines_are_congested():
