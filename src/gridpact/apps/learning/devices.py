@@ -134,18 +134,13 @@ class UnservedEnergy:
     def __init__(self) -> None:
         self._charged_wh = 0
         self._price_micro_per_kwh = 0
-        self._state: HomeState | None = None
-        """The home's state while its owner is a member."""
 
     def charge_nano(self, episode: Episode, row: int) -> int:
         """Return the charge for the slot that has just been settled."""
         loop = episode.loop
-        # After a day's last slot the loop has begun the next day, without the members who left.
-        planner = loop.population.get_planner(row)
-        state = self._state if planner is None else planner.state
-        self._state = None if planner is None else state
-        if state is None:
-            return 0
+        state = loop.population.get_home_state(row)
+        if state is None or state.next_s != loop.profiles.slots[loop.index - 1].end_s:
+            return 0  # The home took no part in that slot.
         prices = loop.prices[loop.index - 1]
         self._price_micro_per_kwh = max(
             self._price_micro_per_kwh, prices.retail_micro_per_kwh, prices.feed_in_micro_per_kwh
@@ -158,7 +153,8 @@ class UnservedEnergy:
                 building.cold_uwh_s * pump.heat_loss_w_per_k,
                 pump.capacity_wh_per_k * SECONDS_PER_HOUR * UWH_PER_WH,
             )
-        if loop.is_over or planner is None:
+        # After a day's last slot the loop has begun the next day, without the members who left.
+        if loop.is_over or loop.population.get_planner(row) is None:
             total_wh += sum(state.sum_unfinished_wh())
         new_wh, self._charged_wh = total_wh - self._charged_wh, total_wh
         return new_wh * self._price_micro_per_kwh

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import ForecastErrors, HomeResult, Profiles, Scenario, SlotPrices
     from gridpact.core.model.assets import Battery, PlanPrices
     from gridpact.core.quantize import IntArray
-    from gridpact.simulation.agents.home_state import Run
+    from gridpact.simulation.agents.home_state import HomeState, Run
 
 Energies: TypeAlias = "Sequence[int] | IntArray"
 """Energy of each member in one slot, in Wh."""
@@ -162,6 +162,10 @@ class Population:
     def get_planner(self, row: int) -> HomePlanner | None:
         """Return the planner of a member's home, or None if the member has no devices."""
         return self._homes[row].planner if row in self._homes else None
+
+    def get_home_state(self, row: int) -> HomeState | None:
+        """Return the state of a member's devices, also before it joins and after it leaves."""
+        return self._all_homes[row].planner.state if row in self._all_homes else None
 
     def list_planners(self, rows: IntArray) -> list[tuple[int, HomePlanner]]:
         """Return the position in `rows` and the planner of each of these members that has one."""
