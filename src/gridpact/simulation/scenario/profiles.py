@@ -30,6 +30,7 @@ from gridpact.energy.tables.calendar import (
 )
 from gridpact.simulation.scenario import simbench
 from gridpact.simulation.scenario.implausible_profiles import check_columns, check_unit
+from gridpact.simulation.scenario.implausible_values import IMPLAUSIBLE
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -259,7 +260,8 @@ def _from_files(scenario: Scenario, source: ProfileSource) -> Profiles:
     # Published formats fix their unit, and UCI's clients are far larger than households.
     if source.layout not in {ProfileLayout.UCI, ProfileLayout.AUSGRID}:
         warnings.append(check_unit(members, profiles, days))
-    profiles = replace(profiles, remarks=(*filter(None, warnings), *profiles.remarks))
+    marked = (f"profiles{IMPLAUSIBLE}{warning}" for warning in warnings if warning)
+    profiles = replace(profiles, remarks=(*marked, *profiles.remarks))
     own = [member.plant.column for member in members]
     if not any(own):
         return profiles

@@ -29,7 +29,7 @@ from gridpact.simulation.runner.grid_operator import Lines
 from gridpact.simulation.runner.quoter import Quoter
 from gridpact.simulation.runner.trader import summarize_slot
 from gridpact.simulation.scenario import load_profiles
-from gridpact.simulation.scenario.setting_effects import list_ineffective_settings
+from gridpact.simulation.scenario.setting_effects import is_about_setting, list_ineffective_settings
 from gridpact.simulation.study.accounts import AccountSums
 from gridpact.simulation.study.coverage import NotCoveredError, list_uncovered
 from gridpact.simulation.study.frames import FrameBuilder
@@ -133,7 +133,10 @@ class _ArrayStudy:
             transaction_bytes=transaction_bytes,
             rules=load(MARKETS[scenario.mechanism].report).describe_rules(scenario),
             why_other_gains="",
-            warnings=tuple(list_ineffective_settings(scenario, MEMORY, 1)),
+            warnings=(
+                *list_ineffective_settings(scenario, MEMORY, 1),
+                *filter(is_about_setting, profiles.remarks),
+            ),
             elapsed_s=time.perf_counter() - self._started,
         )
 

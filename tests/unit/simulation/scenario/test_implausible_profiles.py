@@ -5,6 +5,7 @@ from datetime import date
 import pytest
 
 from gridpact.simulation.scenario import load_profiles, load_scenario
+from gridpact.simulation.study import run_study
 
 HOME = [120] * 7 + [300] * 15 + [120] * 2
 SOLAR = [0] * 7 + [50, 100, 200, 300, 350, 380, 350, 300, 200, 100, 50] + [0] * 6
@@ -39,7 +40,10 @@ def warn(tmp_path):
             "profiles": {"source": "csv", "file": "homes.csv", "unit": unit},
             "participant": tables,
         }
-        return load_profiles(load_scenario(tmp_path / "scenario.toml", content)).remarks
+        scenario = load_scenario(tmp_path / "scenario.toml", content)
+        remarks = load_profiles(scenario).remarks
+        assert run_study(scenario).warnings == remarks  # as in a sweep
+        return remarks
 
     return list_warnings
 
