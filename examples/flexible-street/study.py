@@ -18,7 +18,7 @@ from gridpact.simulation.scenario import load_profiles, load_scenario, prices_of
 from gridpact.simulation.study import run_study
 
 COLOURS = {"noon timer": "#E69F00", "local_market": "#0072B2", "optimum": "#009E73"}
-DASHES = {"optimum": "dot"}  # It often covers the planner.
+DASHES = {"optimum": "dot"}  # It often covers the other lines.
 NANO_PER_EUR = 1e9
 SERIES = ("starts", "import_kw")
 

@@ -129,6 +129,7 @@ def check_gains(market, alone):
 def test_gains_in_an_order_book_are_the_difference_of_two_runs(planning, tmp_path):
     street = draw_street(tmp_path, int(planning), planning)
     street["grid_charges"] = {"capacity_per_kw_month": 4.0, "distance_per_ohm": 0.01}
+    street["agents"] = {"peak_premium": 0.1}
     alone = run_without_market(street)
     for settlement in ("metered", "firm"):
         scenario = set_registers(load(street, market={"settlement": settlement}), "plant")

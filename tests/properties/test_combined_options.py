@@ -51,7 +51,7 @@ def draw_street(folder, seed):
             {"from": "00:00", "to": "04:00", "power_w": 1000, "announced": False},
         ],
         "battery": {"capacity_wh": 10_000, "charge_w": 5_000, "discharge_w": 5_000},
-        "agents": {"planning": "local_market"},
+        "agents": {"planning": "local_market", "peak_premium": 0.1},
         "population": {
             "homes": 6,
             "bus": ["near", "far"],

@@ -11,9 +11,10 @@ import pytest
 
 from gridpact.apps.api.runs import choose_scenario
 from gridpact.core.model import Settlement
+from gridpact.core.model.assets import FlexibleLoad
 from gridpact.core.units import UWH_PER_WH
 from gridpact.simulation.agents import local_shares
-from gridpact.simulation.agents.loads import SlotMarket
+from gridpact.simulation.agents.loads import SlotMarket, choose_flexible_wh, disutility_pico
 from gridpact.simulation.agents.local_planner import Store, schedule_store
 from gridpact.simulation.agents.local_prices import SlotOutlook, Tier, add_outlook
 from gridpact.simulation.agents.storage import Storage
@@ -157,9 +158,42 @@ def test_homes_learn_the_price_at_which_the_market_clears():
     population = Population(scenario, profiles, prices_of(scenario, profiles))
     population.shares.record_price(12, 80_000)  # The history counts at the middle, 175,000.
     population.metered_wh[:, :24] = profiles.pv_wh[:, :24]
-    outlooks = population.shares.look_ahead(24, 24, population.metered_wh)[1]
+    outlooks = population.shares.look_ahead(24, np.zeros((2, 24), np.int64), population.metered_wh)[
+        1
+    ]
     mean = (6 * 175_000 + 80_000) // 7
     assert outlooks[profiles.slots[36].start_s].purchases == (Tier(mean + 50_000, 28_000),)
+
+
+def test_a_home_that_has_not_joined_claims_no_share():
+    boiler = {"deferrable": [BOILER]}
+    scenario = build_street([boiler, boiler | {"from": dt.date(2025, 6, 9)}], days=2)
+    profiles = load_profiles(scenario)
+    population = Population(scenario, profiles, prices_of(scenario, profiles))
+    population.begin_day(0, 24)
+    (tier,) = population.get_planner(1).outlooks[profiles.slots[12].start_s].purchases
+    assert tier.energy_wh == 1000 * BELL_KWH[12]
+
+
+def test_nobody_counts_on_a_plant_that_has_left():
+    plant = {"id": "plant", "pv": "sun", "to": dt.date(2025, 6, 8)}
+    home = {"id": "home", "load": "load-0", "deferrable": [BOILER]}
+    scenario = build_street([{}], days=2, participant=[plant, home])
+    profiles = load_profiles(scenario)
+    population = Population(scenario, profiles, prices_of(scenario, profiles))
+    for first, has_share in ((0, True), (24, False)):
+        population.begin_day(first, first + 24)
+        outlook = population.get_planner(1).outlooks[profiles.slots[first + 12].start_s]
+        assert bool(outlook.purchases) == has_share
+
+
+def test_a_load_waits_for_own_sunshine_that_the_forecast_lacks():
+    def shine_at_noon(day, hour):
+        return 5 * (day > 0 and hour in {12, 13})  # The forecast repeats day 0.
+
+    home = {"id": "home", "pv": "sun", "deferrable": [BOILER]}
+    study = run_study(build_street([], shine_at_noon, participant=[home]))
+    assert study.slots["grid_import_wh"].sum() == 0
 
 
 def test_a_market_without_a_slot_price_is_reported():
@@ -207,7 +241,25 @@ def draw_market(rng):
     purchases = (Tier(low_buy, rng.randint(1, 2)), Tier(high_buy, 1))
     sales = (Tier(high_sale, rng.randint(1, 2)), Tier(low_sale, 1))
     market = SlotMarket(buy, sell, rng.choice((None, 3)))
-    return add_outlook(market, SlotOutlook(purchases, sales, 0))
+    return add_outlook(market, SlotOutlook(purchases, sales, 0), 16, rng.choice((0, 32)))
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_the_merit_order_adds_up_to_the_cost_and_gives_the_best_flexible_load(seed):
+    rng = Random(seed)
+    market, net_wh = draw_market(rng), rng.randint(-6, 6)
+    prices = [price for price, wh in market.steps(net_wh) for _ in range(wh or 30)]
+    costs = [market.exchange_nano(net_wh - used_wh) for used_wh in range(31)]
+    assert np.diff(costs).tolist() == prices[:30] == sorted(prices[:30])
+    load = FlexibleLoad(
+        name="pump",
+        power_min_w=0,
+        power_nominal_w=20,
+        power_max_w=30,
+        disutility_micro_per_kw2h=rng.choice((200, 500, 1500)),
+    )
+    totals = [1000 * cost + disutility_pico(load, 3600, wh - 20) for wh, cost in enumerate(costs)]
+    assert totals[choose_flexible_wh(load, 3600, net_wh, market)[0]] == min(totals)
 
 
 @pytest.mark.parametrize("seed", range(20))

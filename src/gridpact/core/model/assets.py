@@ -221,6 +221,10 @@ class Planning(IntEnum):
     """Plan for the prices and shares of the local market that past days suggest."""
 
 
+PEAK_PREMIUM_MICRO_PER_KWH = 60_000
+"""Default of `Home.peak_premium_micro_per_kwh`; decision 071 gives the reason for its size."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Home:
     """Controllable assets of one household."""
@@ -235,6 +239,8 @@ class Home:
     """Export limit, above which surplus is spilled; 0 spills all of it, None means no limit."""
     heat_pump: HeatPump | None = None
     weather: Weather = DEFAULT_YEAR
+    peak_premium_micro_per_kwh: int = PEAK_PREMIUM_MICRO_PER_KWH
+    """The most that `Planning.LOCAL_MARKET` pays per kWh to avoid importing at full power."""
 
 
 class PlanOutcome(IntEnum):

@@ -6,7 +6,13 @@ from dataclasses import dataclass
 from datetime import date
 from enum import IntEnum
 
-from gridpact.core.model.assets import Battery, DailyWindow, FlexibleLoad, Planning
+from gridpact.core.model.assets import (
+    PEAK_PREMIUM_MICRO_PER_KWH,
+    Battery,
+    DailyWindow,
+    FlexibleLoad,
+    Planning,
+)
 from gridpact.core.model.devices import HeatPump, Trips
 from gridpact.core.model.preferences import NO_PREFERENCE, Preference
 
@@ -101,6 +107,7 @@ class HomePattern:
     vehicles: tuple[VehiclePattern, ...] = ()
     export_max_w: int | None = None
     heat_pump: HeatPump | None = None
+    peak_premium_micro_per_kwh: int = PEAK_PREMIUM_MICRO_PER_KWH
 
 
 SUN = "pv-rooftop"

@@ -21,7 +21,7 @@ from gridpact.simulation.agents.loads import (
     choose_flexible_wh,
     slot_limits_wh,
 )
-from gridpact.simulation.agents.local_prices import add_outlook, spread_start
+from gridpact.simulation.agents.local_prices import build_local_markets, spread_start
 from gridpact.simulation.agents.storage import floors_uwh
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ def build_horizon(
     base = list(net_wh)
     choose: Callable[[Sequence[Start]], Start] = min
     if outlooks:
-        local = [add_outlook(m, outlooks[s.start_s]) for m, s in zip(markets, slots, strict=True)]
+        local = build_local_markets(state.home, slots, net_wh, markets, outlooks)
         markets, choose = list(local), partial(spread_start, net_wh=base, markets=local)
     end_s = slots[-1].end_s
     state.look_ahead(end_s)

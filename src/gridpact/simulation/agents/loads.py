@@ -190,8 +190,8 @@ def choose_flexible_wh(
 ) -> tuple[int, int]:
     """Choose a flexible load's energy in a slot, minimizing energy cost plus disutility.
 
-    The total is convex in the energy, with one kink at zero net exchange and one where spilling
-    starts. The optimum is therefore among a few candidates: a limit, a kink, or the point where the
+    The total is convex within each step of the merit order, with a kink between two steps.
+    The optimum is therefore among a few candidates: a limit, a kink, or the point where the
     price equals the marginal disutility, rounded down or up.
 
     Returns:
@@ -203,12 +203,12 @@ def choose_flexible_wh(
     nominal = load.power_nominal_w * slot_length_s // SECONDS_PER_HOUR
     high = load.power_max_w * slot_length_s // SECONDS_PER_HOUR
     slope = 2 * load.disutility_micro_per_kw2h * SECONDS_PER_HOUR
-    candidates = {low, nominal, high, net_wh}
-    if market.export_max_wh is not None:
-        candidates.add(net_wh - market.export_max_wh)
-    for price in (market.buy_micro_per_kwh, market.sell_micro_per_kwh):
+    candidates, kink_wh = {low, nominal, high}, low
+    for price, step_wh in market.steps(net_wh - low):
         below = nominal - ceil_divide(price * PICO_PER_NANO * slot_length_s, slope)
-        candidates |= {below, below + 1}
+        candidates |= {kink_wh, below, below + 1}
+        if step_wh is None or (kink_wh := kink_wh + step_wh) > high:
+            break
 
     def cost(energy_wh: int) -> tuple[int, int]:
         pico = disutility_pico(load, slot_length_s, energy_wh - nominal)

@@ -1,24 +1,30 @@
 """A home's expected cost of energy in a slot of the local market.
 
 Only a limited share of its import or export is expected to be traded locally, so the price rises in
-tiers from the local price to the tariff. The cost is convex, and loads can be placed in merit
-order. Ours.
+tiers from the local price to the tariff. A premium that grows with the home's import comes on top,
+so that loads spread over the nearly cheapest slots. The cost is convex, and loads can be placed in
+merit order. Ours.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.simulation.agents.loads import SlotMarket
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
+    from gridpact.core.model import Slot
+    from gridpact.core.model.assets import Home
     from gridpact.simulation.agents.loads import Start
 
 REGRET_PERCENT = 25
 """Part of its expected saving that an uninterruptible load gives up to avoid its neighbours."""
+PREMIUM_STEPS = 16
+"""Number of equal steps in which the peak premium rises from no import to full power."""
 
 
 class Tier(NamedTuple):
@@ -44,6 +50,10 @@ class LocalMarket(SlotMarket):
     """A slot's tariff and export limit, with the tiers of the local market before the tariff."""
 
     outlook: SlotOutlook
+    step_wh: int
+    """Import after which the peak premium rises by one step."""
+    rise_micro_per_kwh: int
+    """Height of a step. The premium steers plans and is never billed."""
 
     def exchange_nano(self, net_wh: int) -> int:
         """Return the expected cost of a net exchange (positive for export)."""
@@ -51,12 +61,20 @@ class LocalMarket(SlotMarket):
             tiers, price, left_wh = self.outlook.purchases, self.buy_micro_per_kwh, -net_wh
         else:
             tiers, price, left_wh = self.outlook.sales, self.sell_micro_per_kwh, self._cap(net_wh)
-        cost_nano = SlotMarket.exchange_nano(self, net_wh)
+        cost_nano = self.tariff_nano(net_wh)
         for tier_price, energy_wh in tiers:
             part_wh = min(left_wh, energy_wh)
             cost_nano -= abs(price - tier_price) * part_wh
             left_wh -= part_wh
         return cost_nano
+
+    def tariff_nano(self, net_wh: int) -> int:
+        """Return the cost of a net exchange at the tariff and the peak premium."""
+        import_wh = max(0, -net_wh)
+        steps = min(import_wh // self.step_wh, PREMIUM_STEPS)
+        # Step k adds the same amount to the price of all import above k * step_wh.
+        stepped_wh = steps * import_wh - self.step_wh * steps * (steps + 1) // 2
+        return SlotMarket.exchange_nano(self, net_wh) + self.rise_micro_per_kwh * stepped_wh
 
     def steps(self, net_wh: int) -> Iterator[tuple[int, int | None]]:
         """Yield the merit order for extra load as (price, energy); the last step is unbounded."""
@@ -70,19 +88,57 @@ class LocalMarket(SlotMarket):
                     sales.append((price, min(left_wh, energy_wh)))
                     left_wh -= sales[-1][1]
             yield from reversed(sales)
-        used_wh = max(0, -net_wh)
-        for price, energy_wh in self.outlook.purchases:
-            if energy_wh > used_wh:
-                yield price, energy_wh - used_wh
-            used_wh = max(0, used_wh - energy_wh)
-        yield self.buy_micro_per_kwh, None
+        import_wh, end_wh, rise = max(0, -net_wh), 0, self.rise_micro_per_kwh
+        ramp_wh = PREMIUM_STEPS * self.step_wh if rise else 0
+        for price, energy_wh in (*self.outlook.purchases, (self.buy_micro_per_kwh, ramp_wh)):
+            end_wh += energy_wh
+            while import_wh < end_wh:
+                step = min(import_wh // self.step_wh, PREMIUM_STEPS)
+                next_wh = min(end_wh, (step + 1) * self.step_wh) if import_wh < ramp_wh else end_wh
+                yield price + step * rise, next_wh - import_wh
+                import_wh = next_wh
+        yield self.buy_micro_per_kwh + PREMIUM_STEPS * rise, None
 
     def _cap(self, export_wh: int) -> int:
         return export_wh if self.export_max_wh is None else min(export_wh, self.export_max_wh)
 
 
-def add_outlook(market: SlotMarket, outlook: SlotOutlook) -> LocalMarket:
-    """Return a slot's market with the outlook's tiers, kept within its prices and in order."""
+def build_local_markets(
+    home: Home,
+    slots: Sequence[Slot],
+    net_wh: Sequence[int],
+    markets: Sequence[SlotMarket],
+    outlooks: Mapping[int, SlotOutlook],
+) -> list[LocalMarket]:
+    """Add the outlooks to a horizon's markets, and scale the peak premium to the home's size.
+
+    The home's full power is that of all its devices, plus the highest import in the forecast
+    `net_wh`.
+    """
+    powers_w = [device.charge_w for device in (*home.vehicles, home.battery) if device is not None]
+    powers_w += [load.power_w for load in (*home.deferrable, home.heat_pump) if load is not None]
+    powers_w += [load.power_max_w for load in home.flexible]
+    imports_w = (-n * SECONDS_PER_HOUR // s.length_s for n, s in zip(net_wh, slots, strict=True))
+    full_w = sum(powers_w) + max(0, *imports_w)
+    return [
+        add_outlook(
+            market,
+            outlooks[slot.start_s],
+            full_w * slot.length_s // SECONDS_PER_HOUR,
+            home.peak_premium_micro_per_kwh,
+        )
+        for market, slot in zip(markets, slots, strict=True)
+    ]
+
+
+def add_outlook(
+    market: SlotMarket, outlook: SlotOutlook, full_wh: int, premium_micro_per_kwh: int
+) -> LocalMarket:
+    """Return a slot's market with the outlook's tiers, kept within its prices and in order.
+
+    Args:
+        full_wh: import at which the peak premium is reached.
+    """
     buy, sell = market.buy_micro_per_kwh, market.sell_micro_per_kwh
     offset = outlook.offset_micro_per_kwh
     sales = tuple(Tier(min(max(price, sell), buy), wh) for price, wh in outlook.sales)
@@ -90,9 +146,14 @@ def add_outlook(market: SlotMarket, outlook: SlotOutlook) -> LocalMarket:
     purchases = tuple(
         Tier(min(max(price, lowest), buy) + offset, wh) for price, wh in outlook.purchases
     )
-    terms = {field.name: getattr(market, field.name) for field in fields(market)}
-    terms["buy_micro_per_kwh"] = buy + offset
-    return LocalMarket(**terms, outlook=SlotOutlook(purchases, sales, offset))
+    return LocalMarket(
+        buy + offset,
+        sell,
+        market.export_max_wh,
+        outlook=SlotOutlook(purchases, sales, offset),
+        step_wh=max(1, full_wh // PREMIUM_STEPS),
+        rise_micro_per_kwh=premium_micro_per_kwh // PREMIUM_STEPS,
+    )
 
 
 def spread_start(
@@ -102,6 +163,8 @@ def spread_start(
 
     Such a load cannot shrink to the home's share. If it needs more, all equal homes would overrun
     the same best slots, so each takes its own favourite among the starts that are nearly as good.
+    It overlooks a dearer tariff up to half the peak premium, which is the mean premium of a run at
+    full power, and gives up a part of its saving from the local market.
     """
     best = min(starts)
     fits_share = all(
@@ -110,16 +173,24 @@ def spread_start(
     )
     if fits_share:
         return best
-    tariff_nano = min(
+    tariffs_nano = [
         sum(
-            SlotMarket.exchange_nano(markets[number], net_wh[number] - used_wh)
-            - SlotMarket.exchange_nano(markets[number], net_wh[number])
+            markets[number].tariff_nano(net_wh[number] - used_wh)
+            - markets[number].tariff_nano(net_wh[number])
             for number, used_wh in enumerate(start.run_wh, start.number)
         )
         for start in starts
+    ]
+    import_wh = sum(
+        max(0, used_wh - max(0, net_wh[number]))
+        for number, used_wh in enumerate(best.run_wh, best.number)
     )
-    highest_nano = best.cost_nano + max(0, tariff_nano - best.cost_nano) * REGRET_PERCENT // 100
-    return min(
-        (start for start in starts if start.cost_nano <= highest_nano),
-        key=lambda start: markets[start.number].outlook.offset_micro_per_kwh,
+    premium_nano = markets[best.number].rise_micro_per_kwh * PREMIUM_STEPS * import_wh // 2
+    lowest_nano = min(tariffs_nano)
+    highest_nano = best.cost_nano + max(0, lowest_nano - best.cost_nano) * REGRET_PERCENT // 100
+    nearly_best = (
+        start
+        for start, tariff_nano in zip(starts, tariffs_nano, strict=True)
+        if start.cost_nano - min(premium_nano, tariff_nano - lowest_nano) <= highest_nano
     )
+    return min(nearly_best, key=lambda start: markets[start.number].outlook.offset_micro_per_kwh)

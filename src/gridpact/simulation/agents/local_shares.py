@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.core.model import Forecasting
 from gridpact.core.model.assets import Planning
 from gridpact.core.model.wall_clock import as_long_as
 from gridpact.core.registry import MARKETS, Feature
@@ -21,7 +22,7 @@ from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.simulation.agents.local_prices import SlotOutlook, Tier
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from gridpact.core.model import Profiles, Scenario, SlotPrices, SlotState
     from gridpact.core.model.assets import Home
@@ -38,7 +39,7 @@ class LocalShares:
 
     Args:
         homes: the homes with devices, by the member's row.
-        has_market: if false, homes expect no trade, but break ties as they do with a market.
+        has_market: if false, homes expect no trade, but otherwise plan as they do with a market.
     """
 
     def __init__(
@@ -56,9 +57,9 @@ class LocalShares:
             has_market and Feature.LOCAL_PRICES not in MARKETS[scenario.mechanism].lacks
         )
         planning = {r: h for r, h in homes.items() if h.planning is Planning.LOCAL_MARKET}
-        self._rows = list(planning)
-        self._batteries = sum(home.battery is not None for home in planning.values())
-        self._offsets = [_draw_offsets(scenario, home.participant_id) for home in planning.values()]
+        self._battery_rows = {row for row, home in planning.items() if home.battery is not None}
+        self._offsets = {r: _draw_offsets(scenario, h.participant_id) for r, h in planning.items()}
+        self._is_certain = scenario.forecasting is Forecasting.CERTAIN
         self._local_prices: dict[int, int | None] = {}
 
     def record_price(self, index: int, price_micro_per_kwh: int | None) -> None:
@@ -74,45 +75,76 @@ class LocalShares:
             self.record_price(index, state.turnover_nano // state.traded_wh)
 
     def look_ahead(
-        self, first: int, slots: int, metered_wh: IntArray
+        self, first: int, forecast_wh: IntArray, metered_wh: IntArray, absent: Collection[int] = ()
     ) -> dict[int, dict[int, SlotOutlook]]:
-        """Return the outlooks on `slots` slots from `first`, by the home's row and slot start.
+        """Return the outlooks on the slots from `first`, by the home's row and slot start.
 
         Args:
+            forecast_wh: all members' forecast net energy without devices; shape (members, slots).
             metered_wh: all members' net energy per traded slot; only slots before `first` are read.
+            absent: rows of those who are not members today, who neither supply nor claim.
         """
-        if not self._rows:
+        rows = [row for row in self._offsets if row not in absent]
+        if not rows:
             return {}
         known, clock = self._profiles.history + first, self._clock
-        targets = np.arange(known, known + slots)
+        targets = np.arange(known, known + forecast_wh.shape[1])
         times = (clock.start_s[targets] % SECONDS_PER_DAY // self._slot_length_s).tolist()
         columns = self._find_past_columns(targets, known)
         buy_wh, sell_wh = (
             as_long_as(shares_wh, clock.length_s[columns], clock.length_s[targets, None]).tolist()
-            for shares_wh in self._compute_shares(columns, metered_wh)
+            for shares_wh in self._compute_shares(rows, absent, columns, metered_wh)
         )
-        outlooks: dict[int, dict[int, SlotOutlook]] = {row: {} for row in self._rows}
+        windfall_wh = self._compute_windfalls(rows, columns, targets, forecast_wh).tolist()
+        outlooks: dict[int, dict[int, SlotOutlook]] = {row: {} for row in rows}
         for number, past in enumerate(columns.tolist()):
             tariff = self._prices[first + number]
             start_s = self._profiles.slots[first + number].start_s
-            savings, premiums = self._expect_margins(first + number, past)
-            for home, row in enumerate(self._rows):
-                purchases = _build_tiers(tariff.retail_micro_per_kwh, savings, buy_wh[home][number])
-                sales = _build_tiers(tariff.feed_in_micro_per_kwh, premiums, sell_wh[home][number])
-                offset = self._offsets[home][times[number]]
-                outlooks[row][start_s] = SlotOutlook(purchases, sales, offset)
+            savings, markups = self._expect_margins(first + number, past)
+            retail, feed_in = tariff.retail_micro_per_kwh, tariff.feed_in_micro_per_kwh
+            for home, row in enumerate(rows):
+                cases = zip(windfall_wh[home][number], buy_wh[home][number], savings, strict=True)
+                discounts = []
+                for own_wh, share_wh, saving in cases:
+                    # Own surplus comes first and costs the feed-in price; the share follows it.
+                    discounts += [(own_wh, min(0, feed_in - retail - saving))]
+                    discounts += [(own_wh + share_wh, saving)]
+                extras = zip(sell_wh[home][number], markups, strict=True)
+                outlooks[row][start_s] = SlotOutlook(
+                    _build_tiers(retail, discounts, len(past)),
+                    _build_tiers(feed_in, extras, len(past)),
+                    self._offsets[row][times[number]],
+                )
         return outlooks
 
     def _find_past_columns(self, targets: IntArray, known: int) -> IntArray:
         """Return the profile's columns at the targets' times on past days; shape (slots, days)."""
         days: list[IntArray] = []
         earlier = self._clock.last_known(targets, 1, known)
-        while self._has_market and len(days) < MEMORY_DAYS and (earlier >= 0).all():
+        while len(days) < MEMORY_DAYS and (earlier >= 0).all():
             days.append(earlier)
             earlier = self._clock.days_before(earlier, 1)
         return np.array(days, np.int64).reshape(len(days), len(targets)).T
 
-    def _compute_shares(self, columns: IntArray, metered_wh: IntArray) -> tuple[IntArray, IntArray]:
+    def _compute_windfalls(
+        self, rows: list[int], columns: IntArray, targets: IntArray, forecast_wh: IntArray
+    ) -> IntArray:
+        """Return by how much each past day's own surplus exceeds the forecast; shape as shares.
+
+        Without it, a slot with a chance of sunshine would seem no better than the night.
+        """
+        profiles, length_s = self._profiles, self._clock.length_s
+        surplus_wh = np.maximum(profiles.pv_wh[:, columns] - profiles.load_wh[:, columns], 0)[rows]
+        surplus_wh = as_long_as(surplus_wh, length_s[columns], length_s[targets, None])
+        windfall_wh: IntArray = np.maximum(surplus_wh - forecast_wh[rows, :, None], 0)
+        windfall_wh[surplus_wh == 0] = 0
+        # A battery stores an unexpected surplus, so no load needs to wait for it.
+        windfall_wh[[self._is_certain or row in self._battery_rows for row in rows]] = 0
+        return windfall_wh
+
+    def _compute_shares(
+        self, rows: list[int], absent: Collection[int], columns: IntArray, metered_wh: IntArray
+    ) -> tuple[IntArray, IntArray]:
         """Return the homes' shares as buyers and as sellers; shape (homes, slots, days)."""
         profiles = self._profiles
         # Before the first traded day nobody was metered, and the profiles stand in.
@@ -121,11 +153,12 @@ class LocalShares:
             profiles.pv_wh[:, columns] - profiles.load_wh[:, columns],
             metered_wh[:, np.maximum(columns - profiles.history, 0)],
         )
+        net_wh[list(absent)] = 0
         import_wh, export_wh = np.maximum(-net_wh, 0), np.maximum(net_wh, 0)
         return (
-            _share_out(import_wh, export_wh, self._rows, len(self._rows)),
+            _share_out(import_wh, export_wh, rows, len(rows)),
             # Only a battery can move supply to a slot with unmet demand.
-            _share_out(export_wh, import_wh, self._rows, max(1, self._batteries)),
+            _share_out(export_wh, import_wh, rows, max(1, len(self._battery_rows & set(rows)))),
         )
 
     def _expect_margins(self, index: int, past: Sequence[int]) -> tuple[list[int], list[int]]:
@@ -137,7 +170,7 @@ class LocalShares:
         tariff = self._prices[index]
         low, high = price_limits(self._payer, tariff)
         agreed = self._local_prices.get(index, low)
-        if high <= low or agreed is None:
+        if not self._has_market or high <= low or agreed is None:
             return [0] * len(past), [0] * len(past)
         prices = [
             agreed
@@ -176,18 +209,17 @@ def _share_out(own_wh: IntArray, other_wh: IntArray, rows: list[int], claimants:
     return shares_wh
 
 
-def _build_tiers(tariff: int, margins: Sequence[int], shares_wh: Sequence[int]) -> tuple[Tier, ...]:
+def _build_tiers(tariff: int, margins: Iterable[tuple[int, int]], days: int) -> tuple[Tier, ...]:
     """Return the mean price of each further Wh over the past days, as tiers.
 
-    A Wh has the price `tariff` plus a day's margin on the days whose share reaches it, and the
-    price `tariff` on the others.
+    Args:
+        margins: pairs of an energy and of the margin on `tariff` that one day had up to it.
     """
-    if not any(shares_wh):
-        return ()
-    tiers, reached_wh, margin_sum = [], 0, sum(margins)
-    for share_wh, margin in sorted(zip(shares_wh, margins, strict=True)):
-        if share_wh > reached_wh and margin_sum:
-            tiers.append(Tier(tariff + margin_sum // len(margins), share_wh - reached_wh))
+    ordered = sorted(pair for pair in margins if all(pair))
+    tiers, reached_wh, margin_sum = [], 0, sum(margin for _, margin in ordered)
+    for share_wh, margin in ordered:
+        if share_wh > reached_wh:
+            tiers.append(Tier(tariff + margin_sum // days, share_wh - reached_wh))
         reached_wh, margin_sum = share_wh, margin_sum - margin
     return tuple(tiers)
 

@@ -136,7 +136,8 @@ class Population:
         self._homes = {row: home for row, home in self._all_homes.items() if row not in absent}
         self.expected_wh[:, today] = path_wh[:, : end - first]
         self._ahead_wh = path_wh
-        for row, outlooks in self.shares.look_ahead(first, slots, self.metered_wh).items():
+        ahead = self.shares.look_ahead(first, path_wh, self.metered_wh, absent)
+        for row, outlooks in ahead.items():
             self._all_homes[row].planner.outlooks = outlooks
         self.plan_homes(first, end)
 

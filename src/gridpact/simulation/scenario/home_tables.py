@@ -12,7 +12,13 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.model import DeferrablePattern, HomePattern, VehiclePattern
 from gridpact.core.model.asset_checks import home_problems
-from gridpact.core.model.assets import Battery, FlexibleLoad, Home, Planning
+from gridpact.core.model.assets import (
+    PEAK_PREMIUM_MICRO_PER_KWH,
+    Battery,
+    FlexibleLoad,
+    Home,
+    Planning,
+)
 from gridpact.core.units import PERMILLE, PPM, QUANTITY_MAX
 from gridpact.energy.tables.toml_table import refuse_shared
 from gridpact.simulation.scenario.daily_windows import read_daily_window
@@ -34,6 +40,7 @@ PLANNINGS = {
     "optimised": Planning.OPTIMISED,
     "local_market": Planning.LOCAL_MARKET,
 }
+PEAK_PREMIUM = "peak_premium_micro_per_kwh"
 BATTERY_KEYS = {
     "capacity_wh": (0, QUANTITY_MAX),
     "charge_w": (0, QUANTITY_MAX),
@@ -59,6 +66,7 @@ class CommonHome:
 
     run: RunDays
     planning: Planning
+    peak_premium_micro_per_kwh: int
     battery: Mapping[str, int] | None
     """Keys of the [battery] table; None if the table is absent."""
     battery_sound: bool
@@ -66,16 +74,17 @@ class CommonHome:
 
 
 def read_common_home(top: TableReader, agents: TableReader, run: RunDays) -> CommonHome:
-    """Read `planning` of [agents] and the [battery] table, recording problems in the readers."""
+    """Read the planning keys of [agents] and [battery], recording problems in the readers."""
     planning = agents.choice("planning", PLANNINGS, default="self_consumption")
+    premium = agents.integer(PEAK_PREMIUM, 0, QUANTITY_MAX, default=PEAK_PREMIUM_MICRO_PER_KWH)
     table = top.table("battery")
     if not top.has("battery") or top.faulty("battery"):
-        return CommonHome(run, planning, None, battery_sound=not top.faulty("battery"))
+        return CommonHome(run, planning, premium, None, battery_sound=not top.faulty("battery"))
     values = _read_battery_keys(table)
     _require(table, values)
     table.finish()
     _check(table, "battery", Home(participant_id="", battery=_build_battery(values)), run)
-    return CommonHome(run, planning, values, battery_sound=table.sound)
+    return CommonHome(run, planning, premium, values, battery_sound=table.sound)
 
 
 def read_home(row: TableReader, common: CommonHome, *, owns_generation: bool) -> HomePattern | None:
@@ -109,6 +118,7 @@ def read_home(row: TableReader, common: CommonHome, *, owns_generation: bool) ->
         vehicles=vehicles,
         heat_pump=heat_pump,
         export_max_w=export_max_w,
+        peak_premium_micro_per_kwh=common.peak_premium_micro_per_kwh,
     )
 
 

@@ -123,6 +123,7 @@ def home_of(participant_id: str, pattern: HomePattern, run: RunDays, seed: int =
         ),
         export_max_w=pattern.export_max_w,
         heat_pump=pattern.heat_pump,
+        peak_premium_micro_per_kwh=pattern.peak_premium_micro_per_kwh,
     )
 
 

@@ -35,7 +35,7 @@ from gridpact.energy.tables.toml_table import Findings, TableReader, refuse_shar
 from gridpact.simulation.scenario import simbench
 from gridpact.simulation.scenario.connections import Offered, no_supply, read_bus
 from gridpact.simulation.scenario.generated_homes import Site, generate_homes
-from gridpact.simulation.scenario.home_tables import read_common_home, read_home
+from gridpact.simulation.scenario.home_tables import PEAK_PREMIUM, read_common_home, read_home
 from gridpact.simulation.scenario.preferences import read_preference, read_wish
 
 if TYPE_CHECKING:
@@ -261,7 +261,8 @@ def _check_homes_wanted(top: TableReader, agents: TableReader, members: tuple[Me
         )
     if not homes:
         agents.refuse(
-            ("planning",), "no participant has a battery, flexible load or vehicle to plan"
+            ("planning", PEAK_PREMIUM),
+            "no participant has a battery, flexible load or vehicle to plan",
         )
 
 

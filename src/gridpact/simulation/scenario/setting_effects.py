@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.model import FeePayer, Forecasting, Quoting, Settlement, TieRule
-from gridpact.core.model.assets import Planning
+from gridpact.core.model.assets import PEAK_PREMIUM_MICRO_PER_KWH, Planning
 from gridpact.core.model.grid import CurtailmentRule, GridLimits
 from gridpact.core.model.grid_terms import list_controllable_w
 from gridpact.core.model.scenario import SCORE_TOLERANCE_PERMILLE, CertificatePolicy
@@ -314,6 +314,17 @@ SETTINGS = (
         _any_home(lambda home: home.planning is Planning.LOCAL_MARKET),
         (_needs(Feature.LOCAL_PRICES),),
         " uses only the tariff: ",
+    ),
+    _Row(
+        "agents.peak_premium_micro_per_kwh",
+        _any_home(lambda home: home.peak_premium_micro_per_kwh != PEAK_PREMIUM_MICRO_PER_KWH),
+        (
+            _PLANS,
+            _when(
+                lambda s: not _any_home(lambda home: home.planning is Planning.LOCAL_MARKET)(s),
+                'only planning = "local_market" considers it',
+            ),
+        ),
     ),
     _Row(
         "weather",

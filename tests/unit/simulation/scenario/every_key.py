@@ -95,6 +95,7 @@ forecast = "seasonal_naive"
 quoting = "shaded"
 shade_max_percent = 10
 planning = "arbitrage"
+peak_premium_micro_per_kwh = 30_000
 prefers = "green"
 [battery]
 {BATTERY}

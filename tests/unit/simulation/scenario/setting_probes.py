@@ -164,6 +164,12 @@ PROBES = (
     Probe("agents.quoting", "random"),
     Probe("agents.prefers", "near", HOURLY | CERTIFIED),
     Probe("agents.planning", "optimised", BATTERY | {"battery.wear_micro_per_kwh": 900_000}),
+    Probe("agents.peak_premium_micro_per_kwh", 900_000, BATTERY),
+    Probe(
+        "agents.peak_premium_micro_per_kwh",
+        900_000,
+        BATTERY | {"agents.planning": "local_market", "battery.allow_grid_charging": True},
+    ),
     Probe("battery.self_discharge_ppm_per_hour", 20_000, BATTERY),
     Probe("battery.wear_micro_per_kwh", 900_000, BATTERY),
     Probe("battery.wear_micro_per_kwh", 900_000, BATTERY | {"agents.planning": "optimised"}),
