@@ -18,7 +18,7 @@ from gridpact.core.model import MemberCarbon, SlotCarbon
 from gridpact.core.model.carbon import Trace
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.carbon import Tracer, TracingError
-from gridpact.energy.carbon.allocation import allot
+from gridpact.energy.carbon.allocation import allot_snapshots
 from gridpact.energy.carbon.checks import check_flow
 from gridpact.energy.carbon.io.solved_flow_homes import HomeNetwork, HomePower
 from gridpact.energy.grid import lagging_q_var, load_at_buses
@@ -169,45 +169,28 @@ class SlotTracer:
         lost_mw = _sum_rows(flow.p_from_mw) + _sum_rows(flow.p_to_mw)
         lost_mw += _sum_rows(flow.p_load_mw[:, homes.shunt])
         exported_mw = _sum_rows(flow.p_load_mw[:, homes.export])
-        results = []
-        for row, inputs in enumerate(slots):
-            sums = _balance_energies(inputs, lost_mw.item(row), exported_mw.item(row))
-            slot, members = self._allot(homes, inputs, sums, t_per_h[row])
-            results.append(TracedSlot(slot, members, traced, homes, row))
-        return results
+        sums = list(map(_balance_energies, slots, lost_mw.tolist(), exported_mw.tolist()))
+        emitted_ug = list(map(self._sum_emissions, slots, sums))
+        # Emissions are divided by the carbon that reached loads, storages, export and loss.
+        consumers_wh = [
+            [*load_wh, *charged_wh, total["exported_wh"], total["lost_wh"]]
+            for (_, _, (load_wh, _, charged_wh, _), _), total in zip(slots, sums, strict=True)
+        ]
+        hours = [inputs.length_s / SECONDS_PER_HOUR for inputs in slots]
+        slacks_ug = [inputs.import_mg_per_kwh for inputs in slots]
+        parts = allot_snapshots(list(map(sum, emitted_ug)), t_per_h, consumers_wh, hours, slacks_ug)
+        return [
+            TracedSlot(*_build_carbon(homes, *figures), traced, homes, row)
+            for row, figures in enumerate(zip(slots, sums, emitted_ug, parts, strict=True))
+        ]
 
-    def _allot(
-        self, homes: HomeFlow, inputs: SlotEnergies, sums: dict[str, int], t_per_h: FloatArray
-    ) -> tuple[SlotCarbon, list[MemberCarbon]]:
-        """Divide a slot's emissions by the carbon that reached loads, storages, export and loss."""
-        length_s, mg_per_kwh, energies_wh, discharged_ug = inputs
-        load_wh, _, charged_wh, _ = energies_wh
-        emitted_ug = (
-            mg_per_kwh * sums["imported_wh"],
+    def _sum_emissions(self, inputs: SlotEnergies, sums: dict[str, int]) -> tuple[int, int, int]:
+        """Return the carbon of a slot's import, generation and discharge."""
+        return (
+            inputs.import_mg_per_kwh * sums["imported_wh"],
             self._rules.generation_mg_per_kwh * sums["generated_wh"],
-            sum(discharged_ug),
+            sum(inputs.discharged_ug),
         )
-        parts = allot(
-            sum(emitted_ug),
-            t_per_h,
-            [*load_wh, *charged_wh, sums["exported_wh"], sums["lost_wh"]],
-            length_s / SECONDS_PER_HOUR,
-            slack_ug=mg_per_kwh,
-        )
-        load_ug, charged_ug = parts[homes.load], parts[homes.charging]
-        exported_ug, lost_ug = parts[homes.charging.stop :]
-        slot = SlotCarbon(
-            import_mg_per_kwh=mg_per_kwh,
-            **sums,
-            imported_ug=emitted_ug[0],
-            generated_ug=emitted_ug[1],
-            discharged_ug=emitted_ug[2],
-            load_ug=sum(load_ug),
-            charged_ug=sum(charged_ug),
-            lost_ug=lost_ug,
-            exported_ug=exported_ug,
-        )
-        return slot, list(map(MemberCarbon, *energies_wh, load_ug, charged_ug, discharged_ug))
 
     def trace_energies(
         self,
@@ -257,6 +240,31 @@ class SlotTracer:
                 column = homes.discharging.start + row
                 emitted[number, column] = discharged_ug[row] / discharged_wh[row]
         return emitted * T_PER_MWH_PER_MG_PER_KWH
+
+
+def _build_carbon(
+    homes: HomeFlow,
+    inputs: SlotEnergies,
+    sums: dict[str, int],
+    emitted_ug: tuple[int, int, int],
+    parts_ug: list[int],
+) -> tuple[SlotCarbon, list[MemberCarbon]]:
+    """Return the carbon of a slot and of its members, from the parts that were allotted."""
+    _, mg_per_kwh, energies_wh, discharged_ug = inputs
+    load_ug, charged_ug = parts_ug[homes.load], parts_ug[homes.charging]
+    exported_ug, lost_ug = parts_ug[homes.charging.stop :]
+    slot = SlotCarbon(
+        import_mg_per_kwh=mg_per_kwh,
+        **sums,
+        imported_ug=emitted_ug[0],
+        generated_ug=emitted_ug[1],
+        discharged_ug=emitted_ug[2],
+        load_ug=sum(load_ug),
+        charged_ug=sum(charged_ug),
+        lost_ug=lost_ug,
+        exported_ug=exported_ug,
+    )
+    return slot, list(map(MemberCarbon, *energies_wh, load_ug, charged_ug, discharged_ug))
 
 
 def _sum_rows(values: FloatArray) -> FloatArray:

@@ -16,6 +16,8 @@ from gridpact.energy.carbon.checks import TracingError
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from numpy.typing import ArrayLike
+
     from gridpact.core.model.carbon import FloatArray, IntArray, Trace
 
 UG_PER_T = 1e12
@@ -91,37 +93,63 @@ def allot(
     Raises:
         TracingError: the untraced share exceeds `UNTRACED_MAX`, or no consumer has at least 1 Wh.
     """
-    scaled = np.asarray(t_per_h) * (hours * UG_PER_T)
+    return allot_snapshots([total_ug], [t_per_h], [energies_wh], [hours], [slack_ug])[0]
+
+
+def allot_snapshots(
+    totals_ug: Sequence[int],
+    t_per_h: ArrayLike,
+    energies_wh: ArrayLike,
+    hours: Sequence[float],
+    slacks_ug: Sequence[int],
+) -> list[list[int]]:
+    """Apply `allot` to several snapshots at once; each argument has one entry for each."""
+    scaled = np.asarray(t_per_h) * (np.array(hours)[:, np.newaxis] * UG_PER_T)
     traced = round_half_even(scaled, name="traced_ug", low=-FLOAT_EXACT_MAX, high=FLOAT_EXACT_MAX)
-    missing = total_ug - sum(traced.tolist())
-    if abs(missing) > UNTRACED_MAX * max(total_ug, 1) + slack_ug + len(traced):
-        raise TracingError(
-            f"{missing} of {total_ug} ug of carbon did not reach a load or loss, more than the "
-            f"allowed share of {UNTRACED_MAX:g}; solve the power flow more exactly"
-        )
+    for total_ug, traced_ug, slack_ug in zip(totals_ug, traced.tolist(), slacks_ug, strict=True):
+        missing = total_ug - sum(traced_ug)
+        if abs(missing) > UNTRACED_MAX * max(total_ug, 1) + slack_ug + len(traced_ug):
+            raise TracingError(
+                f"{missing} of {total_ug} ug of carbon did not reach a load or loss, more than the "
+                f"allowed share of {UNTRACED_MAX:g}; solve the power flow more exactly"
+            )
     traced, energies = np.array((traced, energies_wh))  # which rejects unequal lengths
     weights = np.maximum(traced, 0) * (energies > 0)
-    if total_ug and not np.count_nonzero(weights):
-        weights = np.maximum(energies, 0)
-        if not weights.any():
-            raise TracingError(f"{total_ug} ug cannot be allocated: no consumer has at least 1 Wh")
-    return _split_similar_total(total_ug, weights)
+    for row in np.flatnonzero(~weights.any(axis=1)).tolist():
+        if total_ug := totals_ug[row]:
+            weights[row] = np.maximum(energies[row], 0)
+            if not weights[row].any():
+                text = f"{total_ug} ug cannot be allocated: no consumer has at least 1 Wh"
+                raise TracingError(text)
+    return _split_similar_totals(totals_ug, weights)
 
 
-def _split_similar_total(total: int, weights: IntArray) -> list[int]:
-    """Return `split_by_largest_remainder`, on an array if the total is near the weights' sum.
+def _split_similar_totals(totals: Sequence[int], weights: IntArray) -> list[list[int]]:
+    """Return `split_by_largest_remainder` of each row, on arrays if its total is near its sum.
 
     Each part is its weight plus its share of the difference, and those products fit 64 bits.
     """
-    listed = weights.tolist()
-    weight_sum = sum(listed)
-    difference = total - weight_sum
-    if not 0 < abs(difference) * weight_sum < INT64_MAX // 2:
-        return split_by_largest_remainder(total, listed)
-    shares, remainders = np.divmod(difference * weights, weight_sum)
-    shares[np.argsort(-remainders, kind="stable")[: difference - shares.sum()]] += 1
-    parts: list[int] = (weights + shares).tolist()
-    return parts
+    listed: list[list[int]] = weights.tolist()
+    sums = list(map(sum, listed))
+    rows = [
+        row
+        for row, (total, weight_sum) in enumerate(zip(totals, sums, strict=True))
+        if 0 < abs(total - weight_sum) * weight_sum < INT64_MAX // 2
+    ]
+    similar: dict[int, list[int]] = {}
+    if rows:
+        differences, divisors = np.array(
+            [[[totals[r] - sums[r]], [sums[r]]] for r in rows]
+        ).swapaxes(0, 1)
+        shares, remainders = np.divmod(differences * weights[rows], divisors)
+        # A remainder's rank is its position when they are sorted downwards, with ties in order.
+        ranks = np.argsort(-remainders, kind="stable").argsort()
+        shares += ranks < differences - shares.sum(axis=1, keepdims=True)
+        similar = dict(zip(rows, (weights[rows] + shares).tolist(), strict=True))
+    return [
+        similar.get(row) or split_by_largest_remainder(total, listed[row])
+        for row, total in enumerate(totals)
+    ]
 
 
 def _build_allocation(

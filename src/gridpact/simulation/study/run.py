@@ -143,6 +143,7 @@ class _ArrayStudy:
     def _run_day(self, first: int, end: int) -> None:
         slots = self._loop.profiles.slots[first:end]
         self._counter.add_day(slots, self._loop.tariffs)
+        self._loop.quoter.only_to_match = not self._counter.needs_shading(slots, self._loop.tariffs)
         results, deliveries, cuts, purchases_wh = [], [], [], []
         for _ in slots:
             record = self._loop.step()

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model import METERING_OPERATOR, OPERATOR, PRICE_AUTHORITY, Phase, Quality, Side
+from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY
 from gridpact.ledger.kernel.envelope import SALT_BYTES, sealed_payload, unsigned_envelope
 from gridpact.ledger.rules.paths import PathsPayload
 from gridpact.ledger.rules.transactions import (
@@ -25,6 +26,7 @@ from gridpact.ledger.rules.transactions import (
     ReportReading,
     SetDayTariff,
 )
+from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.node import SimulatedKeys
 from gridpact.node.client.signing import NEVER_S
 from gridpact.simulation.runner.genesis import list_preferences, list_registrations
@@ -60,7 +62,7 @@ class TransactionCounter:
 
     def __init__(self, scenario: Scenario, meters: Sequence[MemberMeter]) -> None:
         self._members, self._market = scenario.members, scenario.market_id
-        self._bytes = self._phases = 0
+        self._payer, self._bytes, self._phases = scenario.fee_payer, 0, 0
         self._sent: Counter[str] = Counter()
         """Transactions by sender, apart from orders and readings."""
         self._orders, self._readings, self._substitutes = np.zeros((3, len(meters)), np.int64)
@@ -90,6 +92,13 @@ class TransactionCounter:
         self._phases += len(starts)
         self._bytes += len(starts) * _measure(OPERATOR, Kind.PHASE, sample, None, NEVER_S)
         self._bytes += _count_extra_bytes(starts, [len(slots)] * 2)
+
+    def needs_shading(self, slots: Sequence[Slot], tariffs: Sequence[SlotTariff]) -> bool:
+        """Return whether an order's size can depend on its bid shading or time of submission."""
+        limits = [price_limits(self._payer, tariff) for tariff in tariffs]
+        times_ms = (slots[0].start_s - SECONDS_PER_DAY) * MS_PER_S, slots[-1].end_s * MS_PER_S
+        sizes = _THRESHOLDS.searchsorted([*limits, times_ms], "right")
+        return bool((sizes[:, 0] != sizes[:, 1]).any())
 
     def add_slot(self, record: SlotRecord, *, records_paths: bool) -> None:
         """Count the orders, curtailments and readings of a slot."""
