@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import os
 import sys
 from importlib import import_module
 
@@ -10,6 +11,8 @@ from importlib import import_module
 def tune_process() -> None:
     """Shorten the start of a command, validator or signer. Call it before importing their code."""
     gc.set_threshold(50_000, 20, 50)  # Imports and ledgers allocate many objects, but few cycles.
+    # OpenBLAS's idle threads would spin for 2^28 cycles after numpy's import, instead of 2^20.
+    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
     if "rich" in sys.modules:
         return
     # structlog imports rich for coloured tracebacks, which no log of ours has. That takes a
