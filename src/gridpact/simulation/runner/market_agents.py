@@ -107,10 +107,11 @@ class Outcome(NamedTuple):
 class Players(Protocol):
     """The simulated members of a run under one market mechanism.
 
-    Three further attributes are optional. `day_ahead = True` gives all slots of a day one gate.
+    Four further attributes are optional. `day_ahead = True` gives all slots of a day one gate.
     `deliver_offline(index)` simulates a slot in which nobody trades; a live market calls it after a
     restart for the slots that are past, and falls back to `deliver`.
     `list_registrations()` returns transactions to send after the members have been registered.
+    `allow_feed_in(index, exempt_wh)` names the curtailed sales that sellers need not spill.
     """
 
     def __init__(

@@ -183,8 +183,8 @@ def _render_violations(result: RunResult) -> Html:
     if can_curtail(result):
         title += " despite curtailment"
         why = (
-            "Curtailing trades could not prevent these violations, which come from consumption "
-            "and generation beyond the trades."
+            "Curtailing trades could not prevent these violations, which come from consumption, "
+            "untraded generation and forecast errors."
         )
     return joined(
         tag("h3", title),
