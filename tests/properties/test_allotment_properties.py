@@ -13,6 +13,7 @@ from dataclasses import dataclass
 import msgspec
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from tests.support.allotment import allot
 from tests.support.carbon_harness import (
     IMPORT_MG_PER_KWH,
     RULES,
@@ -28,7 +29,6 @@ from tests.support.carbon_harness import (
 from tests.support.ledger_harness import LENGTH_S, SLOT, Bench
 
 from gridpact.core.model import MemberCarbon, Phase, SlotCarbon, Verdict
-from gridpact.energy.carbon.allocation import allot
 
 MEMBERS = ("ann", "bob", "cyd")
 HOURS = 0.25

@@ -71,31 +71,6 @@ def allocate(trace: Trace, hours: float, snapshot: int = 0) -> Allocation:
     return _build_allocation(trace, emitted, loads, losses)
 
 
-def allot(
-    total_ug: int,
-    t_per_h: Sequence[float] | FloatArray,
-    energies_wh: Sequence[int] | IntArray,
-    hours: float,
-    *,
-    slack_ug: int,
-) -> list[int]:
-    """Split an exact carbon total among consumers in proportion to their traced carbon.
-
-    A consumer with 0 Wh gets no carbon. The parts are made integer by largest remainder.
-
-    Args:
-        total_ug: the carbon to split, >= 0.
-        t_per_h: traced carbon flow rate of each consumer, >= 0.
-        energies_wh: energy of each consumer.
-        hours: duration of the snapshot, > 0.
-        slack_ug: extra tolerance for the rounding of source energies to integer Wh.
-
-    Raises:
-        TracingError: the untraced share exceeds `UNTRACED_MAX`, or no consumer has at least 1 Wh.
-    """
-    return allot_snapshots([total_ug], [t_per_h], [energies_wh], [hours], [slack_ug])[0]
-
-
 def allot_snapshots(
     totals_ug: Sequence[int],
     t_per_h: ArrayLike,
@@ -103,7 +78,20 @@ def allot_snapshots(
     hours: Sequence[float],
     slacks_ug: Sequence[int],
 ) -> list[list[int]]:
-    """Apply `allot` to several snapshots at once; each argument has one entry for each."""
+    """Split each snapshot's exact carbon total among consumers, in proportion to traced carbon.
+
+    A consumer with 0 Wh gets no carbon. The parts are made integer by largest remainder.
+
+    Args:
+        totals_ug: the carbon to split in each of T snapshots, >= 0.
+        t_per_h: shape (T, consumers), the traced carbon flow rates, >= 0.
+        energies_wh: shape (T, consumers).
+        hours: duration of each snapshot, > 0.
+        slacks_ug: extra tolerances for the rounding of source energies to integer Wh.
+
+    Raises:
+        TracingError: the untraced share exceeds `UNTRACED_MAX`, or no consumer has at least 1 Wh.
+    """
     scaled = np.asarray(t_per_h) * (np.array(hours)[:, np.newaxis] * UG_PER_T)
     traced = round_half_even(scaled, name="traced_ug", low=-FLOAT_EXACT_MAX, high=FLOAT_EXACT_MAX)
     for total_ug, traced_ug, slack_ug in zip(totals_ug, traced.tolist(), slacks_ug, strict=True):

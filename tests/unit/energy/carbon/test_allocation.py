@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from tests.support.allotment import allot
 from tests.unit.energy.carbon.flows import make_flow
 
 from gridpact.core.errors import InputError
@@ -13,7 +14,6 @@ from gridpact.core.model.carbon import LoadKind, SourceKind, Trace
 from gridpact.core.quantize import QuantizeError
 from gridpact.core.units import split_by_largest_remainder
 from gridpact.energy.carbon import TracingError, allocate, trace
-from gridpact.energy.carbon.allocation import allot
 
 
 def trace_all_kinds() -> Trace:

@@ -35,7 +35,7 @@ CABLES = '[network]\nreference = "csv:feeders"\n'
 def folder(tmp_path: Path) -> Path:
     """A meter file, and a grid of four buses whose last one an open switch cuts off."""
     times = [stamp(start_s) for start_s in instants("2020-04-30T23:00", 49, 3600)]
-    (tmp_path / "meters.csv").write_text(wide(times, [1] * 49, [1] * 49, [1] * 49))
+    (tmp_path / "meters.csv").write_text(wide(times, [100] * 49, [100] * 49, [100] * 49))
     shutil.copytree(CASES / "csv_feeders", tmp_path / "feeders")
     (tmp_path / "feeders" / "switches.csv").write_text(
         "switch,bus,element_kind,element,state\nbreaker,near,line,branch,open\n"
