@@ -4,6 +4,7 @@
 """
 
 from importlib import import_module
+from importlib.util import find_spec
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -77,7 +78,14 @@ _MODULES = {
 def __getattr__(name: str) -> object:
     """Load a name from its module when it is first used."""
     if name not in _MODULES:
+        if name.isidentifier() and find_spec(f"{__name__}.{name}"):  # as in `api.results.Result`
+            return import_module(f"{__name__}.{name}")
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     value: object = getattr(import_module(f"gridpact.{_MODULES[name]}"), name)
     globals()[name] = value
     return value
+
+
+def __dir__() -> list[str]:
+    """List all names of the package, loaded or not."""
+    return sorted({*globals(), *__all__})
