@@ -200,3 +200,20 @@ def test_cuts_for_feed_in_alone_are_withheld_in_full(tmp_path, monkeypatch):
     slots = run(build_pair(tmp_path, WEAK, STRONG), "firm").slots
     assert (slots["spilled_wh"] > 0).all()
     assert slots["spilled_wh"].equals(slots["curtailed_wh"])
+
+
+@pytest.mark.parametrize("settlement", ["metered", "firm"])
+def test_a_seller_keeps_supplying_the_neighbour_behind_its_own_cable(settlement, tmp_path):
+    cables = {"sun": ("source", *WEAK), "mill": ("sun", 0.01, 0.002), "shop": ("source", *STRONG)}
+    members = {"sun": ("sun", 28), "mill": ("mill", -15), "shop": ("shop", -13)}
+    market = run(build_street(tmp_path, cables, members), settlement)
+    assert set(market.violations["element"]) == {"to-mill"}
+
+
+@pytest.mark.parametrize("settlement", ["metered", "firm"])
+def test_withholding_causes_no_voltage_collapse(settlement, tmp_path):
+    cables = {"end": ("source", 2, 1), "sun": ("end", *WEAK), "shop": ("end", 0.01, 0.03)}
+    street = build_street(tmp_path, cables, {"sun": ("sun", 40), "shop": ("shop", -40)})
+    market = run(street, settlement)
+    assert market.slots["spilled_wh"].sum() > 0
+    assert "collapse" not in set(market.violations["kind"])

@@ -7,6 +7,7 @@ draws its demand, however, so only a lower feed-in can relieve the grid.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from operator import sub
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -18,6 +19,8 @@ from gridpact.energy.grid.limits import excess, violations
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
+    from numpy.typing import ArrayLike
+
     from gridpact.core.model.grid import (
         BusTrade,
         Curtailment,
@@ -25,11 +28,16 @@ if TYPE_CHECKING:
         DeliverableTrade,
         FloatArray,
         GridLimits,
+        LimitKind,
     )
     from gridpact.energy.grid.newton_raphson import GridModel
 
 RELIEF_MIN = 1e-9
 """Smallest relief of a limit, in per unit or percentage points, that is not solver error."""
+SEVERITY_MIN = 0.01
+"""Smallest change of a violation's severity that counts; distant feed-in has less effect."""
+SUPPORT_STEPS = 16
+"""Steps in which a seller's cut is tried as support for the buyers near it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +93,14 @@ class SlotCheck:
             )
         return relievable.issuperset(pairs)
 
+    def is_harmed_by_withholding(self, trades: Sequence[BusTrade], cut_wh: Sequence[int]) -> bool:
+        """Return whether withholding the cuts in full would cause or worsen a violation."""
+        expected_w = self._add_trades(trades)
+        before, after = self._measure_severities(
+            [expected_w, expected_w + self._at_sellers(trades, cut_wh)]
+        )
+        return any(value > before.get(key, 0) + SEVERITY_MIN for key, value in after.items())
+
     def reduce_feed_in(
         self, trades: Sequence[BusTrade], cut_wh: Sequence[int]
     ) -> tuple[DeliverableTrade, ...]:
@@ -92,11 +108,60 @@ class SlotCheck:
 
         All buyers draw their demand, and the energy that was not cut is fed in.
         """
-        pairs = list(zip(trades, cut_wh, strict=True))
+        support_wh = self._find_support(trades, cut_wh)
+        pairs = list(zip(trades, map(sub, cut_wh, support_wh), strict=True))
         kept = [replace(trade, energy_wh=trade.energy_wh - wh) for trade, wh in pairs]
         cut = [replace(trade, energy_wh=wh) for trade, wh in pairs]
         check = replace(self, baseline_w=self._add_trades(kept))
-        return check.curtail(cut, fixed_demand=True).trades
+        results = zip(check.curtail(cut, fixed_demand=True).trades, support_wh, strict=True)
+        return tuple(replace(fed, delivered_wh=fed.delivered_wh + wh) for fed, wh in results)
+
+    def _find_support(self, trades: Sequence[BusTrade], cut_wh: Sequence[int]) -> list[int]:
+        """Return the part of each cut that must be fed in, because nearby buyers depend on it.
+
+        `curtail` accepts every violation of its baseline, so withholding must not cause any there.
+        Bus by bus, this finds the least feed-in that brings the sum of severities to its minimum.
+        """
+        support_wh = [0] * len(trades)
+        load_w = self._add_trades(trades) + self._at_sellers(trades, cut_wh)
+        shares = np.arange(SUPPORT_STEPS + 1)[:, np.newaxis] / SUPPORT_STEPS
+        for bus in sorted(
+            {trade.seller_bus for trade, wh in zip(trades, cut_wh, strict=True) if wh}
+        ):
+            own_wh = [
+                wh * (trade.seller_bus == bus) for trade, wh in zip(trades, cut_wh, strict=True)
+            ]
+            loads_w = load_w - shares * self._at_sellers(trades, own_wh)
+            sums = np.array(
+                [sum(severities.values()) for severities in self._measure_severities(loads_w)]
+            )
+            # If every flow collapses, other sellers' support is needed as well.
+            step = (
+                SUPPORT_STEPS
+                if np.isinf(sums).all()
+                else int((sums <= sums.min() + SEVERITY_MIN).argmax())
+            )
+            load_w = loads_w[step]
+            support_wh = [
+                old + wh * step // SUPPORT_STEPS for old, wh in zip(support_wh, own_wh, strict=True)
+            ]
+        return support_wh
+
+    def _measure_severities(self, loads_w: ArrayLike) -> list[dict[tuple[LimitKind, str], float]]:
+        """Return the severity of each violation, for each row of bus loads."""
+        rows_w = np.asarray(loads_w)
+        flow = self.model.flow(rows_w, np.tile(self.baseline_q_var, (len(rows_w), 1)))
+        severities: list[dict[tuple[LimitKind, str], float]] = [{} for _ in rows_w]
+        for violation in violations(flow, self.limits):
+            severities[violation.snapshot][violation.kind, violation.element] = violation.severity
+        return severities
+
+    def _at_sellers(self, trades: Sequence[BusTrade], energy_wh: Sequence[int]) -> FloatArray:
+        """Return the power of some energy of each trade at the sellers' buses, in W."""
+        buses = [self.model.position[trade.seller_bus] for trade in trades]
+        return np.bincount(buses, energy_wh, len(self.baseline_w)) * (
+            SECONDS_PER_HOUR / self.slot_length_s
+        )
 
     def _add_trades(self, trades: Sequence[BusTrade]) -> FloatArray:
         """Return the load of each bus with the baseline and the trades, in W."""

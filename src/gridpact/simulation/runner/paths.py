@@ -178,10 +178,14 @@ def plan_delivery(
     """
     length_s = check.slot_length_s
     flows = curtail_and_route(trades, lambda left: check.curtail(left).trades, router, length_s)
-    if not flows.undelivered or check.is_caused_by_feed_in(trades, flows.causes):
+    if not flows.undelivered:
         return flows, {}
-    cut_wh = {cut.trade: cut.energy_wh for cut in flows.undelivered}
-    results = check.reduce_feed_in(trades, [cut_wh.get(trade.made, 0) for trade in trades])
+    by_trade = {cut.trade: cut.energy_wh for cut in flows.undelivered}
+    cut_wh = [by_trade.get(trade.made, 0) for trade in trades]
+    is_relieved = check.is_caused_by_feed_in(trades, flows.causes)
+    if is_relieved and not check.is_harmed_by_withholding(trades, cut_wh):
+        return flows, {}
+    results = check.reduce_feed_in(trades, cut_wh)
     pairs = list(zip(trades, results, strict=True))
     if not is_shared:
         return flows, {trade.made: fed.delivered_wh for trade, fed in pairs if fed.delivered_wh}
