@@ -44,11 +44,14 @@ class BatteryControl:
         """The planned setpoint, limited by the current state of charge."""
 
     def correct(self, surplus_wh: int, unmatched_wh: int) -> Step:
-        """Return the battery's step, corrected for the forecast error and an unmatched order.
+        """Return the battery's step, corrected for the forecast error and undelivered energy.
 
         The battery absorbs deviations from the forecast surplus, so that the grid exchange stays as
-        ordered. If surplus would be spilled, a lower surplus first reduces the spill. Unsold energy
-        is stored, and energy that was bid for the battery but not bought is not charged.
+        ordered. If surplus would be spilled, a lower surplus first reduces the spill.
+
+        Args:
+            unmatched_wh: part of the order that neither the market nor the grid fills, such as a
+                cut. That of an offer (positive) is stored; that of a bid is not charged.
         """
         forecast_wh, expected = self.forecast_wh, self.expected
         deviation_wh = surplus_wh - forecast_wh

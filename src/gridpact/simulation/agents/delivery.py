@@ -56,7 +56,7 @@ def dispatch(
 
     Args:
         base_wh: generation minus the base load from the profile.
-        unmatched_wh: unmatched part of the home's order; positive for an offer, negative for a bid.
+        unmatched_wh: undelivered part of the order; positive for an offer, negative for a bid.
         forecast: whether the slot is only anticipated, so that the actual weather is unknown.
     """
     flexible_wh = plan.flexible_wh[number]

@@ -307,15 +307,15 @@ class HomePlanner:
         """Dispatch a slot with the actual load and generation.
 
         Loads and vehicles run as planned. The battery follows the plan and absorbs the forecast
-        error as far as it can, so that the metered energy matches the order. It stores unsold
-        energy, and does not charge energy that was not bought.
+        error as far as it can, so that the metered energy matches the order.
 
         Args:
             start_s: start of the next slot to deliver, which must be within the plan.
             load_wh: base load from the profile, >= 0.
             pv_wh: generation, >= 0.
-            unmatched_wh: unmatched part of the home's order; positive for an offer, negative for a
-                bid.
+            unmatched_wh: part of the order that neither the market nor the grid fills, such as a
+                cut. The battery stores that of an offer (positive), and does not charge that of a
+                bid (negative). Leave it at 0 if the grid fills the order at the planned price.
 
         Returns:
             All flows of the slot. `net_wh` is the metered energy, and `shortfalls` lists the energy

@@ -11,6 +11,7 @@ import numpy as np
 
 from gridpact.core.model import Forecasting
 from gridpact.core.model.assets import Planning, PlanOutcome
+from gridpact.core.registry import MARKETS, Feature
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.simulation.agents import (
     HomePlanner,
@@ -71,6 +72,8 @@ class Population:
     ) -> None:
         self.has_market = has_market
         self._scenario, self._profiles, self._prices = scenario, profiles, prices
+        self._stores_unsold = Feature.LOCAL_PRICES in MARKETS[scenario.mechanism].lacks
+        """Whether plans count on expected market prices alone, with no fallback to the tariffs."""
         self._per_day = SECONDS_PER_DAY // scenario.slot_length_s
         homes = homes_of(scenario, profiles)
         needs_solver = any(home.planning is Planning.OPTIMISED for home in homes.values())
@@ -239,14 +242,17 @@ class Population:
 
         A curtailed seller reduces its feed-in by the curtailed energy: its battery absorbs as much
         as it can and the remaining PV output is spilled, except for `exempt_wh`. A curtailed buyer
-        still draws its full demand. Without positions, nobody has traded.
+        still draws its full demand. An unmatched order changes no plan that was priced at the
+        grid's tariffs. Without positions, nobody has traded.
         """
         column = self._profiles.history + index
         pv_wh, base_load_wh = self._profiles.pv_wh[:, column], self._profiles.load_wh[:, column]
         ordered_wh, matched_wh, curtailed_wh = (
             np.zeros((3, len(pv_wh)), np.int64) if positions is None else map(np.asarray, positions)
         )
-        undelivered_wh, is_curtailed = ordered_wh - matched_wh, np.count_nonzero(curtailed_wh)
+        # The grid fills an unmatched order at the tariff, which the other plans have allowed for.
+        undelivered_wh = (ordered_wh - matched_wh) * self._stores_unsold
+        is_curtailed = np.count_nonzero(curtailed_wh)
         if is_curtailed:
             undelivered_wh += np.where(ordered_wh > 0, curtailed_wh, -curtailed_wh)
         if np.count_nonzero(undelivered_wh):
