@@ -165,14 +165,16 @@ def test_gains_in_other_markets_are_the_difference_of_two_runs(
     assert changed in market.result.changed_members
 
 
-def test_an_unmatched_offer_changes_no_readings(tmp_path):
-    street = draw_street(tmp_path, 1, Planning.ARBITRAGE)
+@pytest.mark.parametrize("planning", [Planning.SELF_CONSUMPTION, Planning.ARBITRAGE])
+def test_only_a_battery_for_self_consumption_stores_unsold_energy(planning, tmp_path):
+    street = draw_street(tmp_path, 1, planning)
     street["network"]["vm_max_pu"] = 1.2
     street["participant"].pop()  # Without the shop, much of the surplus finds no buyer.
     scenario = set_registers(load(street, market={"settlement": "firm"}), "plant")
     market = gridpact.run(scenario, engine="memory")
     assert market.slots["curtailed_wh"].sum() == 0
-    assert not market.result.changed_members
+    is_changed = "battery" in market.result.changed_members
+    assert is_changed == (planning is Planning.SELF_CONSUMPTION)
     check_gains(market, run_without_market(street))
 
 

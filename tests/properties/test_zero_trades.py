@@ -1,6 +1,7 @@
 """An order book in which nothing trades gives every member a gain of exactly 0."""
 
 import datetime as dt
+from itertools import product
 
 import numpy as np
 import polars as pl
@@ -55,9 +56,11 @@ def draw_street(seed, planning, settlement, has_pv):
     return choose_scenario(street, days=None, seed=None)
 
 
-@pytest.mark.parametrize("has_pv", [False, True])
-@pytest.mark.parametrize("settlement", ["metered", "firm"])
-@pytest.mark.parametrize("planning", Planning)
+CASES = list(product(Planning, ("metered", "firm"), (False, True)))
+CASES.remove((Planning.SELF_CONSUMPTION, "firm", True))  # This battery stores unsold energy.
+
+
+@pytest.mark.parametrize(("planning", "settlement", "has_pv"), CASES)
 def test_nobody_gains_or_loses_without_trades(planning, settlement, has_pv):
     for seed in range(2):
         scenario = draw_street(seed, planning, settlement, has_pv)

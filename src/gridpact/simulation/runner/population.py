@@ -72,8 +72,6 @@ class Population:
     ) -> None:
         self.has_market = has_market
         self._scenario, self._profiles, self._prices = scenario, profiles, prices
-        self._stores_unsold = Feature.LOCAL_PRICES in MARKETS[scenario.mechanism].lacks
-        """Whether plans count on expected market prices alone, with no fallback to the tariffs."""
         self._per_day = SECONDS_PER_DAY // scenario.slot_length_s
         homes = homes_of(scenario, profiles)
         needs_solver = any(home.planning is Planning.OPTIMISED for home in homes.values())
@@ -91,6 +89,12 @@ class Population:
                 self._memberships[row] = range(days[0][0], days[-1][1]) if days else range(0)
         self._homes = self._all_homes
         """The homes of those who are members on the current day; no others are simulated."""
+        plans_by_market = Feature.LOCAL_PRICES in MARKETS[scenario.mechanism].lacks
+        self._stores_unsold = np.zeros(len(scenario.members), np.bool_)
+        """Whether a battery reacts to unmatched orders; it does unless the tariffs set its plan."""
+        for row, planned in self._homes.items():
+            is_greedy = planned.home.planning is Planning.SELF_CONSUMPTION
+            self._stores_unsold[row] = plans_by_market or is_greedy
         devices = {row: home.home for row, home in self._homes.items()}
         self.shares = LocalShares(scenario, profiles, prices, devices, has_market=has_market)
         self._learned: LearnedForecast | None = None
