@@ -31,7 +31,9 @@ if TYPE_CHECKING:
 SEED = "seed"
 MARKET_FIELDS = ("market", "market.mechanism")
 PAGE = "index.html"
-GROUP_METRICS = ("members", "gain_mean_nano", "gain_min_nano", "losing_percent", "gini")
+COSTS = {"cost_mean_nano": "total_nano", "cost_without_market_mean_nano": "without_market_nano"}
+"""Metrics of cost, each with the members' column whose negated mean it is."""
+GROUP_METRICS = ("members", "gain_mean_nano", "gain_min_nano", "losing_percent", "gini", *COSTS)
 PEAK_METRICS = ("import_peak_w", "import_peak_without_market_w", "import_peak_change_w")
 
 
@@ -44,7 +46,7 @@ class SweepGains:
     members: pl.DataFrame
     """One row per run and member; `difference_nano` is the member's gain."""
     groups: pl.DataFrame
-    """One row per run and group: mean and smallest gain, share who lose, and Gini coefficient."""
+    """One row per run and group: mean and smallest gain, share who lose, Gini, and mean cost."""
     summary: pl.DataFrame
     """One row per group and metric, with its mean and 95 % confidence interval over the seeds."""
     member_summary: pl.DataFrame
@@ -66,18 +68,29 @@ class SweepGains:
         return " ".join(filter(None, notes))
 
     def _describe_baselines(self) -> str:
-        """Warn if runs that differ only in their market have different totals without one."""
-        others = [field for field in self.fields if field not in MARKET_FIELDS]
-        if len(others) == len(self.fields):
-            return ""
+        """Warn of the fields that change the members' total without a market."""
+        markets = [field for field in self.fields if field in MARKET_FIELDS]
+        settings = [field for field in self.fields if field not in (SEED, *markets)]
+        notes = []
+        if markets and self._changes_baseline(markets):
+            notes.append(
+                "The markets are not compared on equal terms: even without trading, their bills "
+                f"differ (without_market_nano in the table of runs). {UNEQUAL_TERMS}"
+            )
+        if changing := [field for field in settings if self._changes_baseline([field])]:
+            notes.append(
+                "The baselines differ: the cost without a market changes with "
+                f"{' and '.join(changing)}. A larger gain can come with a higher cost, so "
+                "compare these settings by cost, not by gain."
+            )
+        return " ".join(notes)
+
+    def _changes_baseline(self, fields: Sequence[str]) -> bool:
+        """Return whether runs that differ only in these fields have different baselines."""
+        others = [field for field in self.fields if field not in fields]
         totals = pl.col("without_market_nano").drop_nulls().n_unique()
         counts = self.runs.group_by(others).agg(totals) if others else self.runs.select(totals)
-        if not (counts["without_market_nano"] > 1).any():
-            return ""
-        return (
-            "The markets are not compared on equal terms: even without trading, their bills "
-            f"differ (without_market_nano in the table of runs). {UNEQUAL_TERMS}"
-        )
+        return (counts["without_market_nano"] > 1).any()
 
     def _describe_missing_bands(self) -> str:
         counts = self.runs[NO_BAND].to_list()
@@ -138,10 +151,10 @@ def collect_gains(table: SweepTable, name: str, currency: str) -> SweepGains:
     )
     kinds = [column for column in EQUIPMENT if members[column].any()]
     rows = [
-        {INPUTS: inputs, "group": group, **describe_gains(gains_nano.to_list())}
+        {INPUTS: inputs, "group": group, **_describe_group(group_members)}
         for inputs, frame in frames.items()
-        for group, gains_nano in _split_groups(frame, kinds)
-        if len(gains_nano)
+        for group, group_members in _split_groups(frame, kinds)
+        if len(group_members)
     ]
     groups = add_fields(pl.DataFrame(rows, schema_overrides={"gini": pl.Float64}))
     members = add_fields(members)
@@ -175,15 +188,22 @@ def write_gains(gains: SweepGains, folder: Path) -> None:
     gains.write_page(folder)
 
 
-def _split_groups(members: pl.DataFrame, kinds: Sequence[str]) -> Iterator[tuple[str, pl.Series]]:
-    """Yield the name of each group of a run, and the gains of its members. Groups overlap."""
-    gains_nano = members["difference_nano"]
-    yield ALL_MEMBERS, gains_nano
+def _split_groups(
+    members: pl.DataFrame, kinds: Sequence[str]
+) -> Iterator[tuple[str, pl.DataFrame]]:
+    """Yield the name and the members of each group of a run. Groups overlap."""
+    yield ALL_MEMBERS, members
     for column in kinds:
-        yield f"with {EQUIPMENT[column]}", gains_nano.filter(members[column])
-        yield f"without {EQUIPMENT[column]}", gains_nano.filter(~members[column])
+        yield f"with {EQUIPMENT[column]}", members.filter(members[column])
+        yield f"without {EQUIPMENT[column]}", members.filter(~members[column])
     for group in sorted(set(members["group"].drop_nulls())):
-        yield group, gains_nano.filter(members["group"].eq_missing(group))
+        yield group, members.filter(members["group"].eq_missing(group))
+
+
+def _describe_group(members: pl.DataFrame) -> dict[str, object]:
+    """Return the `GROUP_METRICS` of some members of a run."""
+    costs = {name: -sum(members[column]) / len(members) for name, column in COSTS.items()}
+    return {**describe_gains(members["difference_nano"].to_list()), **costs}
 
 
 def _average_over_seeds(

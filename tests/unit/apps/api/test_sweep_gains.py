@@ -100,6 +100,36 @@ def test_members_and_groups_have_the_gains_of_a_run_on_the_ledger(street, gains)
     assert row["import_peak_w"] == -run.slots["metered_net_wh"].min()
 
 
+def test_cost_is_the_mean_bill_and_differs_from_its_baseline_by_the_gain(gains):
+    groups = gains.groups.filter(group="all members")
+    expected = (-gains.runs["total_nano"] / gains.runs["members"]).to_list()
+    assert groups["cost_mean_nano"].to_list() == pytest.approx(expected)
+    for row in gains.groups.iter_rows(named=True):
+        saved_nano = row["cost_without_market_mean_nano"] - row["cost_mean_nano"]
+        assert saved_nano == pytest.approx(row["gain_mean_nano"], abs=1)
+
+
+def test_the_table_and_the_page_show_the_cost(street, gains):
+    cost = gains.summary.filter(pl.col(SHARE) == 0, group="all members", metric="cost_mean_nano")
+    text = f"{cost['mean'].item() / 1e9:.2f}"
+    assert text in format_summary(gains.summary, "EUR").split()
+    assert f"<td>{text} ±" in (street / "out/index.html").read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("letters", [1, 30, 52, 53, 200])
+def test_the_table_keeps_all_figures_within_80_columns(gains, letters):
+    wide = gains.summary.with_columns(pl.col(SHARE).cast(pl.String).str.pad_start(letters, "x"))
+    text = format_summary(wide, "EUR")
+    assert max(map(len, text.splitlines())) <= 80
+    assert text.count("±") == 8
+
+
+def test_the_warning_names_the_fields_that_change_the_baseline(street):
+    grid = {"tariff.retail": [0.3, 0.4], "tariff.network_fee": [0.04, 0.05]}
+    warning = gridpact.sweep_gains(street, grid, jobs=1).warning
+    assert [field for field in grid if field in warning] == ["tariff.retail"]
+
+
 def test_intervals_are_those_of_the_mean_over_seeds(gains):
     chosen = (pl.col(SHARE) == 50) & (pl.col("group") == "without PV")
     values = gains.groups.filter(chosen)["gain_mean_nano"].to_list()
@@ -144,6 +174,7 @@ def test_undefined_figures_are_empty(street, gains):
 
 
 def test_gains_from_unmet_needs_are_flagged(gains, tmp_path):
+    gains = replace(gains, runs=gains.runs.with_columns(without_market_nano=0))
     assert not gains.warning
     colder = replace(gains, runs=gains.runs.with_columns(cold_mkh=pl.col("seed") - 2))
     assert "2 of 6" in colder.warning

@@ -1,4 +1,4 @@
-"""The summary of a sweep as a self-contained HTML page: gains by group, and the peak import."""
+"""The summary of a sweep as a self-contained HTML page: costs, gains and the peak import."""
 
 from __future__ import annotations
 
@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.simulation.reports.comparison.statistics import ALL_MEMBERS
 from gridpact.simulation.reports.comparison.sweep_summary import (
+    COST,
+    COST_WITHOUT,
     GAIN,
     GINI,
     LOSING,
@@ -45,6 +47,8 @@ MARKERS = (("pv", "square"), ("trade", "diamond"), ("bid", "triangle-up"), ("off
 """Colour and symbol of each kind of equipment, and then of each named group."""
 SPREAD = 0.6
 """Share of the distance between two combinations over which their markers are spread."""
+NARROW_MARGINS_PX, NARROW_LINE_PX, NARROW_MARKER_PX = 100, 20, 12
+"""Height of a chart on a phone: its axis, a line of a label or of the legend, and a marker."""
 
 Series = tuple[str, Metric, str, Spec]
 """A series of a chart: its name, its metric, its group and its marker."""
@@ -59,16 +63,9 @@ def render_sweep(summary: pl.DataFrame, name: str, currency: str, warning: str) 
         [(group, metric, group, marker) for group, marker in markers.items()]
         for metric in (GAIN, LOSING)
     )
-    peaks = [
-        (
-            "without a market",
-            PEAK_WITHOUT,
-            ALL_MEMBERS,
-            {"color": "@grid", "symbol": "circle-open"},
-        ),
-        ("with the market", PEAK, ALL_MEMBERS, {"color": "@trade", "symbol": "circle"}),
-    ]
+    costs, peaks = _pair_series(COST_WITHOUT, COST), _pair_series(PEAK_WITHOUT, PEAK)
     charts = {
+        "cost": ("Cost per member", "What a member pays minus what it receives.", costs),
         "gain": ("Gain per member", "The mean gain of each group, over the whole run.", gains),
         "losing": ("Who loses", "The share of each group that is worse off.", losing),
         "peak": ("Peak import", "The highest net import of all members in one slot.", peaks),
@@ -78,7 +75,7 @@ def render_sweep(summary: pl.DataFrame, name: str, currency: str, warning: str) 
         for key, (heading, text, series) in charts.items()
     ]
     if not any(combination.scale(LOSING).mean for combination in shown):
-        sections[1] = Section("losing", "Who loses", tag("p", "Nobody is worse off in these runs."))
+        sections[2] = Section("losing", "Who loses", tag("p", "Nobody is worse off in these runs."))
     sections.append(Section("figures", "All figures", _render_tables(fields, shown, currency)))
     lead = (
         "A member's gain is its total with the market minus its total in the same run without "
@@ -97,6 +94,15 @@ def render_sweep(summary: pl.DataFrame, name: str, currency: str, warning: str) 
     body = joined(header, tag("main", *(section.html for section in sections)))
     figures = [figure for section in sections for figure in section.figures]
     return document(f"{name}: sweep", body, figures)
+
+
+def _pair_series(without_market: Metric, with_market: Metric) -> list[Series]:
+    """Return the series that compare all members without a market and with it."""
+    hollow = {"color": "@grid", "symbol": "circle-open"}
+    return [
+        ("without a market", without_market, ALL_MEMBERS, hollow),
+        ("with the market", with_market, ALL_MEMBERS, {"color": "@trade", "symbol": "circle"}),
+    ]
 
 
 def _choose_markers(groups: Sequence[str]) -> dict[str, Spec]:
@@ -170,8 +176,27 @@ def _draw(
     }
     layout["yaxis"] |= {"title": title(_escape(unit)), "zeroline": True, "rangemode": "tozero"}
     layout["showlegend"] = True
+    row_px = max(NARROW_LINE_PX * len(fields), NARROW_MARKER_PX * len(series))
+    height_px = NARROW_MARGINS_PX + NARROW_LINE_PX * len(series) + row_px * len(combinations)
+    layout["meta"] = {"narrow": _transpose(data, layout | {"height": height_px})}
     header = [*fields, "group", "metric", "seeds", "mean", "low", "high"]
     return Figure(name, label, data, layout, csv_text(header, rows))
+
+
+def _transpose(data: Sequence[Spec], layout: Spec) -> Spec:
+    """Return a chart with its combinations from top to bottom, where a phone has room for them."""
+    swapped = {"x": "y", "y": "x", "error_y": "error_x"}
+    rows = layout["xaxis"] | {"range": layout["xaxis"]["range"][::-1], "fixedrange": True}
+    return {
+        "data": [{swapped.get(key, key): value for key, value in s.items()} for s in data],
+        "layout": layout
+        | {
+            "xaxis": layout["yaxis"],
+            "yaxis": rows,
+            "legend": layout["legend"] | {"y": 1},
+            "dragmode": False,  # a finger on the chart scrolls the page
+        },
+    }
 
 
 def _shorten(value: str) -> str:
@@ -186,29 +211,31 @@ def _escape(text: str) -> str:
 def _render_tables(
     fields: Sequence[str], combinations: Sequence[Combination], currency: str
 ) -> Html:
-    def list_headings(names: Sequence[str], metrics: Sequence[Metric]) -> list[Heading]:
-        parts = (name.rpartition(".") for name in names)
-        return [
-            *(Heading(key, table, holds="words") for table, _, key in parts),
+    def render(name: str, metrics: Sequence[Metric], *, by_group: bool = False) -> Html:
+        # The values share one column, so that a phone shows figures beside them.
+        headings = [
+            Heading("Group" if by_group else "Values", ", ".join(fields), holds="words"),
+            *(
+                Heading("\n".join(metric.title.rsplit(" ", 1)), metric.unit.format(currency))
+                for metric in metrics
+            ),
             Heading("Seeds"),
-            *(Heading(metric.title, metric.unit.format(currency)) for metric in metrics),
         ]
+        rows = (
+            [
+                joined(group, tag("small", ", ".join(c.values)))
+                if by_group
+                else ", ".join(c.values),
+                *(c.format(metric, group) for metric in metrics),
+                str(c.estimates[group, GAIN.name].seeds),
+            ]
+            for c in combinations
+            for group in (c.groups if by_group else [ALL_MEMBERS])
+        )
+        return joined(tag("h3", name), wide_table(name, headings, rows))
 
-    of_groups, of_peaks = (MEMBERS, GAIN, WORST, LOSING, GINI), (PEAK_WITHOUT, PEAK, PEAK_CHANGE)
-    group_rows = (
-        [
-            *combination.values,
-            group,
-            str(combination.estimates[group, GAIN.name].seeds),
-            *(combination.format(metric, group) for metric in of_groups),
-        ]
-        for combination in combinations
-        for group in combination.groups
-    )
-    peak_rows = ([*c.values, str(c.seeds), *map(c.format, of_peaks)] for c in combinations)
     return joined(
-        tag("h3", "Gains"),
-        wide_table("Gains", list_headings([*fields, "Group"], of_groups), group_rows),
-        tag("h3", "Peak import"),
-        wide_table("Peak import", list_headings(fields, of_peaks), peak_rows),
+        render("All members", (COST, GAIN, COST_WITHOUT)),
+        render("Groups", (COST, GAIN, WORST, LOSING, GINI, MEMBERS), by_group=True),
+        render("Peak import", (PEAK, PEAK_WITHOUT, PEAK_CHANGE)),
     )

@@ -12,13 +12,16 @@ from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.simulation.reports.comparison.statistics import ALL_MEMBERS, SHARE_MAX
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
     import polars as pl
 
 W_PER_KW = 1000
 TERMINAL_ROWS_MAX = 24
 TERMINAL_WIDTH = 80
+LABELS_WIDTH_MAX = 54
+"""Widest columns of values that leave room for cost and gain; wider ones are listed apart."""
+GAP = "  "
 
 
 class Estimate(NamedTuple):
@@ -43,6 +46,10 @@ class Metric:
 
 
 MEMBERS = Metric("members", "Members", "", 1, 0)
+COST = Metric("cost_mean_nano", "Cost per member", "{}", NANO_PER_CURRENCY, 2)
+COST_WITHOUT = Metric(
+    "cost_without_market_mean_nano", "Cost without market", "{}", NANO_PER_CURRENCY, 2
+)
 GAIN = Metric("gain_mean_nano", "Gain per member", "{}", NANO_PER_CURRENCY, 2)
 WORST = Metric("gain_min_nano", "Smallest gain", "{}", NANO_PER_CURRENCY, 2)
 LOSING = Metric("losing_percent", "Who lose", "%", 1, 1)
@@ -113,31 +120,69 @@ def explain_intervals(combinations: Sequence[Combination]) -> str:
         return "Each figure is from one run. Vary the seed to get confidence intervals."
     seeds = counted(most, "seed") if fewest == most else f"{fewest:,} to {most:,} seeds"
     text = f"Figures are means over {seeds}, with their 95 % confidence intervals."
-    estimates = (c.scale(metric) for c in combinations for metric in (GAIN, GINI, PEAK))
+    estimates = (c.scale(metric) for c in combinations for metric in (COST, GAIN, GINI, PEAK))
     if all(estimate.low == estimate.high for estimate in estimates):
         text += " The seed changes nothing here, so the intervals say nothing about uncertainty."
     return text
 
 
 def format_summary(summary: pl.DataFrame, currency: str) -> str:
-    """Return a table of all members' metrics, with each combination's intervals below its means."""
+    """Return tables of all members' metrics, with each combination's intervals below its means.
+
+    Metrics that do not fit the terminal's width continue in another table.
+    """
     fields, combinations = split_summary(summary)
-    metrics = (GAIN, LOSING, GINI, PEAK, PEAK_CHANGE)
-    # A field's path and an estimate are each split over two lines, to keep the table narrow.
-    rows = [
-        [*(field.rpartition(".")[0] for field in fields), *(metric.title for metric in metrics)],
-        [*(f.rpartition(".")[2] for f in fields), *(m.unit.format(currency) for m in metrics)],
-    ]
-    for combination in combinations[:TERMINAL_ROWS_MAX]:
-        means, intervals = zip(*map(combination.format_parts, metrics), strict=True)
-        rows.append([*combination.values, *means])
-        if any(intervals):
-            rows.append([*[""] * len(fields), *intervals])
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    lines = ["  ".join(map(str.rjust, row, widths)).rstrip() for row in rows]
-    if len(combinations) > TERMINAL_ROWS_MAX:
-        lines.append(f"and {len(combinations) - TERMINAL_ROWS_MAX:,} more")
-    note = "Gains and the change of the peak are against the same run without a market."
-    return "\n".join(
-        [*lines, "", fill(f"{note} {explain_intervals(combinations)}", TERMINAL_WIDTH)]
+    shown = combinations[:TERMINAL_ROWS_MAX]
+    labels, legend = _format_labels(fields, shown)
+    tables = [labels]
+    for metric in (COST, GAIN, LOSING, GINI, PEAK, PEAK_CHANGE):
+        first, _, last = metric.title.rpartition(" ")
+        cells = [part for combination in shown for part in combination.format_parts(metric)]
+        column = _align([first, last, metric.unit.format(currency), *cells])
+        if len(tables[-1][0] + column[0]) > TERMINAL_WIDTH + len(GAP):
+            tables.append(labels)
+        tables[-1] = [line + cell for line, cell in zip(tables[-1], column, strict=True)]
+    parts = ["\n".join(filter(None, map(str.rstrip, table))) for table in tables]
+    if len(combinations) > len(shown):
+        parts[-1] += f"\nand {len(combinations) - len(shown):,} more"
+    note = (
+        "Cost is what a member pays minus what it receives. Gains and the change of the peak are "
+        f"against the same run without a market. {explain_intervals(combinations)}"
     )
+    return "\n\n".join(filter(None, [legend, *parts, fill(note, TERMINAL_WIDTH)]))
+
+
+def _format_labels(
+    fields: Sequence[str], combinations: Sequence[Combination]
+) -> tuple[list[str], str]:
+    """Return the start of each line of a table, and a legend if the rows have to be numbered."""
+
+    def format_column(field: str, values: Iterable[str]) -> list[str]:
+        table, _, key = field.rpartition(".")
+        return _align(["", table, key, *(cell for value in values for cell in (value, ""))])
+
+    columns = [
+        format_column(field, (combination.values[index] for combination in combinations))
+        for index, field in enumerate(fields)
+    ]
+    blank = [""] * (3 + 2 * len(combinations))  # three lines of headings, two for a combination
+    lines = list(map("".join, zip(blank, *columns, strict=True)))
+    if len(lines[0]) <= LABELS_WIDTH_MAX:
+        return lines, ""
+    numbers = [str(number) for number in range(1, len(combinations) + 1)]
+    legend = (
+        fill(
+            ", ".join(map("=".join, zip(fields, combination.values, strict=True))),
+            TERMINAL_WIDTH,
+            initial_indent=f"{number:>2}{GAP}",
+            subsequent_indent=f"  {GAP}",
+        )
+        for number, combination in zip(numbers, combinations, strict=True)
+    )
+    return format_column("Row", numbers), "\n".join(legend)
+
+
+def _align(cells: Sequence[str]) -> list[str]:
+    """Right-align the cells of a column, each followed by the gap to the next column."""
+    width = max(map(len, cells))
+    return [cell.rjust(width) + GAP for cell in cells]

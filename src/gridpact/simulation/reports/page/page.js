@@ -29,7 +29,10 @@
     for (const [name, figure] of Object.entries(figures)) {
       const plot = document.getElementById(`plot-${name}`);
       if (folded(plot)) continue;
-      const { data, layout } = painted(figure, palette);
+      // A figure can bring a variant for phones, with a height of its own.
+      const variant = narrow.matches && !size.width && figure.layout.meta?.narrow;
+      const { data, layout } = painted(variant || figure, palette);
+      plot.style.height = variant ? `${layout.height}px` : "";
       if (narrow.matches) layout.font.size = 11;
       Plotly.react(plot, data, Object.assign(layout, size), config);
     }
