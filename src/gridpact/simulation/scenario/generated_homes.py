@@ -15,6 +15,11 @@ from gridpact.energy.metering.series import series_problem
 from gridpact.energy.tables.toml_table import Findings, TableReader
 from gridpact.simulation.scenario import simbench
 from gridpact.simulation.scenario.connections import no_supply
+from gridpact.simulation.scenario.implausible_values import (
+    IMPLAUSIBLE,
+    SIZE_MIN,
+    describe_small_size,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -137,11 +142,14 @@ def _draw_grid_sites(
 ) -> list[Site]:
     """Give each home one of SimBench's households that no [[participant]] has, and a plant."""
     table.refuse(("load", "pv"), "the homes are drawn from SimBench's households and plants")
+    table.refuse(("from", "to"), "members can join and leave only with profiles from files")
     percent = table.integer("load_percent", 1, LOAD_PERCENT_MAX, default=100)
     min_w = table.integer("pv_min_w", 1, PV_MAX_W, default=DEFAULT_PV_W[0])
     max_w = table.integer("pv_max_w", 1, PV_MAX_W, default=DEFAULT_PV_W[1])
     if min_w > max_w and not table.faulty("pv_min_w", "pv_max_w"):
         table.problem("pv_min_w", f"{min_w} is above pv_max_w = {max_w}; change one of the two")
+    if min_w < SIZE_MIN <= max_w:  # the drawn plants, which are checked later, rarely reveal this
+        table.remark(f"population.pv_min_w{IMPLAUSIBLE}{describe_small_size(min_w, 'W')}")
     loads = simbench.grid_loads()
     households = [name for name, load in loads.items() if load.profile.startswith("H0")]
     free = [name for name in households if name not in listed] or households

@@ -1,7 +1,9 @@
-"""Warnings about valid values that are probably in the wrong unit."""
+"""Warnings about valid values that are probably mistakes, mostly of the unit."""
 
 from __future__ import annotations
 
+from datetime import timedelta
+from math import inf
 from typing import TYPE_CHECKING
 
 from gridpact.core.model.devices import MC_PER_C
@@ -20,6 +22,12 @@ MEAN_OUTDOOR_MAX_C = 30
 """Highest plausible mean temperature of a study of heating. In Fahrenheit, it is light frost."""
 FACTOR_AS_PERCENT = 5
 """Factors of a price series from this one up are probably tax rates in percent."""
+AMOUNT_MIN_MICRO = 10_000
+"""Smallest plausible deposit or credit limit: a hundredth of the currency."""
+SMALL_PRICE_SHARE = 1 / 3
+"""Share of the highest plausible price that feed-in and the peak premium stay below: 1 EUR."""
+NEGATIVE_PRICE_SHARE = -1 / 10
+"""Lowest plausible mean of a price series, as a share of the highest price: -0.30 EUR."""
 
 
 def list_implausible_values(scenario: Scenario) -> list[str]:
@@ -27,33 +35,68 @@ def list_implausible_values(scenario: Scenario) -> list[str]:
     reasons: dict[str, str] = {}
     for key, size, unit in _list_sizes(scenario):
         if 0 < size < SIZE_MIN and key not in reasons:  # 0 switches a device off
-            reasons[key] = f"{size} {unit}; if you mean {size} k{unit}, write {size * 1000}"
+            reasons[key] = describe_small_size(size, unit)
     if scenario.weather and (series_mc := scenario.weather.series_mc):
         mean_c = sum(series_mc) / len(series_mc) / MC_PER_C
         if mean_c > MEAN_OUTDOOR_MAX_C:
             reasons["weather.column"] = (
                 f"the mean is {mean_c:.0f} degrees Celsius; convert the file if it has Fahrenheit"
             )
-    highest = HIGHEST_PRICES.get(scenario.currency)
+    reasons.update(_check_prices(scenario))
+    reasons.update(_check_members(scenario))
+    return [f"{key}{IMPLAUSIBLE}{reason}" for key, reason in reasons.items()]
+
+
+def describe_small_size(size: int, unit: str) -> str:
+    """Return the reason and the remedy for a size below `SIZE_MIN`."""
+    return f"{size} {unit}; if you mean {size} k{unit}, write {size * 1000}"
+
+
+def _check_prices(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """Yield the key of each implausible price, with the reason."""
+    currency, highest = scenario.currency, HIGHEST_PRICES.get(scenario.currency, inf)
     for series in scenario.tariff.series:
         prices = series.prices_micro_per_kwh
         mean = sum(prices) / max(1, len(prices)) / MICRO_PER_CURRENCY
-        if highest is not None and abs(mean) > highest:
-            reasons[series.key] = (
-                f"the mean price is {mean:.2f} {scenario.currency} per kWh; check factor and markup"
-            )
+        limit = highest * SMALL_PRICE_SHARE if series.price == "feed_in" else highest
+        if not highest * NEGATIVE_PRICE_SHARE <= mean <= limit:
+            reason = f"the mean price is {mean:.2f} {currency} per kWh; check factor and markup"
+            yield series.key, reason
         elif series.factor >= FACTOR_AS_PERCENT:
-            reasons[f"{series.key}.factor"] = (
-                f"it multiplies prices by {series.factor:g}; to add {series.factor:g} %, "
-                f"write {1 + series.factor / 100:g}"
-            )
-    return [f"{key}{IMPLAUSIBLE}{reason}" for key, reason in reasons.items()]
+            remedy = f"to add {series.factor:g} %, write {1 + series.factor / 100:g}"
+            yield f"{series.key}.factor", f"it multiplies prices by {series.factor:g}; {remedy}"
+    premiums = (m.home.peak_premium_micro_per_kwh for m in scenario.members if m.home)
+    premium = max(premiums, default=0) / MICRO_PER_CURRENCY
+    if premium > highest * SMALL_PRICE_SHARE:
+        remedy = f"if you mean {premium:g} cents, write {premium / 100:g}"
+        yield "agents.peak_premium", f"{premium:g} {currency} per kWh; {remedy}"
+
+
+def _check_members(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """Yield the key of each tiny amount and of each membership outside the run, with the reason."""
+    first, last = scenario.first_day, scenario.first_day + timedelta(days=scenario.days - 1)
+    for member in scenario.members:
+        account = member.account
+        for name, micro in (("deposit", account.deposit_micro), ("limit", account.limit_micro)):
+            if 0 < micro < AMOUNT_MIN_MICRO:
+                remedy = f"if you mean {micro} {scenario.currency}, write {name} = {micro}"
+                yield f"accounts.{name}_micro", f"{micro} millionths, less than a cent; {remedy}"
+        key = f"participant[{member.participant_id}]"
+        effect = "so the member takes no part; check the date"
+        if member.to_day and member.to_day < first:
+            yield f"{key}.to", f"{member.to_day} is before the run starts on {first}, {effect}"
+        if member.from_day and member.from_day > last:
+            yield f"{key}.from", f"{member.from_day} is after the run ends on {last}, {effect}"
 
 
 def _list_sizes(scenario: Scenario) -> Iterator[tuple[str, int, str]]:
     """Yield the key, value and unit of each power and capacity."""
     for limit in scenario.import_limits:
         yield "import_limit.power_w", limit.power_w, "W"
+    # Only a population sets the size of plants; its smallest is at least pv_min_w.
+    if plants_w := [member.pv_nominal_w for member in scenario.members if member.pv_nominal_w]:
+        yield "population.pv_min_w", min(plants_w), "W"
+        yield "population.pv_max_w", max(plants_w), "W"
     for home in filter(None, (member.home for member in scenario.members)):
         if home.battery:
             yield "battery.capacity_wh", home.battery.capacity_wh, "Wh"
