@@ -5,6 +5,7 @@ The base class fits every market in which members buy and sell energy slot by sl
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from gridpact.core.model import FeePayer, LineKind, RunResult, Scenario, Settlement
@@ -220,10 +221,16 @@ class MarketReport:
         readings = describe_own_readings(self.result, account, money(account.at_tariffs_nano))
         return f"{words} {readings}".rstrip()
 
+    @cached_property
+    def _members_with_registers(self) -> frozenset[str]:
+        """Ids of the members whose import and export within a slot are not netted."""
+        return frozenset(m.participant_id for m in self.result.scenario.members if m.registers)
+
     def own_energy(self, account: Account) -> str:
         """Explain why a member that imported and exported may have bought its own energy."""
         metered = self.result.scenario.settlement is Settlement.METERED
-        if not (metered and account.bought_wh and account.sold_wh):
+        is_two_way = account.participant_id in self._members_with_registers
+        if not (metered and is_two_way and account.bought_wh and account.sold_wh):
             return ""
         length_s = self.result.scenario.slot_length_s
         part = "a small part" if length_s <= QUARTER_S else "a part"
@@ -313,8 +320,10 @@ class MarketReport:
         totals = self.totals
         price = mean_price_text(totals.turnover_nano, totals.traded_wh, self.currency)
         trades = counted(totals.trades, "trade")
-        share = f"{percent_text(totals.traded_wh, totals.load_wh)} of {self.consumption}"
-        traded = f"{kwh_text(totals.traded_wh)} kWh in {trades}, {share}"
+        share = f"{percent_text(totals.delivered_wh, totals.load_wh)} of {self.consumption}"
+        traded = f"{kwh_text(totals.delivered_wh)} kWh in {trades}, {share}"
+        if totals.delivered_wh < totals.traded_wh:
+            traded += f"; {kwh_text(totals.traded_wh)} kWh before curtailment"
         shared = [slot.shared for slot in self.result.slots if slot.shared is not None]
         agreed_wh = sum(sharing.contracted_wh for sharing in shared)
         if shared and agreed_wh < totals.traded_wh:

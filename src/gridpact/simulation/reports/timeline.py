@@ -12,7 +12,7 @@ import polars as pl
 from gridpact.core.model import RunResult, Scenario
 from gridpact.core.text.times import offset_of, zone_of
 from gridpact.core.units import SECONDS_PER_DAY, WH_PER_KWH
-from gridpact.simulation.reports.export.columns import GRID_SLOTS, SLOTS
+from gridpact.simulation.reports.export.columns import DELIVERED_WH, GRID_SLOTS, SLOTS
 from gridpact.simulation.reports.export.tables import START, frame_of
 
 SLOTS_DRAWN_MAX = 1344
@@ -135,6 +135,7 @@ def _aggregate_steps(slots: pl.DataFrame, grid: pl.DataFrame) -> pl.DataFrame:
         .group_by("at", maintain_order=True)
         .agg(
             pl.col("length_s", "turnover_nano", "^.*_wh$").sum(),
+            DELIVERED_WH.sum(),
             pl.col("vm_min_pu").min(),
             pl.col("vm_max_pu", LOADING).max(),
             retail_micro=retail,

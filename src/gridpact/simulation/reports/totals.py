@@ -15,7 +15,7 @@ from gridpact.core.text.amounts import count_text, money_digits, price_text, rou
 from gridpact.core.text.formatting import round_money
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.simulation.reports.changes import penalties_nano
-from gridpact.simulation.reports.export.columns import SLOTS
+from gridpact.simulation.reports.export.columns import DELIVERED_WH, SLOTS
 from gridpact.simulation.reports.export.tables import Kind, Table, fields, frame_of
 
 
@@ -28,6 +28,8 @@ class Totals:
     pv_wh: int
     """Gross generation of all members."""
     traded_wh: int
+    """Energy traded between members; under firm settlement, before curtailment."""
+    delivered_wh: int
     """Energy that members received from other members."""
     second_stage_wh: int
     curtailed_wh: int
@@ -74,7 +76,7 @@ def totals_of(result: RunResult) -> Totals:
     """Add up all slots."""
     slots = frame_of(result, SLOTS)
     trading = ((pl.col("trades") > 0) | (pl.col("traded_wh") > 0)).sum().alias("trading_slots")
-    sums = slots.select(pl.col(SUMMED).sum(), trading).row(0, named=True)
+    sums = slots.select(pl.col(SUMMED).sum(), DELIVERED_WH.sum(), trading).row(0, named=True)
     tariffs = slots.select(TARIFFS)
     ranges = zip(tariffs.min().row(0), tariffs.max().row(0), strict=True)
     return Totals(**(sums | dict(zip(TARIFFS, ranges, strict=True))))

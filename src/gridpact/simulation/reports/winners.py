@@ -84,11 +84,12 @@ def ends_text(
     order = _rank_by_gain(gains_nano)
     titles = _choose_titles(order)
     if len(order) > 1 and titles:
-        most, least = (
-            f"{title}: {labels.get(name, name)}, {money_with_code(abs(_or_zero(nano)), currency)}"
+        first, *rest = (
+            f"{title}: {labels.get(name, name)}, {money_with_code(abs(nano), currency)}"
             for title, (name, nano) in zip(titles, (order[0], order[-1]), strict=True)
+            if change_of(nano)
         )
-        yield f"{most}; {least[0].lower()}{least[1:]}"
+        yield "; ".join([first, *(f"{end[0].lower()}{end[1:]}" for end in rest)])
 
 
 def winners_lists(
@@ -129,8 +130,8 @@ def _choose_titles(order: Sequence[tuple[str, int]]) -> tuple[str, ...]:
     if not best and not worst:
         return ()
     return (
-        "Gained most" if best > 0 else "Lost least",
-        "Lost most" if worst < 0 else "Gained least",
+        {1: "Gained most", 0: "Unchanged", -1: "Lost least"}[best],
+        {1: "Gained least", 0: "Unchanged", -1: "Lost most"}[worst],
     )
 
 
@@ -198,10 +199,10 @@ def _format_change(value: int, baseline: int) -> Html:
 
 
 def _describe_traded_energy(totals: Totals, consumption: str) -> tuple[str, ...]:
-    if not totals.traded_wh:
+    if not totals.delivered_wh:
         return ("and ", tag("b", "nothing"), " was traded locally")
-    energy = tag("b", f"{kwh_text(totals.traded_wh)}{NO_BREAK}kWh")
+    energy = tag("b", f"{kwh_text(totals.delivered_wh)}{NO_BREAK}kWh")
     if not totals.load_wh:
         return ("and ", energy, " were traded locally")
-    share = percent_text(totals.traded_wh, totals.load_wh)
+    share = percent_text(totals.delivered_wh, totals.load_wh)
     return ("and ", energy, " were traded locally: ", tag("b", share), f" of {consumption}")

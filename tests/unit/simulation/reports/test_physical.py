@@ -22,8 +22,10 @@ from tests.unit.simulation.reports.pages import (
 
 from gridpact.core.model import ForecastErrors, Forecasting, RunResult
 from gridpact.core.model.grid import CurtailmentRule
+from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.page.report import report_page
 from gridpact.simulation.reports.physics import forecast_sentence, grid_sentence
+from gridpact.simulation.reports.summary import run_json
 
 PHYSICAL = ("grid", "homes", "forecasts", "corrections")
 
@@ -155,6 +157,14 @@ def test_grid_section_lists_elements_trades_and_unsupported_parts(full_run: RunR
     assert "solved in 1 of 2 slots" in text
     assert "Losses0.012 kWh" in text
     assert "Net import0.400 kWh from the external grid" in text
+
+
+def test_curtailed_contracts_count_as_traded_only_in_the_json(full_run):
+    report = market_report(full_run)
+    assert "19.0 %" in plain(report.headline())  # 500 Wh less 120, of 2,000
+    assert "19.0 %" in plain(report.facts()["Traded"])
+    assert trace(figures_of(parse_report(full_run))["energy"], "Traded")["y"][0] == 0.38
+    assert run_json(full_run, None)["traded_wh"] == 500
 
 
 def test_rule_of_curtailment_is_the_scenarios(full_run: RunResult) -> None:

@@ -13,6 +13,7 @@ from gridpact.core.text.times import zone_of
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.simulation.reports.baseline import compare_homes
 from gridpact.simulation.reports.comparison.statistics import compute_gini
+from gridpact.simulation.reports.export.columns import DELIVERED_WH
 from gridpact.simulation.reports.export.tables import START
 from gridpact.simulation.reports.physics import CarbonTotals, sum_in_order
 from gridpact.simulation.reports.timeline import Timeline, build_timeline
@@ -153,10 +154,8 @@ def market_day(study: Study, market: str) -> MarketDay:
     gains_nano = {account.participant_id: account.difference_nano for account in study.accounts}
     owners = {m.participant_id for m in scenario.members if m.pv_column or m.plant.column}
     later_wh = pl.col("traded_wh") - pl.col("contracted_wh")  # null under firm settlement
-    # Under firm settlement, a slot's traded energy is that of the contracts before curtailment.
-    traded_wh = pl.col("traded_wh") - pl.col("curtailed_wh") * pl.col("contracted_wh").is_null()
     totals = slots.select(
-        pl.sum("orders", "load_wh", "grid_import_wh"), traded_wh.sum(), later_wh=later_wh.sum()
+        pl.sum("orders", "load_wh", "grid_import_wh"), DELIVERED_WH.sum(), later_wh=later_wh.sum()
     ).row(0, named=True)
     drawn_w = (-slots["metered_net_wh"] * SECONDS_PER_HOUR // slots["length_s"]).to_list()
     peak = max(range(len(drawn_w)), key=drawn_w.__getitem__)
@@ -172,7 +171,7 @@ def market_day(study: Study, market: str) -> MarketDay:
         received_nano=study.seller_income_nano,
         load_wh=totals["load_wh"],
         grid_import_wh=totals["grid_import_wh"],
-        traded_wh=totals["traded_wh"],
+        traded_wh=totals["delivered_wh"],
         # In a market without orders, sharing is the clearing rule itself.
         shared_later_wh=totals["later_wh"] if totals["orders"] else 0,
         net_wh=tuple(slots["metered_net_wh"]),

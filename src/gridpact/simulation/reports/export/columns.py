@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
+import polars as pl
+
 from gridpact.core.model import (
     BranchPeak,
     BusBand,
@@ -68,6 +70,11 @@ SLOTS: Table[SlotResult] = Table(
         *fields("net_without_market_wh"),
     ),
 )
+DELIVERED_WH = (
+    pl.col("traded_wh") - pl.col("curtailed_wh") * pl.col("contracted_wh").is_null()
+).alias("delivered_wh")
+"""Energy that members received from each other in a row of `SLOTS`. Under firm settlement, where
+`contracted_wh` is null, `traded_wh` includes curtailed energy."""
 
 
 class SolvedSlot(NamedTuple):

@@ -8,12 +8,14 @@ from __future__ import annotations
 import hashlib
 import re
 from collections import Counter, defaultdict
+from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import StoreError
 from gridpact.core.model import LineKind, RunResult
 from gridpact.core.text.amounts import (
+    energy_text,
     kwh_text,
     money_exact,
     money_fixed,
@@ -23,7 +25,7 @@ from gridpact.core.text.amounts import (
 from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.html_page import still_document
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.core.text.times import days_text, period_text
+from gridpact.core.text.times import date_text, period_text
 from gridpact.simulation.reports.changes import PENALTIES
 from gridpact.simulation.reports.estimates import (
     MARK,
@@ -87,6 +89,13 @@ class MemberPages:
         self._estimates = estimates_by_member(result)
         self._estimated = {(participant, day[:letters]) for participant, day in result.estimated}
         self._labels = labels_of(result)
+        self._members = {member.participant_id: member for member in result.scenario.members}
+        self._undelivered_wh: Counter[str] = Counter()
+        if self._market.totals.curtailed_wh:  # reading all lines of a long run is slow
+            for bill in result.bills:
+                self._undelivered_wh[bill.participant_id] += sum(
+                    line.energy_wh for line in bill.lines if line.kind == LineKind.UNDELIVERABLE
+                )
         self._papers = papers_by_member(result)
         self._paths = paths_by_member(result)
         self._changes: dict[str, Counter[str]] = defaultdict(Counter)
@@ -105,7 +114,7 @@ class MemberPages:
 
     def page(self, participant: str) -> str:
         """Render one member's page."""
-        account, days = self._accounts[participant], days_text(self._result)
+        account, days = self._accounts[participant], self._format_days(participant)
         due = TO_GET if account.total_nano > 0 else TO_PAY
         name, called = self._result.scenario.name, self._labels.get(participant, participant)
         total = money_fixed(due.sign * account.total_nano, self._digits)
@@ -139,6 +148,16 @@ class MemberPages:
         )
         return still_document(f"{called}, {days}", body)
 
+    def _format_days(self, participant: str) -> str:
+        """Format the days of the run on which the participant was a member."""
+        scenario = self._result.scenario
+        first, last = scenario.first_day, scenario.first_day + timedelta(days=scenario.days - 1)
+        if member := self._members.get(participant):
+            joins, leaves = max(first, member.from_day or first), min(last, member.to_day or last)
+            if joins <= leaves:
+                first, last = joins, leaves
+        return date_text(first) if first == last else f"{date_text(first)} to {date_text(last)}"
+
     def _composition(self, account: Account, due: Due, groups: Sequence[Group]) -> Html:
         """Render the breakdown of the bill, whose displayed parts sum to the total."""
         exact = f"{money_exact(due.sign * account.total_nano)}{NO_BREAK}{self._currency}"
@@ -158,9 +177,20 @@ class MemberPages:
             parts_table(groups, due, guessed, self._currency, self._digits),
             tag("p", notes, class_="note"),
             tag("p", own_energy, class_="note") if own_energy else Html(),
+            self._undelivered(account.participant_id),
             self._estimate(account.participant_id),
             self._correction(account.participant_id),
             self._allowances(account.participant_id),
+        )
+
+    def _undelivered(self, participant: str) -> Html:
+        """State the curtailed part of the member's trades; empty if there is none."""
+        if not (energy_wh := self._undelivered_wh[participant]):
+            return Html()
+        return tag(
+            "p",
+            f"Of the energy that you agreed to buy or sell, {energy_text(energy_wh)} were not "
+            "delivered, because the grid could not carry them. Nobody pays for them.",
         )
 
     def _estimate(self, participant: str) -> Html:
@@ -211,9 +241,10 @@ class MemberPages:
             for period in periods
         )
         energies = ([kwh_text(entry, 2) for entry in column] for column in used.values())
-        headings = [Heading("", holds="time"), *(Heading(name, "kWh") for name in used)]
-        headings.append(Heading(due.words, self._currency))
-        rows = list(zip(names, *energies, money_parts(totals, self._digits), strict=True))
+        # The amount comes first, because a phone may have no room for the last columns.
+        headings = [Heading("", holds="time"), Heading(due.words, self._currency)]
+        headings += [Heading(name, "kWh") for name in used]
+        rows = list(zip(names, money_parts(totals, self._digits), *energies, strict=True))
         by = "month" if self._result.scenario.days > DAYS_SHOWN_MAX else "day"
         bars = Html()
         if len(periods) > 1 and used:

@@ -24,7 +24,7 @@ def price_figure(result: RunResult, timeline: Timeline) -> Figure:
     )
     mean |= {"mode": "lines+markers", "marker": _mark_isolated_values(mean["y"])}
     feed_in["line"]["dash"] = "dot"
-    traded = bars_of(timeline, "Traded energy", timeline.kwh("traded_wh"), "trade")
+    traded = bars_of(timeline, "Traded energy", timeline.kwh("delivered_wh"), "trade")
     layout = two_panels(timeline)
     layout["yaxis"] |= {
         "domain": [0.40, 1],
@@ -44,8 +44,14 @@ def price_figure(result: RunResult, timeline: Timeline) -> Figure:
         label="Retail tariff, mean trade price, feed-in tariff and traded energy over time",
         data=[retail, mean, feed_in, traded],
         layout=layout,
-        csv=table_csv(result, SLOTS, columns),
+        csv=table_csv(result, SLOTS, columns + _list_curtailed(timeline)),
     )
+
+
+def _list_curtailed(timeline: Timeline) -> list[str]:
+    """Return the column that a CSV needs if the energy drawn is less than `traded_wh`."""
+    is_less = timeline.values("delivered_wh") != timeline.values("traded_wh")
+    return ["curtailed_wh"] if is_less else []
 
 
 def energy_figure(
@@ -57,7 +63,7 @@ def energy_figure(
     pv = steps(timeline, name, timeline.kwh("pv_wh"), "pv", energy)
     pv |= {"fill": "tozeroy", "fillcolor": "@pv-fill"}
     load = steps(timeline, used, timeline.kwh("load_wh"), "load", energy)
-    traded = steps(timeline, "Traded", timeline.kwh("traded_wh"), "trade", energy)
+    traded = steps(timeline, "Traded", timeline.kwh("delivered_wh"), "trade", energy)
     imported = bars_of(timeline, "From the grid", timeline.kwh("grid_import_wh"), "grid")
     exported = bars_of(timeline, "To the grid", timeline.kwh("grid_export_wh"), "grid-light")
     exported["customdata"] = exported["y"]
@@ -74,7 +80,7 @@ def energy_figure(
         label=f"{used}, {generation}, traded energy, and exchange with the grid over time",
         data=[pv, load, traded, imported, exported],
         layout=layout,
-        csv=table_csv(result, SLOTS, columns),
+        csv=table_csv(result, SLOTS, columns + _list_curtailed(timeline)),
     )
 
 

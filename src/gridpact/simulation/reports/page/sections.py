@@ -91,7 +91,7 @@ def _exchange(totals: Totals) -> str:
     """Describe the import from and export to the grid."""
     taken = f"imported {kwh_text(totals.grid_import_wh)} kWh from the grid"
     fed = f"exported {kwh_text(totals.grid_export_wh)} kWh"
-    who = "In addition to their trades, they" if totals.traded_wh else "They"
+    who = "In addition to their trades, they" if totals.delivered_wh else "They"
     return f"{who} {taken} and {fed}." if totals.grid_export_wh else f"{who} {taken}."
 
 

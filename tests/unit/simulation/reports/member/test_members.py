@@ -16,7 +16,7 @@ import pytest
 from tests.unit.simulation.reports.pages import Page, plain
 
 from gridpact.core.errors import StoreError
-from gridpact.core.model import Estimated, LineKind, RunResult
+from gridpact.core.model import BillLine, Estimated, LineKind, RunResult
 from gridpact.simulation.reports.export.bill_columns import MEMBERS
 from gridpact.simulation.reports.markdown import report_markdown
 from gridpact.simulation.reports.member.page import (
@@ -154,10 +154,34 @@ def test_grid_energy_has_its_own_subtotal(trading_run: RunResult) -> None:
     assert "you pay this part through" in page.all("table")[0].text
 
 
+def change_members(run, **changes):
+    members = tuple(dataclasses.replace(member, **changes) for member in run.scenario.members)
+    return dataclasses.replace(run, scenario=dataclasses.replace(run.scenario, members=members))
+
+
+def test_the_heading_has_the_days_of_the_membership(trading_run):
+    run = dataclasses.replace(
+        trading_run, scenario=dataclasses.replace(trading_run.scenario, days=9)
+    )
+    run = change_members(run, from_day=date(2016, 6, 11), to_day=date(2017, 1, 1))
+    title = page_of(run, "ben").all("title")[0].text
+    assert re.findall(r"\b\d\d?\b", title) == ["11", "17"]
+
+
+def test_curtailed_energy_is_on_the_page_of_its_member(full_run):
+    ann, ben = full_run.bills
+    cut = BillLine(0, LineKind.UNDELIVERABLE, 0, "trade@line", 120, 0, 0)
+    run = dataclasses.replace(full_run, bills=(ann, dataclasses.replace(ben, lines=(cut, cut))))
+    assert "0.240 kWh were not delivered" in plain(page_of(run, "ben").all("main")[0].text)
+    assert "not delivered" not in page_of(run, "ann").all("main")[0].text
+
+
 def test_a_prosumer_is_told_that_it_may_buy_its_own_energy(trading_run: RunResult) -> None:
     ann, ben = trading_run.bills
     bill = msgspec.structs.replace(ben.bill, sold_wh=100)
     run = dataclasses.replace(trading_run, bills=(ann, dataclasses.replace(ben, bill=bill)))
+    assert "are counted separately" not in page_of(run, "ben").all("main")[0].text  # netted
+    run = change_members(run, registers=True)
     assert (
         "within the same 15 minutes are counted separately"
         in page_of(run, "ben").all("main")[0].text

@@ -75,7 +75,7 @@ def test_page_begins_with_gains_and_losses(trading_run: RunResult) -> None:
     (headline,) = page.all("h1")
     assert plain(headline.text) == "1 of 2 members gained 0.0150 EUR, 1 unchanged."
     (named,) = page.all("div", **{"class": "winners"})
-    assert named.text == "Gained mostann+0.0150Gained leastben0.0000"
+    assert named.text == "Gained mostann+0.0150Unchangedben0.0000"
     assert plain(page.all("p", **{"class": "lead brought"})[0].text) == (
         "Sellers earned 90.0 % more, buyers paid 25.0 % less, "
         "and 0.5 kWh were traded locally: 25.0 % of consumption."
