@@ -16,6 +16,7 @@ import numpy as np
 from gridpact.core.codec import Wire, encode, tagged_hash
 from gridpact.core.model import MemberCarbon, SlotCarbon
 from gridpact.core.model.carbon import Trace
+from gridpact.core.quantize import stack_rows
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.carbon import Tracer, TracingError
 from gridpact.energy.carbon.allocation import allot_snapshots
@@ -59,8 +60,8 @@ class Connections(Wire, frozen=True):
     ) -> PowerFlow:
         """Solve the slots' power flows from net export; gross load sets the reactive power."""
         w_per_wh = SECONDS_PER_HOUR / np.array(lengths_s)
-        net_w = -np.array(net_wh, dtype=np.float64).T * w_per_wh
-        load_w = np.array(load_wh, dtype=np.float64).T * w_per_wh
+        net_w = stack_rows(net_wh).T * -w_per_wh
+        load_w = stack_rows(load_wh).T * w_per_wh
         q_var = lagging_q_var(load_w, self.power_factor_permille / 1000)
         bus_w, bus_var = (load_at_buses(model.network, self.buses, x) for x in (net_w, q_var))
         return model.flow(bus_w, bus_var)
@@ -178,7 +179,8 @@ class SlotTracer:
         ]
         hours = [inputs.length_s / SECONDS_PER_HOUR for inputs in slots]
         slacks_ug = [inputs.import_mg_per_kwh for inputs in slots]
-        parts = allot_snapshots(list(map(sum, emitted_ug)), t_per_h, consumers_wh, hours, slacks_ug)
+        totals_ug = list(map(sum, emitted_ug))
+        parts = allot_snapshots(totals_ug, t_per_h, stack_rows(consumers_wh), hours, slacks_ug)
         return [
             TracedSlot(*_build_carbon(homes, *figures), traced, homes, row)
             for row, figures in enumerate(zip(slots, sums, emitted_ug, parts, strict=True))

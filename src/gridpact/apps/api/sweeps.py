@@ -142,16 +142,16 @@ def _run_here(
     Raises:
         GridpactError: a process was killed.
     """
-    from joblib import Parallel, delayed, effective_n_jobs
-
-    # Starting a process takes longer than a small run, so start none that would stay idle.
-    jobs = max(1, min(effective_n_jobs(jobs), len(variants)))
-    # Batching would delay the results of short runs, so dispatch them one at a time.
-    parallel = Parallel(n_jobs=jobs, batch_size=1, return_as="generator_unordered")
     try:
         if has_forks():
             yield from map_on_forks(partial(_run_one, file, content), variants)
         else:
+            from joblib import Parallel, delayed, effective_n_jobs
+
+            # Starting a process takes longer than a small run, so start none that would stay idle.
+            jobs = max(1, min(effective_n_jobs(jobs), len(variants)))
+            # Batching would delay the results of short runs, so dispatch them one at a time.
+            parallel = Parallel(n_jobs=jobs, batch_size=1, return_as="generator_unordered")
             yield from parallel(delayed(_run_one)(file, content, variant) for variant in variants)
     except BrokenProcessPool as error:
         message = "a process was killed, most likely because memory ran out; finished runs are kept"

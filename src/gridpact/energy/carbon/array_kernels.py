@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from itertools import compress
 from math import nan
+from struct import Struct
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -88,6 +89,7 @@ def sweep_radial(  # noqa: PLR0913, PLR0917 - arrays, once
     flows_up = (lower > DEAD_MW) & (upper < -DEAD_MW)
     emitted = np.where(p_source > 0.0, p_source * intensity, 0.0)
     children, parents = range(roots, len(bus)), parent.tolist()
+    rows, pack = [], Struct(f"{len(bus)}d").pack  # numpy converts lists more slowly
     for t in range(len(p_from)):
         through = np.bincount(source_position, np.fmax(p_source[t], 0.0), len(bus)).tolist()
         carbon = np.bincount(source_position, emitted[t], len(bus)).tolist()
@@ -99,9 +101,10 @@ def sweep_radial(  # noqa: PLR0913, PLR0917 - arrays, once
         for i in range(roots):
             carbon[i] = carbon[i] / through[i] if through[i] > DEAD_MW else nan
         for i, above, down_mw in zip(children, parents[roots:], down[t].tolist(), strict=True):
-            total_mw, mass = through[i], carbon[i]
-            if down_mw and through[above] > DEAD_MW:
-                through[i] = total_mw = total_mw + down_mw
-                mass += down_mw * carbon[above]
-            carbon[i] = mass / total_mw if total_mw > DEAD_MW else nan
-        result[t, bus] = carbon
+            if down_mw and through[above] > DEAD_MW:  # so `down_mw` exceeds `DEAD_MW`
+                through[i] = total_mw = through[i] + down_mw
+                carbon[i] = (carbon[i] + down_mw * carbon[above]) / total_mw
+            else:
+                carbon[i] = carbon[i] / through[i] if through[i] > DEAD_MW else nan
+        rows.append(pack(*carbon))
+    result[:, bus] = np.frombuffer(b"".join(rows)).reshape(len(rows), len(bus))

@@ -105,7 +105,7 @@ class QuoteStrategies:
         rows = self._by_id[net_wh[self._by_id] != 0]
         energy_wh = net_wh[rows]
         selling = energy_wh > 0
-        limits = np.where(selling, seller_limit, buyer_limit)
+        limits = buyer_limit - band * selling
         opens_ms = (slot.start_s - slot.length_s) * MS_PER_S
         # Plug-ins may keep state, so they are called in every slot.
         if only_to_match and not self._has_plugins and np.count_nonzero(selling) in (0, len(rows)):

@@ -16,6 +16,7 @@ import numpy as np
 from gridpact.core.errors import invariant
 from gridpact.core.model import SlotCarbon
 from gridpact.core.model.assets import utc_text
+from gridpact.core.quantize import stack_rows
 from gridpact.core.units import MG_PER_KWH_MAX, UWH_PER_WH
 from gridpact.energy.carbon import TracingError
 from gridpact.ledger.rules.keys import slot_carbon_key
@@ -202,7 +203,7 @@ def _group_independent(deliveries: Sequence[Delivered], converged: Sequence[bool
 def _stack_energies(deliveries: Sequence[Delivered]) -> IntArray:
     """Return load, generation, charge and discharge, with shape (4, slots, members)."""
     columns = [(d.net_wh, d.load_wh, d.charged_wh, d.discharged_wh) for d in deliveries]
-    net_wh, load_wh, charged_wh, discharged_wh = np.array(columns, np.int64).swapaxes(0, 1)
+    net_wh, load_wh, charged_wh, discharged_wh = map(stack_rows, zip(*columns, strict=True))
     generated_wh = net_wh + load_wh + charged_wh - discharged_wh
     energies_wh = np.stack([load_wh, generated_wh, charged_wh, discharged_wh])
     invariant(bool(energies_wh.min() >= 0), "a member has negative load or output")

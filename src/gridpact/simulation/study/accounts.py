@@ -36,11 +36,11 @@ class AccountSums:
     def add_slot(self, record: SlotRecord, bills: Bills) -> None:
         """Add the corrected bills of a slot."""
         actual = record.actual
-        self._sums += bills
+        self._sums += np.concatenate(bills).reshape(self._sums.shape)  # faster than stacking
         if self._has_charges:
             self.bought_wh.append(bills.bought_wh - bills.sold_wh)
         self._exporting_nano += bills.total_nano * (actual.export_wh > actual.import_wh)
-        if not self._is_billed.all():
+        if np.count_nonzero(self._is_billed) < len(self._names):
             self._note_billed(record)
 
     def list_accounts(self, baseline: Baseline) -> list[Account]:

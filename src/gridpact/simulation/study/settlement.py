@@ -7,6 +7,7 @@ has at most one order in a slot, so it never resells.
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -121,8 +122,13 @@ def split_in_proportion(total: int, weights: IntArray, rank: IntArray) -> IntArr
 
 
 def add_up(values: IntArray) -> int:
-    """Return the sum of an array, without the overhead of its method `sum`."""
-    return int(np.add.reduce(values))
+    """Return the sum of an array, in half the time that its method `sum` takes on a short one."""
+    return int(values.dot(_get_ones(len(values))))
+
+
+@lru_cache(256)
+def _get_ones(count: int) -> IntArray:
+    return np.ones(count, np.int64)
 
 
 def sum_by_member(rows: IntArray, values: IntArray, members: int) -> IntArray:

@@ -6,6 +6,7 @@ order or a reading is therefore that of a sample with zeros, plus the extra byte
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import Counter
 from itertools import groupby
 from typing import TYPE_CHECKING
@@ -44,9 +45,10 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.market_agents import MemberMeter
     from gridpact.simulation.study.loop import SlotRecord
 
-_THRESHOLDS = np.array([2**7, 2**8, 2**16, 2**32])
-_EXTRA_BYTES = np.array([0, 1, 2, 4, 8])
+_THRESHOLDS = (2**7, 2**8, 2**16, 2**32)
+_EXTRA_BYTES = (0, 1, 2, 4, 8)
 """Encoded bytes beyond the first, indexed by the number of thresholds that an integer reaches."""
+_SUBSTITUTED = int(Quality.SUBSTITUTED)
 _SLOT_PHASES = (Phase.CLOSED, Phase.CLEARED, Phase.DELIVERED, Phase.METERED, Phase.SETTLED)
 
 
@@ -97,7 +99,7 @@ class TransactionCounter:
         """Return whether an order's size can depend on its bid shading or time of submission."""
         limits = [price_limits(self._payer, tariff) for tariff in tariffs]
         times_ms = (slots[0].start_s - SECONDS_PER_DAY) * MS_PER_S, slots[-1].end_s * MS_PER_S
-        sizes = _THRESHOLDS.searchsorted([*limits, times_ms], "right")
+        sizes = np.searchsorted(_THRESHOLDS, [*limits, times_ms], "right")
         return bool((sizes[:, 0] != sizes[:, 1]).any())
 
     def add_slot(self, record: SlotRecord, *, records_paths: bool) -> None:
@@ -106,9 +108,11 @@ class TransactionCounter:
         numbers = [quotes.price_micro_per_kwh, quotes.limit_micro_per_kwh, quotes.submitted_ms]
         numbers += [np.abs(quotes.energy_wh), actual.import_wh, actual.export_wh]
         self._orders[quotes.row] += 1  # An order without funds is stored with its rejection.
-        is_substitute = actual.quality == Quality.SUBSTITUTED.value
-        self._substitutes += is_substitute
-        self._readings += ~is_substitute
+        is_substitute = actual.quality == _SUBSTITUTED
+        self._readings += 1
+        if np.count_nonzero(is_substitute):
+            self._substitutes += is_substitute
+            self._readings -= is_substitute
         readings = len(actual.quality)
         if record.in_time is not actual:
             late = (record.in_time.quality != actual.quality).nonzero()[0]
@@ -116,8 +120,8 @@ class TransactionCounter:
             self._substitutes[late] += 1
             readings += len(late)
         # Each has the slot's start in its body, and a time of expiry.
-        times = _THRESHOLDS.searchsorted((start_s, start_s + EXPIRY_S), "right")
-        start_bytes, expiry_bytes = _EXTRA_BYTES[times].tolist()
+        start_bytes = _EXTRA_BYTES[bisect_right(_THRESHOLDS, start_s)]
+        expiry_bytes = _EXTRA_BYTES[bisect_right(_THRESHOLDS, start_s + EXPIRY_S)]
         self._bytes += 2 * start_bytes * len(quotes.row) + (start_bytes + expiry_bytes) * readings
         self._numbers += numbers
         cuts, paths = record.carried

@@ -42,8 +42,6 @@ def sweep(
     from gridpact.node.runtime.forked_workers import can_fork, fork_workers
 
     forks = can_fork() and not dask and (jobs == -1 or jobs > 1)
-    from joblib import effective_n_jobs
-
     from gridpact.apps.api.sweep_results import PAGE
     from gridpact.apps.api.sweep_table import FILE, REASON
     from gridpact.apps.api.sweeps import sweep_gains
@@ -62,7 +60,11 @@ def sweep(
             grid[field] = list(islice(values_from(values), VARIANTS_MAX + 1))
     if problems:
         raise InputError(problems)
-    workers = min(effective_n_jobs(jobs), prod(map(len, grid.values()))) if forks else 0
+    if forks and jobs == -1:
+        from joblib import cpu_count  # It respects the limits of a container.
+
+        jobs = cpu_count()
+    workers = min(jobs, prod(map(len, grid.values()))) if forks else 0
     with fork_workers(workers), progress_bar("running", quiet=False) as progress:
         gains = sweep_gains(scenario, grid, out=out, jobs=jobs, dask=dask, progress=progress)
     typer.echo(f"{len(gains.runs):,} runs in {out / FILE}")
