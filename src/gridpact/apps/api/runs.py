@@ -30,6 +30,7 @@ from gridpact.simulation.scenario.dictionary import DICTIONARY, convert_dictiona
 from gridpact.simulation.scenario.market_settings import in_market
 from gridpact.simulation.scenario.setting_effects import is_about_setting
 from gridpact.simulation.study import Study, run_study
+from gridpact.simulation.study.physics import PhysicsCache
 
 DAYS_MAX = 366
 SEED_MAX = 2**63 - 1
@@ -106,9 +107,9 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
 
 
 @hide_frames
-def study_scenario(scenario: Scenario) -> Study:
+def study_scenario(scenario: Scenario, cache: PhysicsCache | None = None) -> Study:
     """Call `run_study`, and report warnings and errors in the same way as `gridpact.run`."""
-    study = run_study(scenario)
+    study = run_study(scenario, cache)
     for warning in study.warnings:
         # A worker process has no line of the user's code to point to, so name the scenario instead.
         warnings.warn_explicit(warning, SettingWarning, scenario.name, 0, registry=_SHOWN_WARNINGS)

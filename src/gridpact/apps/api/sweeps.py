@@ -22,11 +22,15 @@ from gridpact.energy.tables.toml_file import read_toml
 from gridpact.node.runtime.forked_workers import has_forks, map_on_forks
 from gridpact.simulation.scenario import scenario_file
 from gridpact.simulation.scenario.variants import VARIANTS_MAX, Variant, read_variant, read_variants
+from gridpact.simulation.study.physics import PhysicsCache
 
 CONNECT_S = 10
 """Timeout for connecting to a Dask scheduler."""
 Outcome = FinishedRun | list[Problem]
 """The results of a run, or the problems that prevented it."""
+
+_PHYSICS: PhysicsCache = {}
+"""Power flows and carbon that the runs in this process share."""
 
 
 def sweep(
@@ -197,7 +201,7 @@ def _run_one(file: Path, content: Mapping[str, Any], variant: Variant) -> Outcom
     """Run one variant; problems are returned because these errors cannot cross processes."""
     try:
         scenario = read_variant(file, content, variant.changes)
-        return tabulate_run(variant, study_scenario(scenario))
+        return tabulate_run(variant, study_scenario(scenario, _PHYSICS))
     except InputError as error:
         return [
             Problem(f"{variant}: {problem.where}", problem.message) for problem in error.problems

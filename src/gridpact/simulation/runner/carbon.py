@@ -65,7 +65,7 @@ class CarbonRun:
     """Share of each member's consumption supplied by storage, shape (members, slots)."""
     _connections: Connections = field(init=False)
     _tracer: SlotTracer = field(init=False)
-    _imports: list[int] = field(init=False)
+    imports_mg_per_kwh: list[int] = field(init=False)
     _most: float = -1.0
     _traced: dict[int, TracedSlot] = field(default_factory=dict)
     _sent: list[int] = field(default_factory=list)
@@ -74,7 +74,7 @@ class CarbonRun:
         """Look up the carbon intensity of imports for each slot."""
         self.held_ug = [0] * len(self.scenario.members)
         starts = [slot.start_s for slot in self.profiles.slots]
-        self._imports = import_mg_per_kwh(self.policy, starts)
+        self.imports_mg_per_kwh = import_mg_per_kwh(self.policy, starts)
         network = cast("NetworkPolicy", self.scenario.network)
         self._connections = list_connections(network, self.scenario.members)
         self._tracer = SlotTracer(self._connections, self.network, self.policy.rules)
@@ -122,7 +122,9 @@ class CarbonRun:
                 held_ug[row] -= discharged_ug[row]
             energies = delivered.load_wh, output_wh, delivered.charged_wh, delivered.discharged_wh
             length_s = self.profiles.slots[index].length_s
-            inputs.append(SlotEnergies(length_s, self._imports[index], energies, discharged_ug))
+            inputs.append(
+                SlotEnergies(length_s, self.imports_mg_per_kwh[index], energies, discharged_ug)
+            )
         for index, traced in enumerate(self._tracer.trace_homes(homes, inputs), first):
             self.slots[index] = traced.slot
             if self.told:

@@ -23,7 +23,6 @@ from gridpact.simulation.reports.export.tables import build_frame
 from gridpact.simulation.reports.physics import sum_carbon
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.baseline import pair_with_baseline, simulate_baseline
-from gridpact.simulation.runner.carbon import CarbonRun
 from gridpact.simulation.runner.grid_charges import compute_charges
 from gridpact.simulation.runner.grid_operator import Lines
 from gridpact.simulation.runner.quoter import Quoter
@@ -35,6 +34,7 @@ from gridpact.simulation.study.coverage import NotCoveredError, list_uncovered
 from gridpact.simulation.study.frames import FrameBuilder
 from gridpact.simulation.study.loop import SlotLoop
 from gridpact.simulation.study.market import ArrayMarket
+from gridpact.simulation.study.physics import Physics, PhysicsCache
 from gridpact.simulation.study.results import ARRAYS, Study, summarize_run
 from gridpact.simulation.study.settlement import add_up
 from gridpact.simulation.study.transactions import TransactionCounter
@@ -48,10 +48,13 @@ CARBON_MAX_UG = 2**62
 """Bound on the carbon of a run, below which no statement on a ledger overflows."""
 
 
-def run_study(scenario: Scenario) -> Study:
+def run_study(scenario: Scenario, cache: PhysicsCache | None = None) -> Study:
     """Compute the totals of a scenario, on arrays if they cover it and else on the engine `memory`.
 
     Both paths give the same figures; `Study.engine` names the one that ran.
+
+    Args:
+        cache: power flows and carbon of earlier runs, to reuse and extend.
 
     Raises:
         InputError: the scenario's data are invalid.
@@ -59,7 +62,7 @@ def run_study(scenario: Scenario) -> Study:
     reasons = list_uncovered(scenario)
     if not reasons:
         try:
-            return _ArrayStudy(scenario).run()
+            return _ArrayStudy(scenario, cache).run()
         except NotCoveredError as error:
             reasons = [str(error)]
     with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
@@ -70,7 +73,7 @@ def run_study(scenario: Scenario) -> Study:
 class _ArrayStudy:
     """Reduces each slot to sums at once, and those to rows of data frames."""
 
-    def __init__(self, scenario: Scenario) -> None:
+    def __init__(self, scenario: Scenario, cache: PhysicsCache | None) -> None:
         self._started = time.perf_counter()
         self._scenario, network = scenario, scenario.network
         profiles = load_profiles(scenario)
@@ -83,11 +86,10 @@ class _ArrayStudy:
         self._routes = None if self._lines is None else self._lines.routes()
         if self._routes is not None:
             self._counter.add(Kind.ROUTES, SetRoutes(scenario.market_id, 0), self._routes)
-        self._carbon: CarbonRun | None = None
-        if self._lines is not None and scenario.carbon is not None:
-            self._carbon = CarbonRun(
-                scenario, profiles, self._lines.network, scenario.carbon, records_mix=False
-            )
+        self._physics = (
+            None if self._lines is None else Physics(scenario, profiles, self._lines, cache)
+        )
+        self._carbon = None if self._physics is None else self._physics.carbon
         self._bought_wh = self._supplied_wh = 0
         """Consumption in the traced slots that came from members, and from the supplier."""
         self._slots, self._grid_slots = FrameBuilder(SLOTS), FrameBuilder(GRID_SLOTS)
@@ -156,19 +158,15 @@ class _ArrayStudy:
             if self._carbon is not None:
                 purchases_wh.append(self._sum_purchases())
         self._slots.extend(results)
-        if self._lines is None:
+        if self._physics is None:
             return
-        flow, grids = self._lines.observe(first, slots, deliveries, cuts)
-        self._grid_slots.extend(map(SolvedSlot, results, grids))
-        if self._carbon is None:
-            return
-        self._carbon.trace(first, flow, deliveries)
-        for row, (bought_wh, supplied_wh) in enumerate(purchases_wh):
-            if self._carbon.slots[first + row] is not None:
+        day = self._physics.observe_day(first, deliveries, cuts)
+        self._grid_slots.extend(map(SolvedSlot, results, day.grids))
+        self._counter.add_sizes(day.allotment_bytes)
+        for carbon, (bought_wh, supplied_wh) in zip(day.carbon, purchases_wh, strict=True):
+            if carbon is not None:
                 self._bought_wh += bought_wh
                 self._supplied_wh += supplied_wh
-        for request in self._carbon.list_allotments(first, end):
-            self._counter.add(request.kind, request.body, request.payload)
 
     def _summarize_slot(self, record: SlotRecord) -> SlotResult:
         bills, delivered = self._market.bills, record.delivered

@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from gridpact.core.codec import Wire
     from gridpact.core.model import Member, Scenario, Slot, SlotTariff
     from gridpact.core.quantize import IntArray
+    from gridpact.operations.duty import Request
     from gridpact.simulation.runner.market_agents import MemberMeter
     from gridpact.simulation.study.loop import SlotRecord
 
@@ -78,8 +79,12 @@ class TransactionCounter:
 
     def add(self, kind: Kind, body: Wire, payload: Wire | None, sender: str = OPERATOR) -> None:
         """Count one transaction."""
-        self._sent[sender] += 1
-        self._bytes += _measure(sender, kind, body, payload, NEVER_S)
+        self.add_sizes([_measure(sender, kind, body, payload, NEVER_S)], sender)
+
+    def add_sizes(self, sizes: Sequence[int], sender: str = OPERATOR) -> None:
+        """Count transactions whose bytes are known."""
+        self._sent[sender] += len(sizes)
+        self._bytes += sum(sizes)
 
     def add_day(self, slots: Sequence[Slot], tariffs: Sequence[SlotTariff]) -> None:
         """Count the tariffs and the phases of a day."""
@@ -168,6 +173,11 @@ class TransactionCounter:
     def _measure_reading(self, member: Member, sender: str) -> int:
         body = ReportReading(self._market, 0, member.participant_id, member.meter_id)
         return _measure(sender, Kind.READING, body, ReadingPayload(1, Quality.MEASURED, 0, 0), 0)
+
+
+def measure_request(request: Request) -> int:
+    """Return the bytes of the operator's transaction for a request."""
+    return _measure(OPERATOR, request.kind, request.body, request.payload, NEVER_S)
 
 
 def _measure(sender: str, kind: Kind, body: Wire, payload: Wire | None, expiry_s: int) -> int:
