@@ -1,8 +1,9 @@
-"""Install what `make release` built into empty environments, and use it there without a checkout.
+"""Install a release into empty environments, and use it there without a checkout.
 
-The wheel with the extra `web` has to trade the built-in day, audit it and bill a community; the
-source archive with nothing but the base has to verify a bill. Without arguments, every Python from
-3.11 that the PATH has does so: `python tools/try_release.py [PYTHON...]`.
+The wheel that `make release` built, and the last commit by its Git URL, each have to trade the
+built-in day, audit it, and set up and bill a community. The source archive, without any extra, has
+to verify a bill. Without arguments, every Python from 3.11 that the PATH has does so:
+`python tools/try_release.py [PYTHON...]`.
 """
 
 from __future__ import annotations
@@ -13,24 +14,39 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 from pathlib import Path
 
-DIST = Path(__file__).resolve().parent.parent / "dist"
+ROOT = Path(__file__).resolve().parent.parent
 MEMBERS = """\
 Name,metering point,direction,to
 Ada,load_ada,consumption,2024-06-10
 Ben,load_ben,consumption,2024-06-10
 Ben,pv_ben,generation,2024-06-10
 """
+SENDER = {
+    "street": "Hauptplatz 1",
+    "post_code": "4020",
+    "town": "Linz",
+    "tax_number": "12 345/6789",
+    "iban": "AT611904300234573201",
+}
 TRADE = (
     "--version",
     "run --out day",
-    "audit day/ledger",
-    "prove day/ledger --bill h0-a-008 --output bill.proof",
+    "ledger audit day/ledger",
+    "ledger prove day/ledger --bill h0-a-008 --output bill.proof",
+    "manual --site manual",
+)
+SET_UP = (
     "init village",
     "community try members.csv village/homes.csv --price 0.12",
-    "manual --site manual",
+    "community init sonnfeld --name Sonnfeld --unsealed",
+)
+BILL = (
+    "community members sonnfeld members.csv",
+    "community import sonnfeld village/homes.csv",
+    "community close sonnfeld 2024-06 --date 2024-07-01",
+    "ledger audit sonnfeld/ledger",
 )
 
 
@@ -64,34 +80,54 @@ def run(command: list[str | Path], folder: Path) -> str:
     return done.stdout
 
 
-def use(
-    python: str, package: str, commands: tuple[str, ...], folder: Path
-) -> tuple[float, float, str]:
-    """Install a package, then run commands; return the seconds of both and what was printed."""
-    begun = time.monotonic()
+def install(python: str, package: str, folder: Path) -> None:
+    """Install a package into the folder's environment, which starts empty."""
     environment = folder / "environment"
     run([python, "-m", "venv", "--clear", environment], folder)
     run([environment / "bin" / "python", "-m", "pip", "install", "--no-compile", package], folder)
-    installed = time.monotonic()
-    gridpact = environment / "bin" / "gridpact"
-    printed = "".join(run([gridpact, *command.split()], folder) for command in commands)
-    return installed - begun, time.monotonic() - installed, printed
+
+
+def use(commands: tuple[str, ...], folder: Path) -> str:
+    """Run gridpact's commands in the folder's environment, and return what they printed."""
+    gridpact = folder / "environment" / "bin" / "gridpact"
+    return "".join(run([gridpact, *command.split()], folder) for command in commands)
+
+
+def bill_community(folder: Path) -> None:
+    """Set up a community, bill a month, and verify each of its documents."""
+    (folder / "members.csv").write_text(MEMBERS, encoding="utf-8")
+    use(SET_UP, folder)
+    settings = folder / "sonnfeld" / "community.toml"
+    text = settings.read_text(encoding="utf-8")
+    for key, value in SENDER.items():
+        text = text.replace(f'{key} = ""', f'{key} = "{value}"')
+    settings.write_text(text, encoding="utf-8")
+    use(BILL, folder)
+    documents = [path.relative_to(folder) for path in folder.glob("sonnfeld/documents/*/*.pdf")]
+    if not documents:
+        sys.exit("community close wrote no document")
+    use(tuple(f"verify {path}" for path in documents), folder)
 
 
 def main(chosen: list[str]) -> None:
-    """Print a line for each interpreter; stop at the first command that fails."""
-    (wheel,), (source,) = DIST.glob("*.whl"), DIST.glob("*.tar.gz")
-    print("Python     wheel: install, use    source: install, use")
+    """Print a line for each interpreter and package; stop at the first command that fails."""
+    (wheel,), (source,) = ROOT.glob("dist/*.whl"), ROOT.glob("dist/*.tar.gz")
+    commit = run(["git", "rev-parse", "HEAD"], ROOT).strip()
+    packages = {"wheel": f"{wheel}[web]", "Git": f"gridpact[web] @ git+{ROOT.as_uri()}@{commit}"}
     for python in chosen or pythons():
-        with tempfile.TemporaryDirectory() as name:
-            folder = Path(name)
-            (folder / "members.csv").write_text(MEMBERS, encoding="utf-8")
-            version = run([python, "-c", "import platform as p; print(p.python_version())"], folder)
-            *wheel_s, printed = use(python, f"{wheel}[web]", TRADE, folder)
-            check = re.findall(r"verify bill\.proof --root \w+", printed)[-1]  # so says `prove`
-            *source_s, _ = use(python, str(source), (check,), folder)
-        seconds = "{:9.0f} s {:4.0f} s {:13.0f} s {:4.0f} s".format(*wheel_s, *source_s)
-        print(f"{version.strip():10}{seconds}", flush=True)
+        version = run([python, "--version"], ROOT).strip()
+        for origin, package in packages.items():
+            with tempfile.TemporaryDirectory() as name:
+                folder = Path(name)
+                install(python, package, folder)
+                printed = use(TRADE, folder)
+                bill_community(folder)
+                print(f"{version}, {origin}: traded, audited and billed", flush=True)
+                if origin == "wheel":
+                    install(python, str(source), folder)
+                    # `prove` has printed this command.
+                    use((re.findall(r"verify bill\.proof --root \w+", printed)[-1],), folder)
+                    print(f"{version}, source archive: verified a bill", flush=True)
 
 
 if __name__ == "__main__":
