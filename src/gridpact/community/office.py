@@ -83,7 +83,7 @@ class Task(NamedTuple):
 
 def command_line(name: str, folder: Path, *more: object) -> str:
     """Format a `gridpact community` command for a message, quoted for the shell."""
-    return shlex.join(["gridpact", "community", name, str(folder), *map(str, more)])
+    return shlex.join(["gridpact", "community", *name.split(), str(folder), *map(str, more)])
 
 
 def node_command(folder: Path, genesis: Genesis) -> str:

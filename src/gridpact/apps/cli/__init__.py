@@ -1,7 +1,7 @@
 """The `gridpact` command line. Commands parse arguments and delegate; they hold no domain logic.
 
-Only the requested command is imported. `--help` imports all of them, so each imports its heavy
-dependencies inside its function; `verify` runs with the base dependencies alone.
+Only the requested command is imported. `--help` imports those of a group, so each imports its
+heavy dependencies inside its function; `verify` runs with the base dependencies alone.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import sys
 import typer
 
 from gridpact.apps.cli.layout import LazyGroup
+from gridpact.apps.cli.tree import ROOT
 from gridpact.core.startup import tune_process
 
 __all__ = ["app", "main"]
@@ -21,9 +22,8 @@ __all__ = ["app", "main"]
 app = typer.Typer(
     name="gridpact",
     cls=LazyGroup,
-    help="A shared, tamper-evident market for distributed electricity that anyone can audit.",
+    help=ROOT.summary,
     no_args_is_help=True,
-    add_completion=False,
     pretty_exceptions_enable=False,
     rich_markup_mode="markdown",
     context_settings={"help_option_names": ["-h", "--help"]},

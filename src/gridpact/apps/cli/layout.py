@@ -1,4 +1,4 @@
-"""The table of commands, and the group that imports a command only when it is needed."""
+"""The groups that import a command of the tree only when it is needed."""
 
 from __future__ import annotations
 
@@ -9,64 +9,7 @@ from typing import Any
 import typer
 from typer.core import TyperCommand, TyperGroup
 
-PANELS = {
-    "Commands": {
-        "init": "gridpact.apps.cli.simulation.init:init",
-        "validate": "gridpact.apps.cli.simulation.run:validate",
-        "run": "gridpact.apps.cli.simulation.run:run",
-        "community": "gridpact.apps.cli.office.group:community",
-        "serve": "gridpact.apps.cli.serve:serve",
-        "meter": "gridpact.apps.cli.meter:meter",
-        "clear": "gridpact.apps.cli.markets.clear:clear",
-        "compare": "gridpact.apps.cli.simulation.compare:compare",
-        "sweep": "gridpact.apps.cli.simulation.sweep:sweep",
-        "audit": "gridpact.apps.cli.proofs.audit:audit",
-        "prove": "gridpact.apps.cli.proofs.audit:prove",
-        "verify": "gridpact.apps.cli.proofs.verify:verify",
-        "checker": "gridpact.apps.cli.proofs.checker:checker",
-        "export": "gridpact.apps.cli.proofs.personal_data:export",
-        "devnet": "gridpact.apps.cli.validators.devnet:devnet",
-        "node": "gridpact.apps.cli.validators.node:node",
-        "manual": "gridpact.apps.cli.manual:manual",
-    },
-    "Scenarios, markets and grid": {
-        "schema": "gridpact.apps.cli.simulation.schema:schema",
-        "offers": "gridpact.apps.cli.markets.bilateral:offers",
-        "certificates": "gridpact.apps.cli.registries.certificates:certificates",
-        "allowances": "gridpact.apps.cli.registries.allowances:allowances",
-        "trace": "gridpact.apps.cli.energy.trace:trace",
-        "route": "gridpact.apps.cli.energy.route:route",
-        "outsource": "gridpact.apps.cli.energy.outsource:outsource",
-    },
-    "Ledger and validator operations": {
-        "forget": "gridpact.apps.cli.proofs.personal_data:forget",
-        "snapshot": "gridpact.apps.cli.proofs.personal_data:snapshot",
-        "restore": "gridpact.apps.cli.proofs.personal_data:restore",
-        "parent": "gridpact.apps.cli.validators.parent:parent",
-        "anchor": "gridpact.apps.cli.validators.anchor:anchor",
-        "report-fork": "gridpact.apps.cli.validators.anchor:report_fork",
-        "doctor": "gridpact.apps.cli.validators.doctor:doctor",
-        "alerts": "gridpact.apps.cli.validators.node:alerts",
-        "proposal": "gridpact.apps.cli.validators.proposals:proposal",
-        "approval": "gridpact.apps.cli.validators.approvals:approval",
-        "join": "gridpact.apps.cli.validators.membership:join",
-        "admit": "gridpact.apps.cli.validators.membership:admit",
-        "signer": "gridpact.apps.cli.validators.node:signer",
-        "duty-key": "gridpact.apps.cli.validators.duty_key:duty_key",
-    },
-    "Benchmarks, studies and fault tests": {
-        "bench": "gridpact.apps.cli.lab.bench:bench",
-        "load": "gridpact.apps.cli.validators.node:load",
-        "study": "gridpact.apps.cli.lab.study:study",
-        "simulate": "gridpact.apps.cli.lab.simulate:simulate",
-        "replay": "gridpact.apps.cli.lab.replay:replay",
-        "fuzz": "gridpact.apps.cli.lab.faults:fuzz",
-        "kill": "gridpact.apps.cli.lab.faults:kill",
-        "chaos": "gridpact.apps.cli.lab.chaos:chaos",
-        "rehearse": "gridpact.apps.cli.lab.rehearse:rehearse",
-    },
-}
-"""Import path of each command or command group, by heading and name, in the order of `--help`."""
+from gridpact.apps.cli.tree import MOVED, ROOT, Command, Group
 
 
 def _without_type(params: list[Any]) -> list[Any]:
@@ -97,30 +40,70 @@ class _Group(TyperGroup):
 
 
 class LazyGroup(_Group):
-    """The top-level group, whose commands are those of `PANELS`."""
+    """A group of the tree; by default its root."""
 
-    def __init__(self, **settings: Any) -> None:
+    def __init__(self, group: Group = ROOT, **settings: Any) -> None:
         super().__init__(**settings)
-        self.commands = _LazyCommands()
+        self._group = group
+        self.commands = _LazyCommands(group)
+        self.suggest_commands = False  # Typer would suggest hidden names too
 
     def list_commands(self, ctx: Any) -> list[str]:
-        """Return the names in the order of the table, without importing the commands."""
+        """Return all names, the hidden ones last, without importing the commands."""
         return list(self.commands)
+
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        """Find the command that the first argument names, or suggest visible spellings."""
+        name = args[0]
+        if name not in self.commands and not name.startswith("-") and not ctx.resilient_parsing:
+            suggestions = ", ".join(map(repr, _suggest(self._group, name)))
+            hint = f" Did you mean {suggestions}?" if suggestions else ""
+            ctx.fail(f"No such command {name!r}.{hint}")
+        return super().resolve_command(ctx, args)
+
+    def shell_complete(self, ctx: Any, incomplete: str) -> list[Any]:
+        """Complete the visible names from the tree, because importing the commands is slow."""
+        names = {
+            name: TyperCommand(name, short_help=item.summary.replace("`", ""))
+            for name, item in self._group.visible.items()
+        }
+        outline = TyperGroup(name=self.name, commands=dict(names), params=self.params)
+        context = outline.context_class(outline, help_option_names=ctx.help_option_names)
+        return outline.shell_complete(context, incomplete)
+
+
+def _suggest(group: Group, typed: str) -> list[str]:
+    """Return the visible spellings, also in subgroups, whose last word resembles a typed one."""
+    from difflib import get_close_matches
+
+    spellings = {name: [name] for name in group.visible}
+    for path, command in group.walk():
+        if len(path) > 1:
+            spellings.setdefault(path[-1], []).append(" ".join(path))
+        if command.former:
+            spellings.setdefault(command.former, []).append(MOVED[command.former])
+    if "pay" in group.hidden:
+        spellings["pay"] = ["bank"]
+    words = [typed] if typed in spellings else get_close_matches(typed, spellings)
+    return list(dict.fromkeys(spelling for word in words for spelling in spellings[word]))[:3]
 
 
 class _LazyCommands(MutableMapping[str, Any]):
-    """Commands by name, each imported at its first lookup.
+    """Commands by name, each imported at its first lookup. Typer reads this mapping directly."""
 
-    Typer reads this mapping directly, for example to suggest a name after a typing error.
-    """
-
-    def __init__(self) -> None:
-        self._panels = {name: panel for panel, names in PANELS.items() for name in names}
-        self._commands: dict[str, Any] = dict.fromkeys(self._panels)
+    def __init__(self, group: Group) -> None:
+        self._items = {**group.visible, **group.hidden}
+        self._panels = {name: panel for panel, names in group.panels.items() for name in names}
+        self._commands: dict[str, Any] = dict.fromkeys(self._items)
 
     def __getitem__(self, name: str) -> Any:
         if self._commands[name] is None:
-            self._commands[name] = _load_command(self._panels[name], name)
+            item = self._items[name]
+            command = _make_group(name, item) if isinstance(item, Group) else _load(name, item)
+            command.short_help = item.summary
+            command.rich_help_panel = self._panels.get(name)
+            command.hidden = name not in self._panels
+            self._commands[name] = command
         return self._commands[name]
 
     def get(self, name: str, default: Any = None) -> Any:
@@ -140,16 +123,22 @@ class _LazyCommands(MutableMapping[str, Any]):
         return len(self._commands)
 
 
-def _load_command(panel: str, name: str) -> Any:
+def _make_group(name: str, group: Group) -> LazyGroup:
+    return LazyGroup(
+        group, name=name, help=group.summary, no_args_is_help=True, rich_markup_mode="markdown"
+    )
+
+
+def _load(name: str, command: Command) -> Any:
     """Import a function or Typer application, and convert it to a command."""
-    target = resolve_name(PANELS[panel][name])
+    target = resolve_name(f"gridpact.apps.cli.{command.target}")
     parent = typer.Typer(rich_markup_mode="markdown", pretty_exceptions_enable=False)
     if isinstance(target, typer.Typer):
-        parent.add_typer(target, name=name, rich_help_panel=panel)
+        parent.add_typer(target, name=name)
     else:
         # `init --from meters/*.csv` is many words once the shell has expanded it.
-        settings = {"allow_extra_args": name == "init"}
-        parent.command(name, rich_help_panel=panel, context_settings=settings)(target)
+        settings = {"allow_extra_args": command is ROOT.visible["init"]}
+        parent.command(name, context_settings=settings)(target)
     _use_classes(parent)
     return typer.main.get_group(parent).commands[name]
 

@@ -10,7 +10,7 @@ import pytest
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.cli.lab.bench import BENCHES
-from gridpact.apps.cli.layout import PANELS
+from gridpact.apps.cli.tree import ROOT
 from gridpact.core.registry import order_books
 
 COMMANDS = [
@@ -40,9 +40,9 @@ def test_help_shows_an_example(command: tuple[str, ...]) -> None:
 
 def test_help_begins_with_what_an_operator_needs() -> None:
     shown = call("--help").out
-    places = [shown.index(f"─ {heading} ─") for heading in PANELS]
+    places = [shown.index(f"─ {heading} ─") for heading in ROOT.panels]
     assert places == sorted(places)
-    assert shown.index(" init ") < shown.index(" run ") < shown.index(" clear ")
+    assert shown.index("│ community ") < shown.index("│ run ") < shown.index("│ node ")
 
 
 @pytest.mark.parametrize("command", [(), ("fuzz",), ("compare", "markets"), ("signer",)])

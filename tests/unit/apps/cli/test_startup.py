@@ -5,14 +5,18 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 from tests.unit.apps.cli.small_run import call
 
 import gridpact
-from gridpact.apps.cli.layout import PANELS
+from gridpact.apps.cli.tree import ROOT
 from gridpact.node import LedgerStore
 
 VILLAGE = Path(gridpact.__file__).parent / "data/templates/village/scenario.toml"
-MODULES = {name: path.split(":")[0] for panel in PANELS.values() for name, path in panel.items()}
+MODULES = {
+    " ".join(path): f"gridpact.apps.cli.{command.target.split(':')[0]}"
+    for path, command in ROOT.walk()
+}
 
 
 def list_imports(*arguments):
@@ -37,9 +41,9 @@ def test_version_imports_no_command():
     assert not list_imports("--version") & {*MODULES.values(), "structlog"}
 
 
-def test_help_imports_every_command_but_no_numerical_library():
-    imported = list_imports("--help")
-    assert imported >= set(MODULES.values())
+@pytest.mark.parametrize("group", ["", "community", "market", "ledger", "validator", "lab"])
+def test_help_imports_no_numerical_library(group):
+    imported = list_imports(*group.split(), "--help")
     assert not imported & {"numba", "numpy", "plotly", "polars"}
 
 
@@ -50,10 +54,9 @@ def test_a_small_run_imports_neither_numba_nor_another_command(tmp_path):
     assert imported & set(MODULES.values()) == {MODULES["run"]}
 
 
-def test_a_mistyped_command_gets_a_suggestion():
-    result = call("audti")
-    assert result.code == 2
-    assert "Did you mean 'audit'" in result.err
+def test_a_command_of_a_group_imports_no_other():
+    imported = list_imports("community", "bank", "list", "--help")
+    assert imported & set(MODULES.values()) == {MODULES["community bank list"]}
 
 
 def test_a_run_does_not_open_its_ledger_for_each_bill(tmp_path, monkeypatch):

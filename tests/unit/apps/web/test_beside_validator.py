@@ -17,7 +17,7 @@ from tests.unit.apps.web.office_client import words_of
 from typer.testing import CliRunner
 
 from gridpact import verify_bill
-from gridpact.apps.cli.office.group import community
+from gridpact.apps.cli import app as cli
 from gridpact.apps.web.data import engine as timely
 from gridpact.apps.web.sites import open_site
 from gridpact.core.model import Phase
@@ -161,7 +161,7 @@ def test_visitors_see_the_last_day(client, validator, members):
 def test_auditors_are_invited_and_replay_the_ledger(client, tmp_path):
     (tmp_path / "node.json").write_text("{}")
     command = ["invite", str(tmp_path), "anna@example.org", "--role", "auditor"]
-    token = CliRunner().invoke(community, command).stdout.split("/")[-1].strip()
+    token = CliRunner().invoke(cli, ["community", *command]).stdout.split("/")[-1].strip()
     answer = client.post(f"/invitation/{token}", data={"password": PASSWORD})
     assert answer.url.path == "/record"
     page = client.post("/record/replay")
@@ -181,7 +181,7 @@ def test_auditors_are_invited_and_replay_the_ledger(client, tmp_path):
 )
 def test_nobody_else_is_invited(members, tmp_path, options, message):
     (tmp_path / "node.json").write_text("{}")
-    error = CliRunner().invoke(community, ["invite", str(tmp_path), *options]).exception
+    error = CliRunner().invoke(cli, ["community", "invite", str(tmp_path), *options]).exception
     assert message in str(error)
 
 
@@ -198,7 +198,7 @@ def test_a_member_checks_its_bill_against_the_code_of_another_validator(
     for phase in (Phase.METERED, Phase.SETTLED):
         on_ledger(members.move(phase, 0))
     (tmp_path / "node.json").write_text("{}")
-    said = CliRunner().invoke(community, ["invite", str(tmp_path), "member-0000"]).stdout
+    said = CliRunner().invoke(cli, ["community", "invite", str(tmp_path), "member-0000"]).stdout
     token = said.split("/")[-1].strip()
     page = client.post(f"/invitation/{token}", data={"password": PASSWORD})
     assert page.url.path == "/me"

@@ -6,7 +6,7 @@ import pytest
 from tests.unit.apps.web.conftest import PASSWORD, join
 from typer.testing import CliRunner
 
-from gridpact.apps.cli.office.group import community
+from gridpact.apps.cli import app as cli
 from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import FILE, Accounts, Role
 from gridpact.apps.web.invitations import invite
@@ -55,7 +55,7 @@ def test_an_invitation_changes_no_account_of_another_kind(accounts, people):
 @pytest.mark.parametrize(("role", "home"), [("office", Role.OPERATOR), ("auditor", Role.AUDITOR)])
 def test_the_command_invites_operators_and_auditors(folder, role, home):
     command = ["invite", str(folder), f"new {role}", "--role", role, "--url", "https://a.example/"]
-    said = CliRunner().invoke(community, command).stdout
+    said = CliRunner().invoke(cli, ["community", *command]).stdout
     link, _, token = said.split()[-1].rpartition("/")
     assert link == "https://a.example/invitation"
     accounts = Accounts(folder / FILE)

@@ -1,4 +1,4 @@
-"""The output of `community pay` about bank entries, as text and as JSON."""
+"""The output of `community bank` about bank entries, as text and as JSON."""
 
 from __future__ import annotations
 
@@ -6,12 +6,13 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.bookings import Outcome
 from gridpact.community.database.bank import State
-from gridpact.community.office import Office
+from gridpact.community.office import Office, command_line
 from gridpact.community.views.money import describe_late_payment, unconfirmed_refunds
 from gridpact.core.text.amounts import counted
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
+    from pathlib import Path
 
     from gridpact.community.actions.bookings import Question, Report
     from gridpact.community.banking import OpenItem
@@ -31,10 +32,13 @@ _SHOWN_IF_PRESENT = Outcome.IGNORED, Outcome.NO_TRANSACTION
 class Printer:
     """Formats a community's bank entries and their bookings as lines for the terminal."""
 
-    def __init__(self, items: Iterable[OpenItem], currency: str, command: str) -> None:
-        """Store the open items, which supply members' names, and the `pay` command for hints."""
+    def __init__(self, items: Iterable[OpenItem], currency: str, folder: Path) -> None:
+        """Store the open items, which supply members' names, and the folder for hints."""
         self.items = {item.reference: item for item in items}
-        self.currency, self.command = currency, command
+        self.currency, self.folder = currency, folder
+
+    def _hint(self, name: str) -> str:
+        return command_line(f"bank {name}", self.folder)
 
     def format_report(self, report: Report) -> Iterator[str]:
         """Yield the changed bookings, the unmatched bank entries, and row counts by outcome."""
@@ -48,7 +52,7 @@ class Printer:
         yield from self.format_questions(report.unmatched)
         for reference in report.kept:
             yield f"{self._name(reference)} has a payment already. To add another entry:"
-            yield f"  {self.command} --for ID={reference}"
+            yield f"  {self._hint('assign')} ID={reference}"
         if report.statements:
             counts = (
                 f"{report.counts[outcome]} {text}"
@@ -78,10 +82,10 @@ class Printer:
                 amount = self.format_cents(item.open_cents)
                 yield f"  suggestion: {self._name(item.reference)}, {amount} open"
         if questions:
-            yield f"To book an entry: {self.command} --for {questions[0].entry.label}=INVOICE"
-            yield f"If it pays no invoice: {self.command} --ignore {questions[0].entry.label}"
+            yield f"To book an entry: {self._hint('assign')} {questions[0].entry.label}=INVOICE"
+            yield f"If it pays no invoice: {self._hint('ignore')} {questions[0].entry.label}"
         if label := next((q.entry.label for q in questions if q.similar), None):
-            yield f"If it repeats an earlier entry: {self.command} --duplicate {label}"
+            yield f"If it repeats an earlier entry: {self._hint('duplicate')} {label}"
 
     def format_refunds(self, office: Office) -> Iterator[str]:
         """Yield the overpayments that wait for a confirmation."""
@@ -91,7 +95,7 @@ class Printer:
                 yield f"{text} {remedy}"
             else:
                 yield f"{text} To refund it:"
-                yield f"  {self.command} --refund {self.items[reference].valid_number}"
+                yield f"  {self._hint('refund')} {self.items[reference].valid_number}"
 
     def format_confirmations(self, items: Iterable[OpenItem]) -> Iterator[str]:
         """Yield the refunds that were confirmed."""

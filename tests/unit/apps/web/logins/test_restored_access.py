@@ -14,7 +14,7 @@ from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import PASSWORD, sign_in
 from typer.testing import CliRunner
 
-from gridpact.apps.cli.office.group import community
+from gridpact.apps.cli import app as cli
 from gridpact.apps.web import passwords, read_tokens
 from gridpact.apps.web.restored_accounts import open_accounts
 from gridpact.apps.web.second_factor.store import create_backup_codes, use_backup_code
@@ -29,7 +29,7 @@ BACKUPS = "/office/settings/backups"
 
 
 def run(*arguments):
-    result = CliRunner().invoke(community, list(map(str, arguments)))
+    result = CliRunner().invoke(cli, ["community", *map(str, arguments)])
     assert result.exit_code == 0, result.output
     return result.stdout
 

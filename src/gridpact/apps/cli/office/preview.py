@@ -1,4 +1,4 @@
-"""The commands of `gridpact community`, and `try`, which previews invoices."""
+"""`community try`: a preview of the invoices, without a community's folder."""
 
 from __future__ import annotations
 
@@ -9,43 +9,8 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 import typer
 
 from gridpact.apps.cli.interpretations import read_with_questions
-from gridpact.apps.cli.office.accountant import accountant
-from gridpact.apps.cli.office.advance import advance
-from gridpact.apps.cli.office.allowances import allowances
 from gridpact.apps.cli.office.amounts import print_amounts
-from gridpact.apps.cli.office.backup import backup, confirm_restore, rebuild
-from gridpact.apps.cli.office.billing import cancel, close
-from gridpact.apps.cli.office.books import account, books, invoices, sales
-from gridpact.apps.cli.office.candidacy import candidate, join
-from gridpact.apps.cli.office.certificates import certificates
 from gridpact.apps.cli.office.commands import FileForm, SharingKey
-from gridpact.apps.cli.office.contract import contract
-from gridpact.apps.cli.office.corrections import correct, lock, row
-from gridpact.apps.cli.office.eda import eda
-from gridpact.apps.cli.office.elections import election, vote
-from gridpact.apps.cli.office.entry import entry
-from gridpact.apps.cli.office.history import history
-from gridpact.apps.cli.office.inbox import formats, inbox
-from gridpact.apps.cli.office.init import init
-from gridpact.apps.cli.office.instruct import instruct
-from gridpact.apps.cli.office.invite import invite
-from gridpact.apps.cli.office.keys import approve, key
-from gridpact.apps.cli.office.members import forget, members
-from gridpact.apps.cli.office.meters import meter
-from gridpact.apps.cli.office.money import money, supplier
-from gridpact.apps.cli.office.monthly_run import run
-from gridpact.apps.cli.office.move import move
-from gridpact.apps.cli.office.office_copy import copy, deputy, takeover
-from gridpact.apps.cli.office.opening import opening
-from gridpact.apps.cli.office.pay import pay
-from gridpact.apps.cli.office.readings import import_
-from gridpact.apps.cli.office.remind import remind
-from gridpact.apps.cli.office.schedule import schedule
-from gridpact.apps.cli.office.send import send
-from gridpact.apps.cli.office.standing import standing
-from gridpact.apps.cli.office.status import status
-from gridpact.apps.cli.office.terms import terms
-from gridpact.apps.cli.office.unrecorded import recover, reverse, unrecorded
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar, zone_from
 from gridpact.apps.cli.simulation.init import profile_keys
@@ -62,67 +27,7 @@ if TYPE_CHECKING:
 else:
     Language = Literal[tuple(list_languages())]  # a choice of the installed catalogues
 
-community = typer.Typer(
-    name="community",
-    no_args_is_help=True,
-    help="Manage an energy community: members, readings, invoices, payments and books.",
-)
-community.command()(init)
-community.command()(members)
-community.command(name="import")(import_)
-community.command()(inbox)
-community.command()(formats)
-community.add_typer(eda)
-community.command()(run)
-community.command()(close)
-community.command()(cancel)
-community.command()(correct)
-community.add_typer(row)
-community.command()(send)
-community.command()(pay)
-community.command()(opening)
-community.command()(status)
-community.command()(history)
-community.command()(invoices)
-community.command()(remind)
-community.command()(account)
-community.command()(money)
-community.command()(supplier)
-community.command()(sales)
-community.command()(books)
-community.add_typer(accountant)
-community.command()(lock)
-community.add_typer(entry)
-community.add_typer(contract)
-community.command()(forget)
-community.command()(instruct)
-community.command()(certificates)
-community.command()(standing)
-community.command()(schedule)
-community.command()(invite)
-community.command()(backup)
-community.command()(confirm_restore)
-community.command()(unrecorded)
-community.command()(recover)
-community.command()(reverse)
-community.command()(rebuild)
-community.command()(copy)
-community.command()(deputy)
-community.command()(takeover)
-community.command()(key)
-community.command()(advance)
-community.command()(terms)
-community.command()(allowances)
-community.command()(meter)
-community.command()(candidate)
-community.command()(join)
-community.command()(approve)
-community.command()(vote)
-community.command()(election)
-community.command()(move)
 
-
-@community.command(name="try")
 def try_(
     members: Annotated[
         Path, typer.Argument(help="Your member table: XLSX, ODS or CSV, a row per metering point.")

@@ -1,0 +1,439 @@
+"""`community bank`: SEPA files for the bank, and the booking of its statements."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
+from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.output import print_json
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from gridpact.apps.cli.office.pay_report import Printer
+    from gridpact.community.database.bank import Entry
+    from gridpact.community.office import Office
+
+Output = tuple[dict[str, object], list[str]]
+"""The result of an action, as JSON and as lines of text."""
+
+
+def _answer(text: str) -> Any:
+    """Declare an option that tells the parser how to read an ambiguous bank statement."""
+    return typer.Option(help=text, rich_help_panel="If a statement is ambiguous")
+
+
+Assignments = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--for",
+        metavar="ID=INVOICE",
+        help="Assign a bank entry to an invoice, or reassign it. ID= is optional.",
+    ),
+]
+Ignored = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--ignore",
+        metavar="ID",
+        help="Mark a bank entry as paying no invoice; ID is like E17 or july.csv:7.",
+    ),
+]
+Duplicates = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--duplicate", metavar="ID", help="Mark a bank entry as a duplicate of an earlier one."
+    ),
+]
+Direction = Annotated[str | None, _answer("Direction of amounts that have no sign: in or out.")]
+DebitMark = Annotated[str | None, _answer("Word with which the statement marks debits.")]
+DateOrder = Annotated[str | None, _answer("Order of dates like 03/04/26: dmy, mdy or ymd.")]
+DecimalMark = Annotated[str | None, _answer("Decimal mark in amounts like 1.250: comma or point.")]
+Fees = Annotated[str | None, _answer("Whether fees are included in the amount or separate.")]
+OtherAccount = Annotated[str | None, _answer("IBAN of another account of the community.")]
+EntryIds = Annotated[list[str], typer.Argument(metavar="ID", help="Bank entries, such as E17.")]
+Invoices = Annotated[
+    list[str], typer.Argument(metavar="INVOICE", help="Numbers of invoices or credit notes.")
+]
+
+
+def sepa(
+    command: typer.Context,
+    folder: Folder,
+    strict: Strict = False,
+    as_json: Json = False,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Write SEPA files for the direct debits and payouts that are due, to send to the bank.
+
+    Example: `gridpact community bank sepa sonnfeld`
+    """
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    _print(_create_files(runner), as_json, runner)
+
+
+def import_(
+    command: typer.Context,
+    folder: Folder,
+    files: Annotated[
+        list[Path], typer.Argument(help="Bank statements: CAMT, MT940, CSV, XLSX or ZIP.")
+    ],
+    meant: Assignments = None,
+    ignored: Ignored = None,
+    duplicates: Duplicates = None,
+    strict: Strict = False,
+    as_json: Json = False,
+    direction: Direction = None,
+    debit_mark: DebitMark = None,
+    date_order: DateOrder = None,
+    decimal_mark: DecimalMark = None,
+    fees: Fees = None,
+    account: OtherAccount = None,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Book bank statements: match their entries to invoices, and list those that need a decision.
+
+    Example: `gridpact community bank import sonnfeld statement.xml`
+    """
+    from gridpact.apps.cli.office.pay_report import encode_report
+    from gridpact.community.actions.payments import BookPayments
+
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    references, paid = _split_assignments(meant or ())
+    answers = {
+        "direction": direction,
+        "debit_mark": debit_mark,
+        "date_order": date_order,
+        "decimal_mark": decimal_mark,
+        "fees": fees,
+        "account": account,
+    }
+    decisions = paid, ignored or (), duplicates or (), references
+    report = runner.run(BookPayments(files, *decisions, answers)).result
+    printer = _make_printer(runner.office)
+    lines = [*printer.format_refunds(runner.office), *printer.format_report(report)]
+    _print((encode_report(report), lines), as_json, runner)
+
+
+def list_(
+    folder: Folder,
+    unmatched: Annotated[
+        bool, typer.Option("--unmatched", help="List only the entries that wait for a decision.")
+    ] = False,
+    as_json: Json = False,
+) -> None:
+    """List the entries of the imported bank statements, with their ids and what they paid.
+
+    Example: `gridpact community bank list sonnfeld --unmatched`
+    """
+    _print(_list_entries(open_office(folder), only_unmatched=unmatched), as_json)
+
+
+def assign(
+    command: typer.Context,
+    folder: Folder,
+    assignments: Annotated[
+        list[str],
+        typer.Argument(
+            metavar="ID=INVOICE", help="Bank entries, each with the invoice that it pays."
+        ),
+    ],
+    strict: Strict = False,
+    as_json: Json = False,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Assign a bank entry to an invoice, or reassign it.
+
+    Example: `gridpact community bank assign sonnfeld E17=2026-0004`
+    """
+    import_(
+        command,
+        folder,
+        [],
+        meant=assignments,
+        strict=strict,
+        as_json=as_json,
+        passphrase_file=passphrase_file,
+    )
+
+
+def ignore(
+    command: typer.Context,
+    folder: Folder,
+    entries: EntryIds,
+    strict: Strict = False,
+    as_json: Json = False,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Mark a bank entry as paying no invoice.
+
+    Example: `gridpact community bank ignore sonnfeld E17`
+    """
+    import_(
+        command,
+        folder,
+        [],
+        ignored=entries,
+        strict=strict,
+        as_json=as_json,
+        passphrase_file=passphrase_file,
+    )
+
+
+def duplicate(
+    command: typer.Context,
+    folder: Folder,
+    entries: EntryIds,
+    strict: Strict = False,
+    as_json: Json = False,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Mark a bank entry as a duplicate of an earlier one, so that its money counts once.
+
+    Example: `gridpact community bank duplicate sonnfeld E17`
+    """
+    import_(
+        command,
+        folder,
+        [],
+        duplicates=entries,
+        strict=strict,
+        as_json=as_json,
+        passphrase_file=passphrase_file,
+    )
+
+
+def undo(
+    command: typer.Context,
+    folder: Folder,
+    entries: EntryIds,
+    strict: Strict = False,
+    as_json: Json = False,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Reverse a booking or a write-off.
+
+    Example: `gridpact community bank undo sonnfeld E17`
+    """
+    from gridpact.community.actions.payments import UndoBookings
+
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    undone = runner.run(UndoBookings(entries)).result
+    output = _report_entries(runner.office, undone, "undone: ", "Nothing was left to undo.")
+    _print(output, as_json, runner)
+
+
+def refund(
+    command: typer.Context,
+    folder: Folder,
+    invoices: Invoices,
+    strict: Strict = False,
+    as_json: Json = False,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Release an overpayment or a held payout, so that the next SEPA file pays it.
+
+    Example: `gridpact community bank refund sonnfeld 2026-0004`
+    """
+    from gridpact.apps.cli.office.pay_report import encode_item
+    from gridpact.community.actions.payments import ConfirmRefunds
+
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    items = runner.run(ConfirmRefunds(invoices)).result
+    lines = [*_make_printer(runner.office).format_confirmations(items)]
+    _print(({"refunds": [encode_item(item) for item in items]}, lines), as_json, runner)
+
+
+def write_off(
+    command: typer.Context,
+    folder: Folder,
+    invoices: Invoices,
+    strict: Strict = False,
+    as_json: Json = False,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Write off what is open of an invoice, with its VAT.
+
+    Example: `gridpact community bank write-off sonnfeld 2026-0004`
+    """
+    from gridpact.community.actions.payments import WriteOff
+
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    entries = runner.run(WriteOff(invoices)).result
+    output = _report_entries(runner.office, entries, "", "Nothing is open to write off.")
+    _print(output, as_json, runner)
+
+
+def return_reason(
+    command: typer.Context,
+    folder: Folder,
+    reason: Annotated[
+        str, typer.Argument(metavar="ID=CODE", help="The bank entry, and the bank's reason code.")
+    ],
+    strict: Strict = False,
+    as_json: Json = False,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Enter the reason of a returned direct debit, if the statement gave none.
+
+    Example: `gridpact community bank return-reason sonnfeld E17=AM04`
+    """
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    _print(_enter_reason(runner, reason), as_json, runner)
+
+
+def withdraw(
+    command: typer.Context,
+    folder: Folder,
+    file: Annotated[Path, typer.Argument(help="The SEPA file, or its name.")],
+    strict: Strict = False,
+    as_json: Json = False,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Withdraw a SEPA file that was lost or rejected, so that its payments are open again.
+
+    Example: `gridpact community bank withdraw sonnfeld FILE`
+    """
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    _print(_withdraw_file(runner, file.name), as_json, runner)
+
+
+def not_executed(
+    command: typer.Context,
+    folder: Folder,
+    payment: Annotated[
+        str,
+        typer.Argument(
+            metavar="INVOICE[=FILE]", help="The invoice, and the SEPA file if several contain it."
+        ),
+    ],
+    strict: Strict = False,
+    as_json: Json = False,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Open the amount of a debit or payout again that the bank left out of a SEPA file.
+
+    Example: `gridpact community bank not-executed sonnfeld 2026-0004`
+    """
+    runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
+    _print(_mark_not_executed(runner, payment), as_json, runner)
+
+
+def _print(output: Output, as_json: bool, runner: Runner | None = None) -> None:
+    data, lines = output
+    if as_json:
+        print_json({**data, "findings": runner.encode_findings()} if runner else data)
+    else:
+        typer.echo("\n".join(lines))
+
+
+def _list_entries(office: Office, *, only_unmatched: bool) -> Output:
+    from gridpact.apps.cli.office.pay_report import encode_question
+    from gridpact.community.actions.bookings import list_unmatched
+    from gridpact.community.views.money import entries_of
+
+    if not only_unmatched:
+        entries = list(entries_of(office).values())
+        return _report_entries(office, entries, "", "No statement has been read yet.")
+    questions = list_unmatched(office)
+    lines = [*_make_printer(office).format_questions(questions)] or ["No entry is unmatched."]
+    return {"unmatched": [encode_question(question) for question in questions]}, lines
+
+
+def _split_assignments(values: Iterable[str]) -> tuple[list[str], dict[str, str]]:
+    """Split the values of `--for` into bare payment references and references by bank entry."""
+    references: list[str] = []
+    by_entry: dict[str, list[str]] = defaultdict(list)
+    for value in values:
+        entry, _, reference = value.rpartition("=")
+        (by_entry[entry] if entry else references).append(reference)
+    return references, {entry: ",".join(names) for entry, names in by_entry.items()}
+
+
+def _make_printer(office: Office) -> Printer:
+    from gridpact.apps.cli.office.pay_report import Printer
+    from gridpact.community.views.money import account_items
+
+    return Printer(account_items(office), office.settings.currency, office.folder)
+
+
+def _report_entries(office: Office, entries: Sequence[Entry], prefix: str, if_empty: str) -> Output:
+    from gridpact.apps.cli.office.pay_report import encode_entry
+
+    printer = _make_printer(office)
+    lines = [prefix + printer.format_entry(entry) for entry in entries]
+    return {"entries": [encode_entry(entry) for entry in entries]}, lines or [if_empty]
+
+
+def _create_files(runner: Runner) -> Output:
+    """Write SEPA files for direct debits and payouts; report them and any omitted payments."""
+    from gridpact.community.actions.payments import CreateBankFiles
+    from gridpact.community.views.money import unconfirmed_refunds
+
+    written, left_out = runner.run(CreateBankFiles()).result
+    refunds = unconfirmed_refunds(runner.office)
+    lines = [*_make_printer(runner.office).format_refunds(runner.office)]
+    counts = (item.values["count"] for item in runner.findings if item.code == "unmatched_entries")
+    lines += [f"send to the bank: {path}: {summary}" for path, summary in written.items()]
+    if not written:
+        lines.append(
+            "no file was written" if left_out or refunds else "nothing to collect or to pay"
+        )
+    data: dict[str, object] = {
+        "files": [{"path": str(path), "summary": summary} for path, summary in written.items()],
+        "left_out": [str(problem) for problem in left_out],
+        "unconfirmed_refunds": [
+            {"reference": name, "cents": cents} for name, cents in refunds.items()
+        ],
+        "unmatched_count": next(counts, 0),
+    }
+    return data, lines
+
+
+def _enter_reason(runner: Runner, value: str) -> Output:
+    from gridpact.community.actions.returns import EnterReturnReason
+
+    entry, _, code = value.partition("=")
+    summary = str(runner.run(EnterReturnReason(entry, code)).summary)
+    return {"summary": summary}, [summary]
+
+
+def _withdraw_file(runner: Runner, file: str) -> Output:
+    """Withdraw a file that the bank did not execute, and name the next step."""
+    from gridpact.community.actions.payments import WithdrawBankFile
+    from gridpact.community.office import command_line
+
+    office, (payments, outdated) = runner.office, runner.run(WithdrawBankFile(file)).result
+    again = command_line("bank sepa", office.folder)
+    lines = [
+        f"withdrawn: {file}: {payments}",
+        f"Do not send this file. `{again}` writes a new one, with new ids.",
+        *_describe_outdated(office, outdated),
+    ]
+    numbers = [number for number, _ in outdated]
+    return {"withdrawn": file, "summary": payments, "outdated_documents": numbers}, lines
+
+
+def _mark_not_executed(runner: Runner, value: str) -> Output:
+    from gridpact.community.actions.unexecuted import MarkNotExecuted
+
+    invoice, _, file = value.partition("=")
+    outcome = runner.run(MarkNotExecuted(invoice, Path(file).name))
+    summary, numbers = str(outcome.summary), [number for number, _ in outcome.result]
+    lines = [summary, *_describe_outdated(runner.office, outcome.result)]
+    return {"summary": summary, "outdated_documents": numbers}, lines
+
+
+def _describe_outdated(office: Office, documents: Iterable[tuple[str, str]]) -> Iterator[str]:
+    from gridpact.community.office import command_line
+
+    for number, period in documents:
+        yield f"! {number} still announces this payment. To correct it, run"
+        yield f"  {command_line('cancel', office.folder, number)}"
+        yield f"  {command_line('close', office.folder, period)}"

@@ -1,0 +1,545 @@
+"""The tree of commands: their names, headings, summaries, code and former spellings."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+
+class Command(NamedTuple):
+    """A command, or a group whose subcommands one module defines."""
+
+    target: str
+    """Import path of its function or Typer application, below `gridpact.apps.cli`."""
+    summary: str
+    """Its line in the list of commands, which must fit into 80 columns with the name."""
+    former: str = ""
+    """The top-level name that it had up to version 0.2, which remains as a hidden alias."""
+
+
+class Group(NamedTuple):
+    """A group of commands, each of which is imported only when it is needed."""
+
+    summary: str
+    panels: Mapping[str, Mapping[str, Command | Group]]
+    """Its visible commands by heading and name, in the order of `--help`."""
+    hidden: Mapping[str, Command] = {}
+    """Former spellings, which keep working but are never shown, suggested or completed."""
+
+    @property
+    def visible(self) -> dict[str, Command | Group]:
+        """The visible commands by name."""
+        return {name: item for panel in self.panels.values() for name, item in panel.items()}
+
+    def walk(self, *path: str) -> Iterator[tuple[tuple[str, ...], Command]]:
+        """Yield each visible command of the group and its subgroups, with the words that run it."""
+        for name, item in self.visible.items():
+            if isinstance(item, Group):
+                yield from item.walk(*path, name)
+            else:
+                yield (*path, name), item
+
+
+_BANK = Group(
+    "Write SEPA files, and book the bank's statements.",
+    {
+        "Every month": {
+            "sepa": Command("office.bank:sepa", "Write SEPA files for direct debits and payouts."),
+            "import": Command(
+                "office.bank:import_", "Book bank statements, and match them to invoices."
+            ),
+            "list": Command(
+                "office.bank:list_", "List the bank entries, or only the unmatched ones."
+            ),
+        },
+        "Decide on a bank entry": {
+            "assign": Command(
+                "office.bank:assign", "Assign an entry to an invoice, or reassign it."
+            ),
+            "ignore": Command("office.bank:ignore", "Mark an entry as paying no invoice."),
+            "duplicate": Command(
+                "office.bank:duplicate", "Mark an entry as a duplicate of an earlier one."
+            ),
+            "undo": Command("office.bank:undo", "Reverse a booking or a write-off."),
+        },
+        "Settle what remains of an invoice": {
+            "refund": Command("office.bank:refund", "Release an overpayment or a held payout."),
+            "write-off": Command("office.bank:write_off", "Write off what is open, with its VAT."),
+        },
+        "If the bank did not pay or collect": {
+            "return-reason": Command(
+                "office.bank:return_reason", "Enter why a direct debit was returned."
+            ),
+            "withdraw": Command(
+                "office.bank:withdraw", "Withdraw a whole SEPA file that was lost or rejected."
+            ),
+            "not-executed": Command(
+                "office.bank:not_executed", "Reopen one payment that the bank left out of a file."
+            ),
+        },
+    },
+)
+
+_COMMUNITY = Group(
+    "Bill an energy community: readings, invoices, bank and books.",
+    {
+        "Set up": {
+            "try": Command(
+                "office.preview:try_", "Preview invoices from your files, without setting up."
+            ),
+            "init": Command(
+                "office.init:init", "Create a community's folder: settings, keys and ledger."
+            ),
+            "members": Command(
+                "office.members:members", "Import the member table, to add or update members."
+            ),
+            "opening": Command(
+                "office.opening:opening", "Enter the balances brought from another program."
+            ),
+            "invite": Command(
+                "office.invite:invite", "Print a link with which a person joins the web app."
+            ),
+        },
+        "Readings": {
+            "import": Command(
+                "office.readings:import_", "Import meter files, and settle the complete days."
+            ),
+            "inbox": Command(
+                "office.inbox:inbox", "Import the meter files and statements in the inbox."
+            ),
+            "formats": Command(
+                "office.inbox:formats", "List or delete the confirmed formats of meter files."
+            ),
+            "eda": Command("office.eda:eda", "Send requests to Austria's grid operators (EDA)."),
+            "meter": Command(
+                "office.meters:meter", "Issue or revoke the key of a member's meter device."
+            ),
+        },
+        "The month's invoices": {
+            "status": Command(
+                "office.status:status", "Show what is missing, held, overdue or unpaid."
+            ),
+            "run": Command(
+                "office.monthly_run:run", "Do the month in one step: close, send, SEPA, backup."
+            ),
+            "row": Command(
+                "office.corrections:row", "Add rows to members' next invoices or credit notes."
+            ),
+            "close": Command(
+                "office.billing:close", "Close a period, and issue its invoices as PDFs."
+            ),
+            "send": Command(
+                "office.send:send", "E-mail a period's invoices, and list those to print."
+            ),
+            "invoices": Command(
+                "office.books:invoices", "List the issued documents with their payment state."
+            ),
+        },
+        "The bank": {
+            "bank": _BANK,
+            "remind": Command(
+                "office.remind:remind", "Write payment reminders for overdue invoices."
+            ),
+            "entry": Command("office.entry:entry", "Record income and costs that have no invoice."),
+        },
+        "Corrections": {
+            "cancel": Command("office.billing:cancel", "Cancel one invoice or credit note."),
+            "correct": Command(
+                "office.corrections:correct",
+                "Apply the present prices, fees or VAT to a past period.",
+            ),
+            "history": Command("office.history:history", "List who changed what, and when."),
+        },
+        "Members' questions": {
+            "account": Command(
+                "office.books:account", "Show a member's documents and payments, as a statement."
+            ),
+            "money": Command(
+                "office.money:money", "Show what a member owes today, and what it has saved."
+            ),
+            "supplier": Command(
+                "office.money:supplier", "Show or enter the prices that savings are compared to."
+            ),
+            "forget": Command("office.members:forget", "Erase a former member's personal data."),
+        },
+        "The year's end": {
+            "books": Command(
+                "office.books:books", "Show or export the income statement, VAT and balances."
+            ),
+            "sales": Command(
+                "office.books:sales", "Show what was invoiced and collected for each seller."
+            ),
+            "accountant": Command(
+                "office.accountant:accountant", "Export the journal for DATEV or BMD."
+            ),
+            "lock": Command(
+                "office.corrections:lock", "Lock a finished year against further entries."
+            ),
+        },
+        "Backups and recovery": {
+            "backup": Command("office.backup:backup", "Back up the folder, and verify the copy."),
+            "recover": Command(
+                "office.unrecorded:recover", "After a restore: get back the documents issued since."
+            ),
+            "confirm-restore": Command(
+                "office.backup:confirm_restore",
+                "After a restore: allow the folder to invoice again.",
+            ),
+            "unrecorded": Command(
+                "office.unrecorded:unrecorded",
+                "List what the ledger has and the office's records lack.",
+            ),
+            "reverse": Command(
+                "office.unrecorded:reverse",
+                "Take back ledger entries that the office did not make.",
+            ),
+            "rebuild": Command(
+                "office.backup:rebuild", "Rebuild a lost issued.json (folders of version 0.1)."
+            ),
+            "key": Command(
+                "office.keys:key", "Replace a key, the passphrase or the recovery code."
+            ),
+        },
+        "Trading and contracts": {
+            "terms": Command("office.terms:terms", "Show the market's terms, or change them."),
+            "instruct": Command(
+                "office.instruct:instruct", "Show or change how a member's agent trades."
+            ),
+            "schedule": Command(
+                "office.schedule:schedule", "Show when a member is to run its devices."
+            ),
+            "contract": Command(
+                "office.contract:contract", "List contracts, and record steps signed on paper."
+            ),
+            "standing": Command(
+                "office.standing:standing", "Show members' scores, damages and fines."
+            ),
+            "certificates": Command(
+                "office.certificates:certificates", "Show members' green certificates."
+            ),
+            "allowances": Command(
+                "office.allowances:allowances", "Show carbon allowances, or change their scheme."
+            ),
+            "advance": Command("office.advance:advance", "Advance a rehearsal's clock to a day."),
+            "move": Command(
+                "office.move:move", "Move to a new ledger: another market, or validators."
+            ),
+        },
+        "Validators": {
+            "candidate": Command(
+                "office.candidacy:candidate", "Create a validator's keys and its application."
+            ),
+            "join": Command(
+                "office.candidacy:join", "Add the network's genesis file to a candidate's folder."
+            ),
+            "vote": Command("office.elections:vote", "Show or change a member's ballot."),
+            "election": Command(
+                "office.elections:election", "Show the latest election and the validators' weights."
+            ),
+            "approve": Command(
+                "office.keys:approve", "Approve the key that the office announced for a member."
+            ),
+            "copy": Command(
+                "office.office_copy:copy", "Check the validators' copy of the office's records."
+            ),
+            "deputy": Command(
+                "office.office_copy:deputy", "Create the key that lets your validator take over."
+            ),
+            "takeover": Command(
+                "office.office_copy:takeover", "Make your validator the office, from that copy."
+            ),
+        },
+    },
+    hidden={"pay": Command("office.pay:pay", "")},
+)
+
+_MARKET = Group(
+    "Clear, route or trace a single case, without a scenario.",
+    {
+        "Commands": {
+            "clear": Command(
+                "markets.clear:clear",
+                "Clear one market on your own file of orders.",
+                former="clear",
+            ),
+            "route": Command(
+                "energy.route:route", "Route one slot's trades over a network.", former="route"
+            ),
+            "trace": Command(
+                "energy.trace:trace",
+                "Trace carbon from sources to loads through power flows.",
+                former="trace",
+            ),
+            "outsource": Command(
+                "energy.outsource:outsource",
+                "Delegate carbon tracing to untrusted providers.",
+                former="outsource",
+            ),
+        },
+    },
+)
+
+_LEDGER = Group(
+    "Audit a ledger, prove or erase its data, and anchor it.",
+    {
+        "Audit and proofs": {
+            "audit": Command(
+                "proofs.audit:audit",
+                "Re-execute a ledger, and compare with the stored results.",
+                former="audit",
+            ),
+            "prove": Command(
+                "proofs.audit:prove",
+                "Write a proof that `gridpact verify` checks offline.",
+                former="prove",
+            ),
+            "checker": Command(
+                "proofs.checker:checker",
+                "Write a page on which members verify their invoices.",
+                former="checker",
+            ),
+        },
+        "Personal data and snapshots": {
+            "export": Command(
+                "proofs.personal_data:export",
+                "Export all data of one participant.",
+                former="export",
+            ),
+            "forget": Command(
+                "proofs.personal_data:forget",
+                "Close a participant's account, and erase their data.",
+                former="forget",
+            ),
+            "snapshot": Command(
+                "proofs.personal_data:snapshot",
+                "Save a ledger's current state without its history.",
+                former="snapshot",
+            ),
+            "from-snapshot": Command(
+                "proofs.personal_data:restore",
+                "Start a new ledger from a snapshot (not from a backup).",
+                former="restore",
+            ),
+        },
+        "Registries and offers": {
+            "certificates": Command(
+                "registries.certificates:certificates",
+                "Inspect and reconcile green certificates.",
+                former="certificates",
+            ),
+            "allowances": Command(
+                "registries.allowances:allowances",
+                "Show each carbon cycle's allowances and fines.",
+                former="allowances",
+            ),
+            "offers": Command(
+                "markets.bilateral:offers",
+                "List the open offers of bilateral contracts.",
+                former="offers",
+            ),
+        },
+        "Parent chain": {
+            "parent": Command(
+                "validators.parent:parent",
+                "Found a parent chain, or apply to one.",
+                former="parent",
+            ),
+            "anchor": Command(
+                "validators.anchor:anchor",
+                "Record a ledger's block hashes on its parent chain.",
+                former="anchor",
+            ),
+            "report-fork": Command(
+                "validators.anchor:report_fork",
+                "Report two blocks of the same height to the parent chain.",
+                former="report-fork",
+            ),
+        },
+    },
+)
+
+_VALIDATOR = Group(
+    "Set up, diagnose and govern a network of validators.",
+    {
+        "Set up": {
+            "devnet": Command(
+                "validators.devnet:devnet",
+                "Run a test network of validators on this machine.",
+                former="devnet",
+            ),
+            "join": Command(
+                "validators.membership:join",
+                "Create a validator, and a file that introduces it.",
+                former="join",
+            ),
+            "admit": Command(
+                "validators.membership:admit",
+                "Add a peer to a validator of a network without seats.",
+                former="admit",
+            ),
+        },
+        "Monitor": {
+            "doctor": Command(
+                "validators.doctor:doctor",
+                "Diagnose consensus, clocks, ports, keys, disk and versions.",
+                former="doctor",
+            ),
+            "alerts": Command(
+                "validators.node:alerts", "Print alert rules for Prometheus.", former="alerts"
+            ),
+        },
+        "Govern": {
+            "proposal": Command(
+                "validators.proposals:proposal",
+                "Propose and approve changes of terms, roles and validators.",
+                former="proposal",
+            ),
+            "approval": Command(
+                "validators.approvals:approval",
+                "List and approve the office's manual bookings.",
+                former="approval",
+            ),
+        },
+        "Keys": {
+            "signer": Command(
+                "validators.node:signer",
+                "Manage the key that signs blocks, and double-sign protection.",
+                former="signer",
+            ),
+            "duty-key": Command(
+                "validators.duty_key:duty_key",
+                "Replace the key that votes on proposals and runs the market.",
+                former="duty-key",
+            ),
+        },
+    },
+)
+
+_LAB = Group(
+    "Reproduce papers, run benchmarks, and test under faults.",
+    {
+        "Measure": {
+            "study": Command(
+                "lab.study:study",
+                "Reproduce a paper's claims, and compare the figures.",
+                former="study",
+            ),
+            "bench": Command("lab.bench:bench", "Run performance benchmarks.", former="bench"),
+            "load-test": Command(
+                "validators.node:load",
+                "Measure a running network's throughput and latency.",
+                former="load",
+            ),
+        },
+        "Test under faults": {
+            "consensus": Command(
+                "lab.simulate:simulate",
+                "Test a consensus protocol under simulated faults.",
+                former="simulate",
+            ),
+            "replay": Command(
+                "lab.replay:replay",
+                "Replay validators' recorded events, and compare the states.",
+                former="replay",
+            ),
+            "fuzz": Command(
+                "lab.faults:fuzz", "Check that invalid transactions change nothing.", former="fuzz"
+            ),
+            "crash-test": Command(
+                "lab.faults:kill",
+                "Kill a ledger's process, and check that no write is lost.",
+                former="kill",
+            ),
+            "chaos": Command(
+                "lab.chaos:chaos",
+                "Crash, pause and partition real validators under load.",
+                former="chaos",
+            ),
+            "rehearse": Command(
+                "lab.rehearse:rehearse",
+                "Trade on real validators, and recompute every invoice.",
+                former="rehearse",
+            ),
+        },
+    },
+)
+
+_TOP = Group(
+    "A shared, tamper-evident market for distributed electricity that anyone can audit.",
+    {
+        "For treasurers and members: run an energy community": {
+            "community": _COMMUNITY,
+            "serve": Command("serve:serve", "Run the web app for the office and the members."),
+            "meter": Command("meter:meter", "Read a smart meter, and send its signed readings."),
+            "verify": Command(
+                "proofs.verify:verify", "Check the proof of an invoice or other record, offline."
+            ),
+        },
+        "For researchers: simulate markets": {
+            "init": Command(
+                "simulation.init:init", "Write a scenario, on your meter files or on example data."
+            ),
+            "validate": Command("simulation.run:validate", "Check a scenario and its data files."),
+            "run": Command(
+                "simulation.run:run", "Simulate a scenario's days of trading, and write a report."
+            ),
+            "compare": Command(
+                "simulation.compare:compare", "Compare market mechanisms or consensus protocols."
+            ),
+            "sweep": Command(
+                "simulation.sweep:sweep",
+                "Run a scenario for every combination of parameter values.",
+            ),
+            "schema": Command(
+                "simulation.schema:schema", "Print the JSON schema of scenario files, for editors."
+            ),
+            "market": _MARKET,
+        },
+        "For validator operators and auditors: share a ledger": {
+            "node": Command(
+                "validators.node:node",
+                "Run a validator, or a market's duties, until it is stopped.",
+            ),
+            "validator": _VALIDATOR,
+            "ledger": _LEDGER,
+        },
+        "Experiments and documentation": {
+            "lab": _LAB,
+            "manual": Command(
+                "manual:manual", "Read the manual offline, in the terminal or a browser."
+            ),
+        },
+    },
+)
+
+ROOT = _TOP._replace(hidden={item.former: item for _, item in _TOP.walk() if item.former})
+"""All commands of `gridpact`."""
+
+MOVED = {item.former: " ".join(path) for path, item in ROOT.walk() if item.former}
+"""Today's spelling of each former top-level command."""
+
+PAY_ACTIONS = {
+    "FILE...": "import FOLDER FILE...",
+    "": "sepa FOLDER",
+    "--list": "list FOLDER",
+    "--unmatched": "list FOLDER --unmatched",
+    "--for ID=INVOICE": "assign FOLDER ID=INVOICE",
+    "--ignore ID": "ignore FOLDER ID",
+    "--duplicate ID": "duplicate FOLDER ID",
+    "--undo ID": "undo FOLDER ID",
+    "--refund INVOICE": "refund FOLDER INVOICE",
+    "--write-off INVOICE": "write-off FOLDER INVOICE",
+    "--reason ID=CODE": "return-reason FOLDER ID=CODE",
+    "--not-at-bank FILE": "withdraw FOLDER FILE",
+    "--not-executed INVOICE": "not-executed FOLDER INVOICE",
+}
+"""The words after `community bank`, by the words that followed the folder in the former `pay`."""
+
+
+def list_former_spellings() -> dict[str, str]:
+    """Return today's command line for each former one, both without the program's name."""
+    actions = {
+        f"community pay FOLDER {old}".strip(): f"community bank {new}"
+        for old, new in PAY_ACTIONS.items()
+    }
+    return dict(sorted(MOVED.items())) | actions
