@@ -28,7 +28,7 @@ from tests.unit.apps.web.member.member_client import browse
 from gridpact.community.membership.battery_reports import read_battery_report
 from gridpact.community.office import MARKET, Office
 from gridpact.core.model import Side
-from gridpact.ledger.grid.limits import find_limit_wh, list_limits
+from gridpact.ledger.rules.grid_limits import find_limit_wh, list_limits
 from gridpact.node.runtime.ports import free_ports
 
 BATTERY, SETPOINT = "number.battery_power", "sensor.gridpact_meter_battery_setpoint"

@@ -13,6 +13,7 @@ from tests.support.timetables import TERMS
 from gridpact.core.model import Phase, Role, Side, Verdict
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import DailyUse, Holding, SlotTrades
+from gridpact.ledger.billing.day_bills import is_due
 from gridpact.ledger.certificates import trade_records
 from gridpact.ledger.certificates.balance import certificate_residuals, zone_residuals
 from gridpact.ledger.certificates.bundles import count_by_slot
@@ -23,7 +24,6 @@ from gridpact.ledger.certificates.keys import (
     slot_trades_key,
     use_key,
 )
-from gridpact.ledger.days.billing import is_due
 from gridpact.ledger.days.memberships import takes_part
 from gridpact.ledger.days.types import BillDay, EndDay
 from gridpact.ledger.goods.types import SetStandingOrders, StandingOrder, StandingOrders

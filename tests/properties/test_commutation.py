@@ -54,10 +54,11 @@ from gridpact.core.model import (
 )
 from gridpact.ledger.app.application import Application, Candidate
 from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.execution import deferred
 from gridpact.ledger.kernel import Document, Draft, Event
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal
 from gridpact.ledger.kernel.envelope import Envelope, Transaction
-from gridpact.ledger.rules import deferred, readings
+from gridpact.ledger.rules import readings
 from gridpact.ledger.rules.genesis import Validator
 from gridpact.ledger.rules.interfaces import Call, Claimed
 from gridpact.ledger.rules.transactions import (

@@ -18,9 +18,9 @@ from tests.support.waiting import HANG_S
 from gridpact.core.codec import sha256
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import Phase, Role, Verdict
+from gridpact.ledger.accounts.erasures import ErasureRequest, erasure_key
 from gridpact.ledger.app.genesis_files import genesis_to_json
 from gridpact.ledger.governance.types import list_proposals
-from gridpact.ledger.rules.erasures import ErasureRequest, erasure_key
 from gridpact.ledger.rules.genesis import FallbackRule, GenesisParty, Validator
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules

@@ -21,9 +21,9 @@ from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.community.views.office_copy import read_status
 from gridpact.core.model import Phase, SlotState
+from gridpact.ledger.accounts.erasures import ErasureRequest, erasure_key
 from gridpact.ledger.governance.types import list_proposals
 from gridpact.ledger.kernel.envelope import SALT_BYTES
-from gridpact.ledger.rules.erasures import ErasureRequest, erasure_key
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind

@@ -9,7 +9,6 @@ from gridpact.ledger.allowances.terms import (
     AdvanceCycle,
     AllowanceCorrections,
     AllowancePlan,
-    AllowanceTerms,
     CorrectedDay,
     CountedDay,
     CycleRecord,
@@ -43,6 +42,7 @@ from gridpact.ledger.goods.types import (
     MatchGoods,
     PlaceGoodsOrder,
 )
+from gridpact.ledger.policy.allowances import AllowanceTerms
 from gridpact.ledger.rules.transactions import Kind
 
 SCHEME, MEMBER = "ets", "ann"

@@ -30,7 +30,7 @@ from gridpact.core.model import (
     Side,
     Verdict,
 )
-from gridpact.ledger.archive.types import ArchiveDay, ArchivedDays, ArchivePeriod
+from gridpact.ledger.archive.types import ArchiveDay, ArchivePeriod
 from gridpact.ledger.days.pairs import PairedDay, PairedSide, PairedSlot, PairedTrade
 from gridpact.ledger.days.trading import DayPrices, SlotPrice, TradedDay, TradedSlot
 from gridpact.ledger.days.types import (
@@ -65,6 +65,7 @@ from gridpact.ledger.days.types import (
     midnight_s,
 )
 from gridpact.ledger.kernel.archive import Archive
+from gridpact.ledger.rules.archived_days import ArchivedDays
 from gridpact.ledger.rules.fulfilment import FineBasis, Fines, Fulfilment, RoundResult, Shortfall
 from gridpact.ledger.rules.genesis import Deviations, Market
 from gridpact.ledger.rules.interfaces import RULES_VERSION

@@ -3,7 +3,7 @@
 from tests.support.ledger_harness import AUDITOR, OPERATOR, Bench
 from tests.support.lifecycle_cases import pass_barrier
 
-from gridpact.ledger.rules.erasures import ErasureRequest, NameErasure
+from gridpact.ledger.accounts.erasures import ErasureRequest, NameErasure
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 
 ERASURE_BODIES = {

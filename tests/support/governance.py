@@ -6,13 +6,6 @@ from msgspec.structs import replace
 from tests.support.ledger_harness import Bench, Signed
 
 from gridpact.core.codec import sha256
-from gridpact.ledger.governance.policy import (
-    Deputy,
-    FeeTable,
-    OfficePolicy,
-    PolicyChanges,
-    ProposePolicy,
-)
 from gridpact.ledger.governance.types import (
     NO_CHANGES,
     Admission,
@@ -22,6 +15,13 @@ from gridpact.ledger.governance.types import (
     TakeSeat,
     Vote,
     list_proposals,
+)
+from gridpact.ledger.policy.office import (
+    Deputy,
+    FeeTable,
+    OfficePolicy,
+    PolicyChanges,
+    ProposePolicy,
 )
 from gridpact.ledger.rules.genesis import Seat
 from gridpact.ledger.rules.seats import Seats, get_seats

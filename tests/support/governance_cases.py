@@ -5,19 +5,6 @@ from tests.support.ledger_harness import AUDITOR, NEVER, OPERATOR, Bench, genesi
 from tests.support.timetables import TERMS
 
 from gridpact.core.model import Role
-from gridpact.ledger.governance.policy import (
-    NO_POLICY,
-    DeclareFees,
-    Deputy,
-    FeeBasis,
-    FeeRate,
-    FeeTable,
-    MemberFee,
-    PolicyProposal,
-    PolicyProposals,
-    ProposePolicy,
-    Takeovers,
-)
 from gridpact.ledger.governance.types import (
     NO_CHANGES,
     Admission,
@@ -31,6 +18,19 @@ from gridpact.ledger.governance.types import (
     RoleChange,
     TakeSeat,
     Vote,
+)
+from gridpact.ledger.policy.office import (
+    NO_POLICY,
+    DeclareFees,
+    Deputy,
+    FeeBasis,
+    FeeRate,
+    FeeTable,
+    MemberFee,
+    PolicyProposal,
+    PolicyProposals,
+    ProposePolicy,
+    Takeovers,
 )
 from gridpact.ledger.rules.seats import Seats
 from gridpact.ledger.rules.transactions import Kind

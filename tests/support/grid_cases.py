@@ -16,8 +16,15 @@ from tests.support.timetables import TERMS, with_terms
 
 from gridpact.core.model import Role, Side
 from gridpact.ledger.grid.handlers import Bottleneck, DeclareGridRules, LimitsPayload, PublishLimits
-from gridpact.ledger.grid.limits import Cause, Congestion, GridCheck, GridRules, Limit, MemberLimits
 from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.rules.grid_limits import (
+    Cause,
+    Congestion,
+    GridCheck,
+    GridRules,
+    Limit,
+    MemberLimits,
+)
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import SimulatedKeys
 

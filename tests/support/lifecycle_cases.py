@@ -3,8 +3,9 @@
 from tests.support.ledger_harness import AUDITOR, DAY, MARKET, METERING, OPERATOR, Bench
 
 from gridpact.core.model import Verdict
-from gridpact.ledger.days.key_suspension import SuspendKey
-from gridpact.ledger.days.member_keys import KeyRequest, KeyRequests, RequestKey
+from gridpact.ledger.accounts.key_suspension import SuspendKey
+from gridpact.ledger.accounts.member_keys import KeyRequest, KeyRequests, RequestKey
+from gridpact.ledger.accounts.money import BookedTransfer
 from gridpact.ledger.rules.device_limits import Rating, SetRating, SetUnitLimits, UnitLimits
 from gridpact.ledger.rules.meters import (
     LAST_DAY,
@@ -14,7 +15,6 @@ from gridpact.ledger.rules.meters import (
     ServiceDays,
     SetMeterService,
 )
-from gridpact.ledger.rules.money import BookedTransfer
 from gridpact.ledger.rules.suspension import Suspension
 from gridpact.ledger.rules.transactions import Barrier, Kind, RegisterMeter
 

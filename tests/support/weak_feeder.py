@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 from tests.support.trading_community import found, run
 
 from gridpact.core.model import Side
-from gridpact.ledger.grid.limits import find_limit_wh, list_limits
+from gridpact.ledger.rules.grid_limits import find_limit_wh, list_limits
 
 FEEDER = Path(__file__).parents[2] / "examples/weak-feeder"
 FIRST = date(2027, 6, 1)

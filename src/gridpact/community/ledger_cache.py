@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.ledger_state import Block, LedgerState
+from gridpact.ledger.app.day_kinds import DAY_KINDS
 from gridpact.ledger.app.transaction_types import LEAVES
-from gridpact.ledger.days.handlers import DAY_KINDS
 from gridpact.ledger.kernel.archive import ARCHIVE
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.kernel.proofs import ProofFile

@@ -16,9 +16,9 @@ from gridpact.core.codec import WireType, decode
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.files import write_atomically
 from gridpact.core.text.translation import Message
-from gridpact.ledger.governance.policy import get_deputy, has_deputy_taken_over
 from gridpact.ledger.limits.approvals import count_missing_approvals
 from gridpact.ledger.limits.types import get_requests, requests_key
+from gridpact.ledger.policy.office import get_deputy, has_deputy_taken_over
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.ledger.rules.seats import get_seats

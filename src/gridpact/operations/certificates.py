@@ -27,7 +27,6 @@ from gridpact.ledger.certificates.keys import (
     zone_day_key,
     zone_key,
 )
-from gridpact.ledger.certificates.pro_rata import PRO_RATA_SINCE
 from gridpact.ledger.certificates.transactions import (
     ExpireCertificates,
     IssueCertificates,
@@ -36,7 +35,7 @@ from gridpact.ledger.certificates.transactions import (
     RetireCertificates,
     RetirePayload,
 )
-from gridpact.ledger.days.trading import has_estimated_output
+from gridpact.ledger.days.trading import PRO_RATA_SINCE, has_estimated_output
 from gridpact.ledger.days.types import CommunityDay, day_key
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
+from gridpact.ledger.accounts.erasures import ERASURE_LEAF, ErasureRequest, NameErasure
 from gridpact.ledger.kernel import owner_of
-from gridpact.ledger.rules.erasures import ERASURE_LEAF, ErasureRequest, NameErasure
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.privacy.eraser import RETRY_S, read_erased

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from gridpact.core.model import Party
-from gridpact.ledger.anchoring.communities import find_community_obstacle, find_community_proposal
 from gridpact.ledger.app.transaction_types import rules_of
-from gridpact.ledger.governance.policy import find_policy_proposal
+from gridpact.ledger.governance.communities import find_community_obstacle, find_community_proposal
 from gridpact.ledger.governance.policy_checks import find_policy_obstacle
 from gridpact.ledger.governance.types import (
     NO_CHANGES,
@@ -24,6 +23,7 @@ from gridpact.ledger.governance.validation import (
     count_missing_approvals,
     find_obstacle,
 )
+from gridpact.ledger.policy.office import find_policy_proposal
 from gridpact.ledger.rules.essential_roles import ESSENTIAL_ROLES
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind

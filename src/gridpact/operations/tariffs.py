@@ -9,7 +9,7 @@ from pathlib import Path
 
 from gridpact.core.model import Metering, SlotTariff
 from gridpact.energy.tables.calendar import day_bounds, parse_zone
-from gridpact.ledger.grid.limits import has_grid_limits
+from gridpact.ledger.rules.grid_limits import has_grid_limits
 from gridpact.ledger.rules.paths import routes_key
 from gridpact.ledger.rules.schedule import DAY_MAX_S, DAY_MIN_S, find_next_day
 from gridpact.ledger.rules.terms import get_terms_on

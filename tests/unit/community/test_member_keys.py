@@ -7,7 +7,7 @@ from tests.unit.apps.cli.validators.test_duties import start
 
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.core.model import Party
-from gridpact.ledger.days.member_keys import KeyRequests
+from gridpact.ledger.accounts.member_keys import KeyRequests
 from gridpact.node import SimulatedKeys
 
 OWN, NEW = (SimulatedKeys(7).pair(name)[0] for name in ("own", "new"))

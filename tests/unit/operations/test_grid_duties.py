@@ -21,7 +21,7 @@ from tests.unit.apps.web.office_client import words_of
 from gridpact.community.actions.issuance.close import end_days
 from gridpact.community.office import KEY, MARKET, Office
 from gridpact.core.model import Phase, Side, SlotContracts, SlotState
-from gridpact.ledger.grid.limits import (
+from gridpact.ledger.rules.grid_limits import (
     Cause,
     find_limit_wh,
     grid_check_key,

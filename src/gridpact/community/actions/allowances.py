@@ -16,7 +16,7 @@ from gridpact.community.governance.policy_drafts import PolicyDraft
 from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.core.text.translation import Message
 from gridpact.ledger.allowances.plan import find_first_day, get_plan
-from gridpact.ledger.allowances.terms import AllowanceTerms
+from gridpact.ledger.policy.allowances import AllowanceTerms
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.signer.keyfile import unlock_with
 

@@ -29,7 +29,7 @@ from gridpact.community.views.energy.retained_sales import retain_sales
 from gridpact.community.views.erasure import list_obstacles
 from gridpact.community.views.period_totals import erase_period_totals
 from gridpact.core.errors import Problem
-from gridpact.ledger.rules.erasures import NameErasure, erasure_key
+from gridpact.ledger.accounts.erasures import NameErasure, erasure_key
 from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.node.client.submission import erase_closed, runs_by_itself

@@ -10,12 +10,13 @@ from gridpact.community.governance.summaries import ProposalSummary, summarize_p
 from gridpact.community.office import MARKET, SETTINGS, send_with_shared_keys
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict
-from gridpact.ledger.anchoring.communities import ProposeCommunity, find_community_proposal
+from gridpact.ledger.accounts.member_keys import RequestKey, key_requests
+from gridpact.ledger.anchoring.communities import ProposeCommunity
 from gridpact.ledger.app.transaction_types import rules_of
-from gridpact.ledger.days.member_keys import RequestKey, key_requests
+from gridpact.ledger.governance.communities import find_community_proposal
 from gridpact.ledger.governance.handlers import OPEN_MAX
-from gridpact.ledger.governance.policy import ProposePolicy, find_policy_proposal
 from gridpact.ledger.governance.types import ChangeProposal, Propose, Vote, list_proposals
+from gridpact.ledger.policy.office import ProposePolicy, find_policy_proposal
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Kind

@@ -13,8 +13,9 @@ from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.ledger.allowances.plan import find_terms_problem, get_plan
-from gridpact.ledger.allowances.terms import (
-    AUTOMATIC_SINCE,
+from gridpact.ledger.allowances.terms import AUTOMATIC_SINCE
+from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.policy.allowances import (
     FINE_CAP_MAX_NANO,
     FINE_MAX_MICRO,
     PER_DAY_MAX_G,
@@ -22,7 +23,6 @@ from gridpact.ledger.allowances.terms import (
     TRADING_DAYS_MAX,
     AllowanceTerms,
 )
-from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import StateReader

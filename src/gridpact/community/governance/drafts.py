@@ -21,14 +21,11 @@ from gridpact.core.model import Role
 from gridpact.core.text.translation import Message, verbatim
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.tables.calendar import parse_zone
-from gridpact.ledger.anchoring.communities import (
-    CommunityChange,
-    ProposeCommunity,
-    find_community_obstacle,
-)
+from gridpact.ledger.anchoring.communities import CommunityChange, ProposeCommunity
+from gridpact.ledger.governance.communities import find_community_obstacle
 from gridpact.ledger.governance.handlers import LIFETIME_MAX_S
-from gridpact.ledger.governance.policy import ProposePolicy, get_deputy
 from gridpact.ledger.governance.types import NO_CHANGES, Changes, KeyChange, Propose, RoleChange
+from gridpact.ledger.policy.office import ProposePolicy, get_deputy
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, get_terms

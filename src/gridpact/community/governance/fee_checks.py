@@ -19,9 +19,9 @@ from gridpact.core.codec import CodecError, decode, encode
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import days_between
-from gridpact.ledger.governance.policy import DeclareFees, FeeTable, get_fees, list_policy_proposals
 from gridpact.ledger.governance.policy_checks import list_fee_problems, may_declare_fees
 from gridpact.ledger.governance.types import list_proposals
+from gridpact.ledger.policy.office import DeclareFees, FeeTable, get_fees, list_policy_proposals
 from gridpact.ledger.rules.transactions import Kind
 
 if TYPE_CHECKING:

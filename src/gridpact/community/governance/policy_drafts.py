@@ -17,7 +17,8 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.app.transaction_types import rules_of
-from gridpact.ledger.governance.policy import (
+from gridpact.ledger.governance.policy_checks import find_policy_obstacle
+from gridpact.ledger.policy.office import (
     Deputy,
     FeeTable,
     OfficePolicy,
@@ -26,7 +27,6 @@ from gridpact.ledger.governance.policy import (
     get_fees,
     list_office_validators,
 )
-from gridpact.ledger.governance.policy_checks import find_policy_obstacle
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, separates_duties
 

@@ -16,7 +16,7 @@ from gridpact.core.units import MICRO_PER_CENT, NANO_PER_CENT
 from gridpact.energy.tables.calendar import FIRST_DATE
 from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.ledger.app.transaction_types import rules_of
-from gridpact.ledger.governance.policy import (
+from gridpact.ledger.policy.office import (
     DEFAULT_LIMIT_NANO,
     Deputy,
     FeeBasis,

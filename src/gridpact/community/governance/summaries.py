@@ -19,8 +19,7 @@ from gridpact.community.trading.terms import format_terms
 from gridpact.consensus.engines import VALIDATORS
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import midnight_s
-from gridpact.ledger.anchoring.communities import find_community_proposal
-from gridpact.ledger.governance.policy import find_policy_proposal, get_deputy, list_takeovers
+from gridpact.ledger.governance.communities import find_community_proposal
 from gridpact.ledger.governance.types import (
     ChangeProposal,
     Changes,
@@ -29,6 +28,7 @@ from gridpact.ledger.governance.types import (
     list_replaced_terms,
 )
 from gridpact.ledger.governance.validation import change_seats, count_missing_approvals
+from gridpact.ledger.policy.office import find_policy_proposal, get_deputy, list_takeovers
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, TermsHistory
 from gridpact.node.cometbft.config import COMETBFT

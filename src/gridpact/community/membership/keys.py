@@ -27,8 +27,8 @@ from gridpact.community.office import (
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Metering, Party
 from gridpact.core.text.translation import Message
-from gridpact.ledger.days.key_suspension import SUSPENSION_SINCE, SuspendKey
-from gridpact.ledger.days.member_keys import (
+from gridpact.ledger.accounts.key_suspension import SUSPENSION_SINCE, SuspendKey
+from gridpact.ledger.accounts.member_keys import (
     RequestKey,
     is_delay_halted,
     key_requests,

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Literal
 from zoneinfo import ZoneInfo
 
 from gridpact.core.text.translation import Message, Money
-from gridpact.ledger.governance.policy import list_office_validators
 from gridpact.ledger.limits.approvals import count_missing_approvals, is_rejected, list_approvers
 from gridpact.ledger.limits.explanation import MANUAL_S
 from gridpact.ledger.limits.types import (
@@ -19,6 +18,7 @@ from gridpact.ledger.limits.types import (
     history_key,
     requests_key,
 )
+from gridpact.ledger.policy.office import list_office_validators
 from gridpact.node.replica.folders import LEDGER
 from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import StoreView, read_ledger

@@ -9,7 +9,7 @@ from gridpact.community.tariffs.fees import Fee
 from gridpact.community.tariffs.prices import get_fee_micro
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.ledger.app.transaction_types import rules_of
-from gridpact.ledger.governance.policy import FeeBasis, FeeRate, FeeTable, MemberFee, get_fees
+from gridpact.ledger.policy.office import FeeBasis, FeeRate, FeeTable, MemberFee, get_fees
 from gridpact.ledger.rules.seats import separates_duties
 
 if TYPE_CHECKING:

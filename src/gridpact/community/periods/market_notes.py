@@ -10,7 +10,7 @@ from gridpact.core.model.certificates import DailyUse
 from gridpact.core.text.translation import Energy, Message, Money
 from gridpact.core.units import UG_PER_KG, money_nano
 from gridpact.ledger.certificates.keys import use_key
-from gridpact.ledger.certificates.pro_rata import PRO_RATA_SINCE
+from gridpact.ledger.days.trading import PRO_RATA_SINCE
 from gridpact.ledger.rules.keys import carbon_key
 from gridpact.ledger.settlement.carbon import contractual_of_day_ug, covered_wh
 

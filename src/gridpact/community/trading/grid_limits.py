@@ -12,8 +12,8 @@ from gridpact.community.office import MARKET, Task
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.grid.handlers import DeclareGridRules, may_declare_grid_rules
-from gridpact.ledger.grid.limits import GridRules, grid_rules_key
 from gridpact.ledger.kernel import owner_of
+from gridpact.ledger.rules.grid_limits import GridRules, grid_rules_key
 from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.rules.paths import Connection, Routes, RoutesPayload, SetRoutes, routes_key
 from gridpact.ledger.rules.transactions import Kind

@@ -20,7 +20,7 @@ from gridpact.core.model import BillLine, Phase, Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.allowances.keys import PLAN
 from gridpact.ledger.app.transaction_types import rules_of
-from gridpact.ledger.days.billing import apply_bill_day, is_due
+from gridpact.ledger.billing.day_bills import apply_bill_day, is_due
 from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.days.types import BillDay
 from gridpact.ledger.rules.interfaces import Claimed

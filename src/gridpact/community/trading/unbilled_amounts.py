@@ -6,10 +6,10 @@ from collections import Counter
 from typing import TYPE_CHECKING, cast
 
 from gridpact.community.office import MARKET
+from gridpact.ledger.billing.day_bills import sum_late_premiums_nano
+from gridpact.ledger.billing.lines import sum_unbilled_goods_nano
 from gridpact.ledger.certificates.keys import PREMIUM
-from gridpact.ledger.days.billing import sum_late_premiums_nano
 from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
-from gridpact.ledger.days.lines import sum_unbilled_goods_nano
 from gridpact.ledger.days.types import MemberDay, member_day_key
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.kernel.key_parts import parse_last_part

@@ -31,10 +31,11 @@ from gridpact.ledger.allowances.keys import (
 from gridpact.ledger.allowances.plan import find_latest_cycle, get_plan, list_cycles
 from gridpact.ledger.allowances.records import get_record
 from gridpact.ledger.allowances.restatement import NO_STATEMENT, read_result
-from gridpact.ledger.allowances.terms import SCHEME, UNIT_UG, AllowanceTerms
+from gridpact.ledger.allowances.terms import SCHEME, UNIT_UG
 from gridpact.ledger.allowances.types import AllowanceHolding, AllowanceStatement, Cycle, CycleState
 from gridpact.ledger.goods.books import trades_key
 from gridpact.ledger.goods.types import GoodsTrades
+from gridpact.ledger.policy.allowances import AllowanceTerms
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.operations.goods import WantedOrder, read_standing_orders
 

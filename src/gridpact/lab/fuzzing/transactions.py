@@ -54,15 +54,15 @@ from gridpact.lab.workload import (
     send,
     start_of,
 )
+from gridpact.ledger.accounts.erasures import NameErasure
 from gridpact.ledger.app.application import Application, Candidate, Unreadable
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.app.genesis_files import genesis_hash
-from gridpact.ledger.governance.policy import OfficePolicy, PolicyChanges, ProposePolicy
 from gridpact.ledger.governance.types import NO_CHANGES, Enact, Propose, RoleChange, Vote
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt
 from gridpact.ledger.limits.types import DecideApproval, Purpose, RequestApproval, RequestedBooking
-from gridpact.ledger.rules.erasures import NameErasure
+from gridpact.ledger.policy.office import OfficePolicy, PolicyChanges, ProposePolicy
 from gridpact.ledger.rules.genesis import GenesisParty
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import closure_key, party_key

@@ -46,13 +46,7 @@ from gridpact.ledger.allowances.plan import (
     list_cycles,
 )
 from gridpact.ledger.allowances.refunds import restate_closed_cycles
-from gridpact.ledger.allowances.terms import (
-    SCHEME,
-    UNIT_UG,
-    AdvanceCycle,
-    AllowanceTerms,
-    DatedTerms,
-)
+from gridpact.ledger.allowances.terms import SCHEME, UNIT_UG, AdvanceCycle, DatedTerms
 from gridpact.ledger.allowances.transfers import ALLOWANCE_GOODS
 from gridpact.ledger.allowances.types import (
     UNITS_MAX,
@@ -68,6 +62,7 @@ from gridpact.ledger.allowances.types import (
 from gridpact.ledger.days.goods import BookingDay, find_booking_day
 from gridpact.ledger.goods.books import empty_book
 from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.policy.allowances import AllowanceTerms
 from gridpact.ledger.rules.interfaces import Call, Claimed
 
 

@@ -42,7 +42,7 @@ from gridpact.ledger.allowances.restatement import NO_STATEMENT, read_result
 from gridpact.ledger.allowances.terms import SCHEME, AllowanceCorrections, CorrectedDay, CountedDay
 from gridpact.ledger.allowances.transfers import ALLOWANCE_GOODS
 from gridpact.ledger.allowances.types import AllowanceStatement, CycleState
-from gridpact.ledger.archive.types import has_day_ended
+from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.days.goods import BookingDay, find_booking_day
 from gridpact.ledger.days.memberships import takes_part
 from gridpact.ledger.days.types import MemberDay, day_key, member_day_key

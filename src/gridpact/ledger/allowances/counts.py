@@ -18,11 +18,12 @@ from gridpact.core.units import NANO_PER_MICRO, WH_PER_KWH, ceil_divide, floor_d
 from gridpact.ledger.allowances.keys import cycle_key, holding_key, holding_of
 from gridpact.ledger.allowances.plan import NumberedCycle, add_days, get_plan
 from gridpact.ledger.allowances.records import get_corrections
-from gridpact.ledger.allowances.terms import SCHEME, UNIT_UG, AllowanceTerms, DayCount
+from gridpact.ledger.allowances.terms import SCHEME, UNIT_UG, DayCount
 from gridpact.ledger.allowances.types import UNITS_MAX, Cycle, CycleState, Duty
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.days.memberships import takes_part
 from gridpact.ledger.kernel import Draft
+from gridpact.ledger.policy.allowances import AllowanceTerms
 from gridpact.ledger.rules.keys import carbon_key
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.settlement.carbon import contractual_of_day_ug

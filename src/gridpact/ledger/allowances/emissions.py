@@ -33,9 +33,9 @@ from gridpact.ledger.allowances.types import (
     StateEmissions,
     VerifyCycle,
 )
-from gridpact.ledger.archive.types import ArchivedDays
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
+from gridpact.ledger.rules.archived_days import ArchivedDays
 from gridpact.ledger.rules.calendar import Calendar, calendar_key
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from gridpact.core.model import Side
 from gridpact.core.units import NANO_PER_MICRO, floor_divide
-from gridpact.ledger.allowances.terms import AllowanceTerms
 from gridpact.ledger.days.goods import BookingDay, GoodsSum, add_to_goods_day
 from gridpact.ledger.kernel import Draft
+from gridpact.ledger.policy.allowances import AllowanceTerms
 
 FINES, REFUNDS, SHARES = PENALTY_PARTS = "allowance-fines", "allowance-refunds", "allowance-shares"
 """Names in the references of bill lines, where a trade has that of its registry."""

@@ -11,9 +11,10 @@ from msgspec.structs import replace
 
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.ledger.allowances.keys import PLAN, cycle_key, scheme_key
-from gridpact.ledger.allowances.terms import SCHEME, AllowancePlan, AllowanceTerms, DatedTerms
+from gridpact.ledger.allowances.terms import SCHEME, AllowancePlan, DatedTerms
 from gridpact.ledger.allowances.types import Cycle, CycleState, Scheme
 from gridpact.ledger.kernel import Draft
+from gridpact.ledger.policy.allowances import AllowanceTerms
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
 from gridpact.ledger.rules.timetable import Schedule, schedule_key

@@ -36,12 +36,13 @@ from gridpact.ledger.allowances.restatement import (
     restate_member,
     restate_shares,
 )
-from gridpact.ledger.allowances.terms import SCHEME, AllowanceTerms, CycleRecord, CycleResult
+from gridpact.ledger.allowances.terms import SCHEME, CycleRecord, CycleResult
 from gridpact.ledger.allowances.types import AllowanceStatement, Cycle
-from gridpact.ledger.archive.types import has_day_ended
+from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.days.goods import BookingDay, find_booking_day
 from gridpact.ledger.days.memberships import takes_part
 from gridpact.ledger.kernel import Draft, Leg, account_key
+from gridpact.ledger.policy.allowances import AllowanceTerms
 from gridpact.ledger.rules.interfaces import Claimed
 from gridpact.ledger.rules.postings import FUND
 

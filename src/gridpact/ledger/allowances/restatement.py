@@ -15,15 +15,9 @@ from gridpact.core.model import Side
 from gridpact.core.units import floor_divide
 from gridpact.ledger.allowances.counts import compute_fine_nano
 from gridpact.ledger.allowances.keys import NO_DUTY, NO_FLOWS
-from gridpact.ledger.allowances.terms import (
-    UNIT_UG,
-    AllowanceTerms,
-    CycleRecord,
-    CycleResult,
-    DayCount,
-    DayTrade,
-)
+from gridpact.ledger.allowances.terms import UNIT_UG, CycleRecord, CycleResult, DayCount, DayTrade
 from gridpact.ledger.allowances.types import AllowanceStatement, Cycle
+from gridpact.ledger.policy.allowances import AllowanceTerms
 
 NO_STATEMENT = AllowanceStatement(NO_FLOWS, 0, NO_DUTY, 0, 0, 0, 0, 0, None)
 """Stands in for the statement of a member whose days were all outside its membership."""

@@ -20,6 +20,7 @@ from gridpact.consensus.engines import ENGINES
 from gridpact.core.codec import CodecError, sha256
 from gridpact.core.errors import invariant
 from gridpact.core.model import AccountMode, Clock, Party, Verdict
+from gridpact.ledger.accounts.erasures import is_about_erased
 from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.ledger.app.decoder import judge_payload, read_envelope
 from gridpact.ledger.app.executor import Candidate, Executor, SignatureCheck
@@ -53,7 +54,6 @@ from gridpact.ledger.kernel.blocks import (
 )
 from gridpact.ledger.kernel.envelope import Transaction, open_payload
 from gridpact.ledger.kernel.statemap import MapProof, StateMap
-from gridpact.ledger.rules.erasures import is_about_erased
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import CLOCK, RULES, VOTING, RulesInForce, VotingWeights, party_key
 from gridpact.ledger.rules.terms_changes import store_terms

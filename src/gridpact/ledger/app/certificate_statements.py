@@ -10,7 +10,6 @@ import msgspec
 
 from gridpact.core.model.certificates import DailyUse, UseLine
 from gridpact.ledger.app.proof_values import open_claim
-from gridpact.ledger.archive.types import ArchivedDays, archived_days_key
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.kernel.proofs import (
     ProofError,
@@ -19,6 +18,7 @@ from gridpact.ledger.kernel.proofs import (
     proof_bytes,
     read_proof,
 )
+from gridpact.ledger.rules.archived_days import ArchivedDays, archived_days_key
 from gridpact.ledger.rules.terms import terms_key
 
 _MONTH = re.compile(r"[1-9][0-9]{3}-(0[1-9]|1[0-2])")

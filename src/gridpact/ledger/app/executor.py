@@ -13,6 +13,7 @@ from gridpact.core.model import Clock, Party, Role, Verdict, uses_nonce
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES, rules_of
+from gridpact.ledger.execution.duty_keys import Submission, check_duty_key
 from gridpact.ledger.kernel import (
     AmountOverflowError,
     Draft,
@@ -20,7 +21,6 @@ from gridpact.ledger.kernel import (
 )
 from gridpact.ledger.kernel.envelope import Transaction, open_payload
 from gridpact.ledger.kernel.versions import version_problem
-from gridpact.ledger.rules.duty_keys import Submission, check_duty_key
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import (
     KNOWN_RULES,

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from gridpact.core.errors import invariant
 from gridpact.core.model import Role
+from gridpact.ledger.accounts import account_closure, money, registry
+from gridpact.ledger.accounts.erasures import ERASURE_KINDS, ERASURE_LEAF
+from gridpact.ledger.accounts.key_suspension import SUSPENSION_KINDS, SUSPENSION_LEAF
 from gridpact.ledger.allowances.keys import ALLOWANCE_LEAVES
 from gridpact.ledger.allowances.scoring import score_cycles
 from gridpact.ledger.allowances.transactions import ALLOWANCE_KINDS
@@ -11,6 +14,7 @@ from gridpact.ledger.allowances.transfers import ALLOWANCE_GOODS
 from gridpact.ledger.anchoring.communities import COMMUNITY_KINDS, COMMUNITY_LEAVES
 from gridpact.ledger.anchoring.instructions import INSTRUCTION_KINDS, INSTRUCTION_LEAVES
 from gridpact.ledger.anchoring.transactions import ANCHORING_KINDS, ANCHORING_LEAVES
+from gridpact.ledger.app.day_kinds import DAY_KINDS, DAY_LEAVES
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.archive.handlers import ARCHIVE_KINDS, ARCHIVE_LEAVES
 from gridpact.ledger.certificates.handlers import CERTIFICATE_KINDS
@@ -18,8 +22,7 @@ from gridpact.ledger.certificates.keys import LEAVES as CERTIFICATE_LEAVES
 from gridpact.ledger.certificates.measurements import keep_final_slots
 from gridpact.ledger.certificates.order_book import CERTIFICATE_GOODS
 from gridpact.ledger.certificates.scoring import score_certificates
-from gridpact.ledger.days.handlers import DAY_KINDS, DAY_LEAVES
-from gridpact.ledger.days.key_suspension import SUSPENSION_KINDS, SUSPENSION_LEAF
+from gridpact.ledger.execution import phases
 from gridpact.ledger.goods.books import BOOK_LEAVES
 from gridpact.ledger.goods.registry import Register
 from gridpact.ledger.goods.trading import book_kinds
@@ -28,18 +31,14 @@ from gridpact.ledger.grid.handlers import GRID_KINDS, GRID_LEAVES
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.limits.approvals import LIMIT_KINDS, LIMIT_LEAVES
 from gridpact.ledger.rules import (
-    account_closure,
     cancellation,
     carbon_allocation,
     device_limits,
     meters,
-    money,
     participation,
     paths,
-    phases,
     preferences,
     readings,
-    registry,
     standing_instructions,
     tariffs,
     terms_changes,
@@ -50,7 +49,6 @@ from gridpact.ledger.rules import (
 )
 from gridpact.ledger.rules.calendar import Calendar
 from gridpact.ledger.rules.elections import ELECTION_KINDS, ELECTION_LEAVES
-from gridpact.ledger.rules.erasures import ERASURE_KINDS, ERASURE_LEAF
 from gridpact.ledger.rules.fulfilment import FULFILMENT_LEAF
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import KindRule, Rules

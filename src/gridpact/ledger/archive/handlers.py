@@ -20,20 +20,18 @@ from gridpact.ledger.archive.types import (
     SLOT_NAMESPACES,
     TRADING_DAY_NAMESPACES,
     ArchiveDay,
-    ArchivedDays,
     ArchivePeriod,
-    archived_days_key,
-    has_day_ended,
-    is_day_archived,
 )
 from gridpact.ledger.certificates.holdings import is_expired
 from gridpact.ledger.certificates.keys import final_slots_key, month_group, month_of
 from gridpact.ledger.certificates.order_book import CERTIFICATE_GOODS, list_goods
+from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.days.types import issued_key, midnight_s
 from gridpact.ledger.goods.books import trades_key
 from gridpact.ledger.kernel import Draft, Privacy, owner_of
 from gridpact.ledger.kernel.archive import ARCHIVE, Archive, ArchivedEntry, archive_key
 from gridpact.ledger.kernel.trees import Frontier
+from gridpact.ledger.rules.archived_days import ArchivedDays, archived_days_key, is_day_archived
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, KindRule, Rules
 from gridpact.ledger.rules.keys import Leaf, of_kind, slot_carbon_key, slot_key

@@ -26,17 +26,12 @@ from gridpact.ledger.certificates.keys import (
     use_key,
 )
 from gridpact.ledger.certificates.premiums import premiums_on
-from gridpact.ledger.certificates.pro_rata import (
-    PRO_RATA_SINCE,
-    CertifiedOutput,
-    list_green_buyers,
-    pair_again,
-)
+from gridpact.ledger.certificates.pro_rata import CertifiedOutput, list_green_buyers, pair_again
 from gridpact.ledger.certificates.sales import MemberTrades, sum_by_member
 from gridpact.ledger.certificates.usage import NO_USE, write_use
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.certificates.zones import require_zone
-from gridpact.ledger.days.trading import has_estimated_output
+from gridpact.ledger.days.trading import PRO_RATA_SINCE, has_estimated_output
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market

@@ -9,11 +9,10 @@ from itertools import zip_longest
 from msgspec.structs import replace
 
 from gridpact.core.model.certificates import MeasuredDay, PlantDay, Registers
-from gridpact.ledger.archive.types import has_day_ended
 from gridpact.ledger.certificates.keys import final_slots_key, measured_key, plant_day_key
-from gridpact.ledger.certificates.pro_rata import PRO_RATA_SINCE
 from gridpact.ledger.certificates.zones import certified_market
-from gridpact.ledger.days.trading import DayPrices, day_prices_key
+from gridpact.ledger.days.closure import has_day_ended
+from gridpact.ledger.days.trading import PRO_RATA_SINCE, DayPrices, day_prices_key
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.interfaces import Rules, rules_version
 from gridpact.ledger.rules.terms import is_real_market

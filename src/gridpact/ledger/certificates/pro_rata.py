@@ -17,9 +17,6 @@ from gridpact.ledger.rules.keys import PREFERENCE
 from gridpact.ledger.settlement.partners import partners
 from gridpact.ledger.settlement.sharing import in_proportion
 
-PRO_RATA_SINCE = 7
-"""First version of the rules in which a real market's certificates follow energy pro rata."""
-
 
 class CertifiedOutput(NamedTuple):
     """The energy of a slot for which a member gets certificates."""

@@ -25,7 +25,6 @@ from gridpact.core.model.certificates import (
     UseLine,
     ZoneDay,
 )
-from gridpact.ledger.archive.types import has_day_ended
 from gridpact.ledger.certificates.bundles import count_by_slot
 from gridpact.ledger.certificates.devices import devices_by_owner
 from gridpact.ledger.certificates.holdings import bundles_of, put_bundles
@@ -71,6 +70,7 @@ from gridpact.ledger.certificates.transactions import Pick, RetireCertificates, 
 from gridpact.ledger.certificates.usage import NO_USE, write_use
 from gridpact.ledger.certificates.withdrawal import withdraw
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
+from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.interfaces import Claimed
 from gridpact.ledger.rules.keys import slot_key

@@ -27,11 +27,10 @@ from gridpact.ledger.certificates.measurements import (
     openings,
 )
 from gridpact.ledger.certificates.plant_days import count_repaid, get_plant_day, list_official
-from gridpact.ledger.certificates.pro_rata import PRO_RATA_SINCE
 from gridpact.ledger.days.corrections import DividedDay, Exchange, SlotShare
 from gridpact.ledger.days.memberships import takes_part
 from gridpact.ledger.days.records import read_by_member
-from gridpact.ledger.days.trading import NO_ENERGY
+from gridpact.ledger.days.trading import NO_ENERGY, PRO_RATA_SINCE
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.interfaces import Rules, Sale, rules_version
 from gridpact.ledger.rules.keys import metering_key, slot_key

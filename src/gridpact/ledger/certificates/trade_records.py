@@ -13,13 +13,13 @@ from msgspec.structs import replace
 
 from gridpact.core.model import Side
 from gridpact.core.model.certificates import Bundle, SlotTrade, SlotTrades
-from gridpact.ledger.archive.types import has_day_ended
 from gridpact.ledger.certificates.bundles import take
 from gridpact.ledger.certificates.keys import REGISTER, slot_trades_key
-from gridpact.ledger.certificates.pro_rata import PRO_RATA_SINCE
 from gridpact.ledger.certificates.zones import require_zone
+from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.days.goods import BookingDay, GoodsSum, add_to_goods_day, find_booking_day
 from gridpact.ledger.days.memberships import takes_part
+from gridpact.ledger.days.trading import PRO_RATA_SINCE
 from gridpact.ledger.kernel import Draft, Leg, account_key
 from gridpact.ledger.rules.interfaces import Rules, rules_version
 from gridpact.ledger.settlement.remainder import match_pro_rata

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from gridpact.core.codec import Name, Natural, Wire
 from gridpact.core.model import Clock, Side, SlotState
-from gridpact.ledger.archive.types import has_day_ended
+from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import CLOCK, slot_key

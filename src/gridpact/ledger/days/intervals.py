@@ -18,8 +18,8 @@ from gridpact.ledger.days.types import (
     join_marks,
     midnight_s,
 )
-from gridpact.ledger.grid.limits import MemberLimits, find_limit_wh
 from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.rules.grid_limits import MemberLimits, find_limit_wh
 
 _SHORTEST_DAY_H, _DAY_H, _LONGEST_DAY_H = 23, 24, 25
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gridpact.core.model import Verdict
-from gridpact.ledger.archive.types import has_day_ended
+from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.days.memberships import keeps_days
 from gridpact.ledger.days.types import (
     DayEnergy,

@@ -27,11 +27,11 @@ from gridpact.core.model import (
     SlotState,
     SlotTariff,
 )
-from gridpact.ledger.certificates.pro_rata import PRO_RATA_SINCE
 from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.pairs import PAIRS_SINCE, PairedDay, PairedSlot, paired_key
 from gridpact.ledger.days.trading import (
     NO_ENERGY,
+    PRO_RATA_SINCE,
     BillableEnergy,
     DayPrices,
     SlotPrice,

@@ -9,6 +9,9 @@ from gridpact.core.model import FeePayer
 from gridpact.core.model.certificates import Flag
 from gridpact.ledger.rules.terms import StateReader
 
+PRO_RATA_SINCE = 7
+"""First version of the rules in which a real market's certificates follow energy pro rata."""
+
 
 class BillableEnergy(NamedTuple):
     """A member's energy in one slot."""

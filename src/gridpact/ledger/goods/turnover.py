@@ -14,9 +14,9 @@ from __future__ import annotations
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.goods.books import turnover_key
 from gridpact.ledger.goods.types import Turnover
-from gridpact.ledger.governance.policy import DEFAULT_LIMIT_NANO, get_limit_nano
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.limits.types import PERIOD_S
+from gridpact.ledger.policy.office import DEFAULT_LIMIT_NANO, get_limit_nano
 from gridpact.ledger.rules.terms import StateReader
 
 

@@ -16,28 +16,12 @@ from gridpact.ledger.anchoring.communities import (
     COMMUNITIES_SINCE,
     CommunityChange,
     ProposeCommunity,
+)
+from gridpact.ledger.governance.communities import (
     attach_community,
     enter_community,
     find_community_obstacle,
     find_community_proposal,
-)
-from gridpact.ledger.governance.policy import (
-    POLICY,
-    POLICY_PROPOSALS,
-    TAKEOVERS,
-    DeclareFees,
-    OfficePolicy,
-    PolicyChanges,
-    PolicyProposal,
-    PolicyProposals,
-    ProposePolicy,
-    Takeovers,
-    change_policy,
-    find_policy_proposal,
-    get_deputy,
-    get_policy,
-    list_policy_proposals,
-    list_takeovers,
 )
 from gridpact.ledger.governance.policy_checks import (
     find_policy_obstacle,
@@ -66,6 +50,24 @@ from gridpact.ledger.governance.validation import (
     find_obstacle,
 )
 from gridpact.ledger.kernel import Draft, Privacy, owner_of
+from gridpact.ledger.policy.office import (
+    POLICY,
+    POLICY_PROPOSALS,
+    TAKEOVERS,
+    DeclareFees,
+    OfficePolicy,
+    PolicyChanges,
+    PolicyProposal,
+    PolicyProposals,
+    ProposePolicy,
+    Takeovers,
+    change_policy,
+    find_policy_proposal,
+    get_deputy,
+    get_policy,
+    list_policy_proposals,
+    list_takeovers,
+)
 from gridpact.ledger.rules.elections import get_weights, keeps_voters
 from gridpact.ledger.rules.essential_roles import read_parties
 from gridpact.ledger.rules.interfaces import Call, KindRule

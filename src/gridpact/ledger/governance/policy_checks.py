@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 from gridpact.core.model import Party, Verdict
 from gridpact.ledger.allowances.plan import find_terms_problem
-from gridpact.ledger.governance.policy import (
+from gridpact.ledger.governance.validation import Obstacle
+from gridpact.ledger.policy.office import (
     FEE_POINTS_MAX,
     FOUNDING_FEES_MAX_MICRO,
     FeeBasis,
@@ -17,7 +18,6 @@ from gridpact.ledger.governance.policy import (
     get_policy,
     list_policy_proposals,
 )
-from gridpact.ledger.governance.validation import Obstacle
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, get_seats

@@ -16,7 +16,9 @@ from msgspec.structs import replace
 from gridpact.core.codec import Name, Natural, Text, Wire
 from gridpact.core.model import Metering, Phase, Role, Side, Verdict
 from gridpact.ledger.days.types import Day
-from gridpact.ledger.grid.limits import (
+from gridpact.ledger.kernel import Draft, Privacy, account_key
+from gridpact.ledger.rules.genesis import Genesis, Market
+from gridpact.ledger.rules.grid_limits import (
     Congestion,
     GridCheck,
     GridRules,
@@ -27,8 +29,6 @@ from gridpact.ledger.grid.limits import (
     grid_rules_key,
     limits_key,
 )
-from gridpact.ledger.kernel import Draft, Privacy, account_key
-from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, KindRule
 from gridpact.ledger.rules.keys import Leaf, of_slot
 from gridpact.ledger.rules.paths import paths_key

@@ -6,7 +6,6 @@ from msgspec.structs import replace
 
 from gridpact.core.model import Role, Verdict
 from gridpact.core.units import INT64_MAX
-from gridpact.ledger.governance.policy import list_office_validators
 from gridpact.ledger.kernel import Privacy, account_key
 from gridpact.ledger.limits.types import (
     APPROVAL_S,
@@ -19,6 +18,7 @@ from gridpact.ledger.limits.types import (
     get_requests,
     requests_key,
 )
+from gridpact.ledger.policy.office import list_office_validators
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import Call, KindRule
 from gridpact.ledger.rules.keys import Leaf

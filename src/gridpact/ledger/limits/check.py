@@ -11,12 +11,6 @@ from msgspec.structs import replace
 from gridpact.core.model import Bill
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.types import Issued, Membership, membership_key
-from gridpact.ledger.governance.policy import (
-    FEE_POINTS_MAX,
-    compute_fee_bound,
-    get_fees,
-    get_limit_nano,
-)
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.kernel.state import check_range
 from gridpact.ledger.limits.approvals import count_missing_approvals
@@ -45,6 +39,12 @@ from gridpact.ledger.limits.types import (
     get_requests,
     history_key,
     requests_key,
+)
+from gridpact.ledger.policy.office import (
+    FEE_POINTS_MAX,
+    compute_fee_bound,
+    get_fees,
+    get_limit_nano,
 )
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import Claimed

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 
 from gridpact.core.model import CarbonStatement, CarbonStore, SlotCarbon, SlotState
-from gridpact.ledger.archive.types import ArchivedDays
 from gridpact.ledger.kernel import State
+from gridpact.ledger.rules.archived_days import ArchivedDays
 from gridpact.ledger.rules.keys import slot_key
 
 SUMMED = (

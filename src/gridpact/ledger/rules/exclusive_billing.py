@@ -8,8 +8,8 @@ from __future__ import annotations
 from datetime import UTC, date, datetime, time
 
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
-from gridpact.ledger.archive.types import is_day_archived
 from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.archived_days import is_day_archived
 from gridpact.ledger.rules.calendar import has_slots
 from gridpact.ledger.rules.interfaces import Rules, rules_version
 from gridpact.ledger.rules.terms import get_terms_on, is_real_market

@@ -12,10 +12,10 @@ from typing import NamedTuple
 
 from gridpact.core.model import Side, Verdict
 from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide
-from gridpact.ledger.grid.limits import read_connection_limit_wh
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.device_limits import get_rating
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.grid_limits import read_connection_limit_wh
 from gridpact.ledger.rules.terms import StateReader
 
 

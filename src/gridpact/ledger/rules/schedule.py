@@ -8,9 +8,9 @@ import msgspec
 
 from gridpact.core.model import OPEN_PHASES, Phase, Verdict
 from gridpact.core.units import SECONDS_PER_HOUR
-from gridpact.ledger.grid.limits import has_grid_limits
 from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.grid_limits import has_grid_limits
 from gridpact.ledger.rules.interfaces import Call, Mechanism
 from gridpact.ledger.rules.keys import position_group
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key

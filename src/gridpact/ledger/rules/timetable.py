@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from gridpact.core.codec import Name, Natural, PositiveQuantity, Wire
 from gridpact.core.model import OPEN_PHASES, Clock, Phase, SlotCarbon
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.grid.limits import awaits_grid_check
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.grid_limits import awaits_grid_check
 from gridpact.ledger.rules.keys import CLOCK, slot_carbon_key
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, Timetable, terms_key
 from gridpact.ledger.rules.transactions import MovePhase

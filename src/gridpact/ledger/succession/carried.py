@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from gridpact.core.codec import encode, sha256, tagged_hash
 from gridpact.core.model import Party, Phase, Role, SlotState
-from gridpact.ledger.grid.limits import grid_rules_key
 from gridpact.ledger.kernel import Entry, Namespace, Privacy, owner_of
 from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.grid_limits import grid_rules_key
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.succession.types import HANDOVER, IMPORT, CarriedEntry, CarriedRow
 

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from msgspec.structs import replace
 
 from gridpact.core.model import Role, Verdict
-from gridpact.ledger.archive.types import has_day_ended
+from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.days.types import DocumentCount, Membership, day_key, membership_key
 from gridpact.ledger.kernel import Draft, Privacy, owner_of
 from gridpact.ledger.rules.interfaces import Call, KindRule

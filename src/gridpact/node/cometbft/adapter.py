@@ -24,12 +24,12 @@ from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.core.version import __version__
+from gridpact.ledger.accounts.erasures import is_about_erased
 from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt, record_hash
 from gridpact.ledger.kernel.envelope import Transaction
-from gridpact.ledger.rules.erasures import is_about_erased
 from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.config import GENESIS_TIME_S, check_init_chain

@@ -10,8 +10,8 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import sync_folder
 from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
+from gridpact.ledger.accounts.erasures import is_about_erased
 from gridpact.ledger.kernel.blocks import validators_id
-from gridpact.ledger.rules.erasures import is_about_erased
 from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.ledger.rules.seats import Seats, get_seats
 from gridpact.node.cometbft.payloads import Payloads

@@ -10,7 +10,7 @@ import msgspec
 
 from gridpact.core.model import Party
 from gridpact.ledger.app.genesis_files import genesis_hash
-from gridpact.ledger.governance.policy import get_deputy, has_deputy_taken_over
+from gridpact.ledger.policy.office import get_deputy, has_deputy_taken_over
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import RULES, RulesInForce, party_key
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, get_seats

@@ -19,8 +19,8 @@ import msgspec
 
 from gridpact.core.files import sync_folder, write_atomically
 from gridpact.core.log import get_logger
+from gridpact.ledger.accounts.erasures import ERASURE_LEAF, ErasureRequest
 from gridpact.ledger.kernel import owner_of
-from gridpact.ledger.rules.erasures import ERASURE_LEAF, ErasureRequest
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.privacy.erasure import delete_rows
 from gridpact.node.privacy.personal_data import scan_payloads

@@ -9,6 +9,7 @@ from typing import Any
 from gridpact.core.codec import CodecError, Wire, decode
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Metering, Verdict
+from gridpact.ledger.accounts.account_closure import concerns
 from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.certificates.transactions import (
     IssuePayload,
@@ -18,7 +19,6 @@ from gridpact.ledger.certificates.transactions import (
 )
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.envelope import Envelope, open_payload
-from gridpact.ledger.rules.account_closure import concerns
 from gridpact.ledger.rules.interfaces import nobody
 from gridpact.ledger.rules.keys import closure_key, metering_key
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter

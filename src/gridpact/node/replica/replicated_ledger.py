@@ -14,12 +14,12 @@ from typing import cast
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.files import sync_folder
 from gridpact.core.model import Verdict
+from gridpact.ledger.accounts.erasures import ERASURE_LEAF, ErasureRequest
 from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
 from gridpact.ledger.app.decoder import judge_payload
-from gridpact.ledger.governance.policy import DeclareFees, ProposePolicy
 from gridpact.ledger.governance.types import Propose
 from gridpact.ledger.kernel.blocks import header_hash, header_of, proposal_hash, record_hash
-from gridpact.ledger.rules.erasures import ERASURE_LEAF, ErasureRequest
+from gridpact.ledger.policy.office import DeclareFees, ProposePolicy
 from gridpact.node.engine.candidates import CandidateCache
 from gridpact.node.engine.clock import is_plausible
 from gridpact.node.engine.identity import require_engine

@@ -15,10 +15,11 @@ import msgspec
 
 from gridpact.core.codec import CodecError, Wire, decode, encode
 from gridpact.core.model import Metering, Party, Role, Verdict, uses_nonce
+from gridpact.ledger.accounts.key_suspension import SuspendKey, is_dropped
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.decoder import judge_payload, read_envelope
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
-from gridpact.ledger.days.key_suspension import SuspendKey, is_dropped
+from gridpact.ledger.execution.deferred import Place, place_of
 from gridpact.ledger.governance.handlers import enter_changes, is_overruled
 from gridpact.ledger.governance.types import Enact
 from gridpact.ledger.kernel import Draft, Entry, State, owner_of
@@ -39,7 +40,6 @@ from gridpact.ledger.kernel.blocks import (
 )
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.kernel.snapshots import entry_of
-from gridpact.ledger.rules.deferred import Place, place_of
 from gridpact.ledger.rules.interfaces import KindRule
 from gridpact.ledger.rules.keys import RULES, RulesInForce, claim_key, party_key
 from gridpact.ledger.rules.seats import SEATS

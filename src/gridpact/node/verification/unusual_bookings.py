@@ -14,10 +14,10 @@ from gridpact.core.codec import WireType, decode
 from gridpact.core.model import Bill, Verdict
 from gridpact.core.text.amounts import money_with_code
 from gridpact.ledger.days.types import Issued, IssueDocuments
-from gridpact.ledger.governance.policy import DEFAULT_LIMIT_NANO, get_limit_nano
 from gridpact.ledger.governance.types import Enact
 from gridpact.ledger.kernel.envelope import Envelope, open_payload
 from gridpact.ledger.limits.check import LimitCheck
+from gridpact.ledger.policy.office import DEFAULT_LIMIT_NANO, get_limit_nano
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import bill_key, claim_key
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, get_seats

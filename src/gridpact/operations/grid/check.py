@@ -17,7 +17,7 @@ from gridpact.core.units import PERMILLE, QUANTITY_MAX, ceil_divide
 from gridpact.energy.grid import GridModel, load_network
 from gridpact.energy.grid.envelopes import Envelope, EnvelopeSolver
 from gridpact.ledger.grid.handlers import Bottleneck, LimitsPayload, pack_members
-from gridpact.ledger.grid.limits import Cause, GridRules, Limit, grid_rules_key
+from gridpact.ledger.rules.grid_limits import Cause, GridRules, Limit, grid_rules_key
 from gridpact.ledger.rules.meters import service_days
 from gridpact.ledger.rules.paths import Connection, connection_key
 from gridpact.ledger.rules.terms import MarketTerms, get_terms

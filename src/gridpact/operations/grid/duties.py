@@ -11,7 +11,7 @@ from gridpact.core.model import Phase, SlotState
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.grid.handlers import PublishLimits
-from gridpact.ledger.grid.limits import awaits_grid_check, has_grid_limits
+from gridpact.ledger.rules.grid_limits import awaits_grid_check, has_grid_limits
 from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.paths import compute_paths, paths_key, routes_key
 from gridpact.ledger.rules.timetable import DayPlan

@@ -23,8 +23,8 @@ from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import entries_of
 from gridpact.community.payments.opening_balances import read_opening_balances
 from gridpact.community.periods.issue_log import issued_documents
-from gridpact.ledger.governance.policy import get_limit_nano
 from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.policy.office import get_limit_nano
 from gridpact.node.signer.keyfile import unlock
 
 VALIDATORS = "--local-validators", 4

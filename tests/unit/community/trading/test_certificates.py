@@ -36,7 +36,7 @@ from gridpact.community.views.certificates import write_statement
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import Device
 from gridpact.ledger.app.certificate_statements import verify_statement
-from gridpact.ledger.days import billing
+from gridpact.ledger.billing import day_bills
 from gridpact.ledger.kernel.proofs import ProofError
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations import certificates as certificate_duties
@@ -216,7 +216,7 @@ def test_premiums_follow_a_correction(tmp_path):
 
 def test_premiums_of_a_day_that_is_already_billed_are_no_payments(tmp_path, monkeypatch):
     """Before rules 7, and with submeters, billing issues nothing, and may precede the issuer."""
-    monkeypatch.setattr(billing, "plan_restatement", lambda *_: None)
+    monkeypatch.setattr(day_bills, "plan_restatement", lambda *_: None)
     monkeypatch.setattr(certificate_duties, "read_rules_version", lambda _: 6)
     folder = start(tmp_path, "auction", "--certificates=granular", "--term=wait=6h")
     instruct(folder, "Ben Kern", "certificate_premium=20")

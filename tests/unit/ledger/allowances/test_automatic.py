@@ -8,6 +8,7 @@ from tests.support.scheme_bench import SchemeBench
 
 from gridpact.core.model import Verdict
 from gridpact.core.units import NANO_PER_CURRENCY, SECONDS_PER_DAY
+from gridpact.ledger.accounts.account_closure import apply_close_account
 from gridpact.ledger.allowances import cycle_close, emissions, schemes
 from gridpact.ledger.allowances.keys import holding_of, is_bound
 from gridpact.ledger.allowances.plan import (
@@ -25,12 +26,11 @@ from gridpact.ledger.allowances.types import (
     SetAllowanceRules,
     VerifyCycle,
 )
-from gridpact.ledger.days.billing import apply_bill_day
-from gridpact.ledger.days.ending import apply_end
+from gridpact.ledger.billing.day_bills import apply_bill_day
+from gridpact.ledger.billing.ending import apply_end
 from gridpact.ledger.days.goods import GoodsDay, goods_day_key
 from gridpact.ledger.days.types import BillDay, EndDay
 from gridpact.ledger.kernel import Account, account_key
-from gridpact.ledger.rules.account_closure import apply_close_account
 from gridpact.ledger.rules.transactions import CloseAccount
 
 

@@ -12,18 +12,18 @@ from tests.support.scheme_bench import MEMBERS
 
 from gridpact.core.model import SlotState, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.accounts.account_closure import apply_close_account
+from gridpact.ledger.accounts.money import BANK
 from gridpact.ledger.allowances import refunds
 from gridpact.ledger.allowances.fines import FINES, REFUNDS, SHARES
 from gridpact.ledger.allowances.keys import REGISTER, holding_of
 from gridpact.ledger.allowances.terms import SCHEME
-from gridpact.ledger.days.billing import apply_bill_day
-from gridpact.ledger.days.ending import apply_end
+from gridpact.ledger.billing.day_bills import apply_bill_day
+from gridpact.ledger.billing.ending import apply_end
 from gridpact.ledger.days.goods import GoodsDay, goods_day_key
 from gridpact.ledger.days.types import BillDay, CommunityDay, EndDay, day_key, member_day_key
 from gridpact.ledger.kernel import Account, Leg, account_key
-from gridpact.ledger.rules.account_closure import apply_close_account
 from gridpact.ledger.rules.keys import slot_key
-from gridpact.ledger.rules.money import BANK
 from gridpact.ledger.rules.transactions import CloseAccount
 
 FIRST, LAST = "2024-01-10", "2024-01-31"

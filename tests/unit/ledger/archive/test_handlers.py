@@ -5,9 +5,10 @@ from tests.support.community_cases import CONTENT, DAY, ENDED, LATER, NEXT, PERI
 from tests.support.ledger_harness import MARKET
 
 from gridpact.core.model import Verdict
-from gridpact.ledger.archive.types import ArchiveDay, ArchivedDays, ArchivePeriod
+from gridpact.ledger.archive.types import ArchiveDay, ArchivePeriod
 from gridpact.ledger.days.types import EndDay, Issued, IssuedDocument, IssueDocuments
 from gridpact.ledger.kernel.archive import Archive
+from gridpact.ledger.rules.archived_days import ArchivedDays
 from gridpact.ledger.rules.transactions import Kind
 
 MEMBERS = ("ann", "ben", "sun")

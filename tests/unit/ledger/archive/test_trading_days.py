@@ -10,10 +10,11 @@ from gridpact.core.model import CarbonRules, MemberCarbon, Phase, Role, SlotCarb
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.allowances.types import SetAllowanceRules
-from gridpact.ledger.archive.types import ArchiveDay, ArchivedDays, ArchivePeriod
+from gridpact.ledger.archive.types import ArchiveDay, ArchivePeriod
 from gridpact.ledger.certificates.transactions import OpenZone
 from gridpact.ledger.days.types import EndDay, Issued, IssueDocuments
 from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.rules.archived_days import ArchivedDays
 from gridpact.ledger.rules.transactions import GrantRole, Kind
 
 

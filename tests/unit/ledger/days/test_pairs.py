@@ -25,12 +25,12 @@ from gridpact.community.views.energy.day_table import DayTable
 from gridpact.community.views.energy.traded_days import _divide_records
 from gridpact.core.model import Phase, Side, Verdict
 from gridpact.core.model.preferences import Preference
+from gridpact.ledger.accounts.erasures import NameErasure
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.days.pairs import paired_key
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import EndDay
 from gridpact.ledger.orderbook.rules import book_market
-from gridpact.ledger.rules.erasures import NameErasure
 from gridpact.ledger.rules.genesis import Succession
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.transactions import CloseAccount, Kind, RaiseRules

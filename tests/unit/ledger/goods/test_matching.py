@@ -6,8 +6,8 @@ from tests.support.ledger_harness import OPERATOR, UNIT
 
 from gridpact.core.model import Side, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.accounts.key_suspension import SuspendKey
 from gridpact.ledger.allowances.types import Basis
-from gridpact.ledger.days.key_suspension import SuspendKey
 from gridpact.ledger.goods import matching
 from gridpact.ledger.goods.books import books_key, turnover_key
 from gridpact.ledger.goods.turnover import compute_headroom_nano

@@ -21,7 +21,8 @@ from tests.support.lifecycle_cases import apply
 
 from gridpact.core.model import Verdict
 from gridpact.ledger.governance.handlers import RECENT_MAX
-from gridpact.ledger.governance.policy import (
+from gridpact.ledger.governance.types import NO_CHANGES, KeyChange, Outcome, list_proposals
+from gridpact.ledger.policy.office import (
     DEFAULT_LIMIT_NANO,
     DeclareFees,
     Deputy,
@@ -36,7 +37,6 @@ from gridpact.ledger.governance.policy import (
     list_office_validators,
     list_policy_proposals,
 )
-from gridpact.ledger.governance.types import NO_CHANGES, KeyChange, Outcome, list_proposals
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import SimulatedKeys
 

@@ -19,9 +19,9 @@ from tests.support.timetables import TERMS, TIMETABLE, TimedBench
 from gridpact.core.model import AccountMode, Phase, Side, Verdict
 from gridpact.ledger.days.types import EndDay
 from gridpact.ledger.grid.handlers import Bottleneck, DeclareGridRules, LimitsPayload, PublishLimits
-from gridpact.ledger.grid.limits import read_connection_limit_wh
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.device_limits import Rating, SetRating
+from gridpact.ledger.rules.grid_limits import read_connection_limit_wh
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.transactions import Kind
 

@@ -26,7 +26,6 @@ from gridpact.ledger.days.types import (
     Participation,
     membership_key,
 )
-from gridpact.ledger.governance.policy import Deputy, FeeBasis, FeeRate, FeeTable, MemberFee
 from gridpact.ledger.governance.types import KeyChange
 from gridpact.ledger.limits.check import LimitCheck
 from gridpact.ledger.limits.types import (
@@ -38,6 +37,7 @@ from gridpact.ledger.limits.types import (
     RequestedBooking,
     get_requests,
 )
+from gridpact.ledger.policy.office import Deputy, FeeBasis, FeeRate, FeeTable, MemberFee
 from gridpact.ledger.rules.keys import claim_key
 from gridpact.ledger.rules.transactions import Barrier, CloseAccount, Deposit, Kind, MoneyPayload
 from gridpact.ledger.settlement import NO_BILL

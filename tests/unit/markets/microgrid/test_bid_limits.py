@@ -16,7 +16,8 @@ from tests.support.ledger_harness import (
 from tests.unit.ledger.rules.test_order_limits import BEYOND, RATING, rate
 
 from gridpact.core.model import AccountMode, Side
-from gridpact.ledger.grid.limits import (
+from gridpact.ledger.rules.device_limits import rating_key
+from gridpact.ledger.rules.grid_limits import (
     Cause,
     GridRules,
     Limit,
@@ -24,7 +25,6 @@ from gridpact.ledger.grid.limits import (
     grid_rules_key,
     limits_key,
 )
-from gridpact.ledger.rules.device_limits import rating_key
 from gridpact.markets.microgrid.bid_limits import FirstPeriod, fit_period
 from gridpact.markets.microgrid.settings import NO_STORAGE
 from gridpact.node import SimulatedKeys

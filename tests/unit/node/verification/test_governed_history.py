@@ -8,8 +8,8 @@ from tests.support.lifecycle_cases import apply, pass_barrier
 from tests.unit.node.written_ledger import SEED, WrittenBench
 
 from gridpact.core.model import Role, Verdict
-from gridpact.ledger.governance.policy import Deputy
 from gridpact.ledger.governance.types import KeyChange, RoleChange
+from gridpact.ledger.policy.office import Deputy
 from gridpact.ledger.rules.transactions import Kind, RaiseRules
 from gridpact.node import SimulatedKeys, audit_ledger
 from gridpact.node.privacy.erasure import remove_closed

@@ -116,7 +116,7 @@ def _replace_member_key(runner: Runner, member: str, public_key: bytes | None) -
         is_key_suspended,
         needs_key_approval,
     )
-    from gridpact.ledger.days.member_keys import KEY_DELAY_DAYS
+    from gridpact.ledger.accounts.member_keys import KEY_DELAY_DAYS
     from gridpact.node.client.submission import runs_by_itself
 
     office, folder = runner.office, runner.office.folder

@@ -18,7 +18,7 @@ from gridpact.apps.web.data.forecast import forecast_prices
 from gridpact.community.views.batteries import find_current_report
 from gridpact.core.model import Side
 from gridpact.core.units import SECONDS_PER_HOUR, W_PER_KW, WH_PER_KWH
-from gridpact.ledger.grid.limits import has_grid_limits, list_limits
+from gridpact.ledger.rules.grid_limits import has_grid_limits, list_limits
 from gridpact.operations.agents.contract import has_schedule, list_schedule
 
 if TYPE_CHECKING:

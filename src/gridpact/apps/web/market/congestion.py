@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from gridpact.community.views.energy.public_sums import MEMBERS_MIN
 from gridpact.core.model import Side
-from gridpact.ledger.grid.limits import Cause, Congestion, GridCheck, grid_check_key
+from gridpact.ledger.rules.grid_limits import Cause, Congestion, GridCheck, grid_check_key
 from gridpact.operations.view import LedgerView
 
 

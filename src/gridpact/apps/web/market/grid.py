@@ -20,7 +20,7 @@ from gridpact.core.units import SECONDS_PER_HOUR, W_PER_MW
 from gridpact.energy.grid import GridModel, lagging_q_var, load_at_buses
 from gridpact.energy.grid.route_network import route_network
 from gridpact.energy.routing.shortest_paths import NOTHING_FULL, Ways
-from gridpact.ledger.grid.limits import Cause, Congestion
+from gridpact.ledger.rules.grid_limits import Cause, Congestion
 from gridpact.operations.carbon import POWER_FACTOR_PERMILLE
 
 FRAMES = {"wide": 814 + 492j, "upright": 310 + 560j}

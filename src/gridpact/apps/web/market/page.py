@@ -19,7 +19,7 @@ from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.units import MICRO_PER_CENT
-from gridpact.ledger.grid.limits import Congestion
+from gridpact.ledger.rules.grid_limits import Congestion
 
 
 class Figure(NamedTuple):

@@ -30,9 +30,9 @@ from gridpact.core.model import CarbonRules, Clock, Phase, Side, SlotState
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.grid import load_network
 from gridpact.ledger.days.types import midnight_s
-from gridpact.ledger.grid.limits import Congestion
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.grid_limits import Congestion
 from gridpact.ledger.rules.keys import CLOCK, metering_key
 from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, get_terms
 from gridpact.operations.carbon import read_buses

@@ -15,7 +15,7 @@ from gridpact.apps.web.request_context import RequestContext, WebRequest, get_co
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.model import Side
 from gridpact.ledger.days.types import DayEnergy, energy_key
-from gridpact.ledger.grid.limits import (
+from gridpact.ledger.rules.grid_limits import (
     GridCheck,
     GridRules,
     Limit,

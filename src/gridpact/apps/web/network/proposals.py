@@ -37,7 +37,7 @@ from gridpact.core.model import Party
 from gridpact.core.model import Role as PartyRole
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import rules_of
-from gridpact.ledger.governance.policy import list_office_validators
+from gridpact.ledger.policy.office import list_office_validators
 from gridpact.ledger.rules.elections import holds_elections
 from gridpact.ledger.rules.interfaces import RULES_VERSION, rules_version
 from gridpact.ledger.rules.keys import party_key

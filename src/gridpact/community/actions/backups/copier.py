@@ -33,7 +33,7 @@ from gridpact.community.views.office_copy import (
 )
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.log import get_logger
-from gridpact.ledger.governance.policy import get_deputy
+from gridpact.ledger.policy.office import get_deputy
 from gridpact.node.office_copy.encryption import CopyWriter, Reference, seal_box
 from gridpact.node.office_copy.heads import ANCESTORS_MAX, Head, SignedHead, encode_for_signing
 from gridpact.node.office_copy.status import keeps_copies, read_copy_status, read_revision

@@ -16,7 +16,7 @@ from gridpact.community.views.snapshot import CommunitySource, Snapshot
 from gridpact.core.errors import InputError
 from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import days_between
-from gridpact.ledger.grid.limits import has_grid_limits
+from gridpact.ledger.rules.grid_limits import has_grid_limits
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:

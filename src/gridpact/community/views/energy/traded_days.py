@@ -36,9 +36,9 @@ from gridpact.core.model import (
     SharedEnergy,
 )
 from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.billing.lines import add_refund, sum_energy_lines, sum_other_lines
 from gridpact.ledger.days.corrections import SlotShare, divide_day
 from gridpact.ledger.days.intervals import DayReadings, locate_slot, slot_wh
-from gridpact.ledger.days.lines import add_refund, sum_energy_lines, sum_other_lines
 from gridpact.ledger.days.penalties import reassess_penalties
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import CommunityDay, midnight_s

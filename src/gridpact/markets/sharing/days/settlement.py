@@ -8,7 +8,7 @@ from collections.abc import Mapping
 import msgspec
 
 from gridpact.core.model import BillLine, SlotTariff, Verdict
-from gridpact.ledger.archive.types import has_day_ended, is_bill_closed
+from gridpact.ledger.days.closure import has_day_ended, is_bill_closed
 from gridpact.ledger.days.records import diff_lines, read_by_member
 from gridpact.ledger.days.types import (
     CommunityDay,

@@ -21,7 +21,7 @@ from gridpact.community.membership.battery_reports import read_battery_report, s
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, Office
 from gridpact.community.views.member_export import export_member
-from gridpact.ledger.grid.limits import list_limits
+from gridpact.ledger.rules.grid_limits import list_limits
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.agents.battery import BatteryReport
 

@@ -14,7 +14,7 @@ from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.sites import open_site
 from gridpact.community.office import KEY
-from gridpact.ledger.rules.erasures import NameErasure
+from gridpact.ledger.accounts.erasures import NameErasure
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written

@@ -31,7 +31,7 @@ from gridpact.community.views.members import (
     read_ledger_key,
 )
 from gridpact.core.text.translation import Message
-from gridpact.ledger.days.member_keys import KEY_DELAY_DAYS
+from gridpact.ledger.accounts.member_keys import KEY_DELAY_DAYS
 
 _DEVICE_FILE = "device.toml"
 

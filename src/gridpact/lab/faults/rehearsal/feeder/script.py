@@ -25,7 +25,7 @@ from gridpact.lab.faults.rehearsal.feeder.homes import BAD_DAYS, HOMES, Neighbou
 from gridpact.lab.faults.rehearsal.invoices import DayReadings
 from gridpact.lab.faults.rehearsal.office import DAY
 from gridpact.lab.faults.rehearsal.village import ZONE, compute_start_s, write_terms
-from gridpact.ledger.grid.limits import grid_check_key
+from gridpact.ledger.rules.grid_limits import grid_check_key
 from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger

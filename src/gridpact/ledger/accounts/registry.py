@@ -10,8 +10,8 @@ from __future__ import annotations
 import msgspec
 
 from gridpact.core.model import AccountMode, Meter, Metering, Party, Role, Verdict
-from gridpact.ledger.governance.policy import get_policy
 from gridpact.ledger.kernel import Account, Draft, Secret, account_key, secret_key
+from gridpact.ledger.policy.office import get_policy
 from gridpact.ledger.rules.essential_roles import find_vacated_role, read_parties
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, rules_version
 from gridpact.ledger.rules.keys import metering_key, party_key

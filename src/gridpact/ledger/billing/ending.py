@@ -5,8 +5,8 @@ from __future__ import annotations
 import msgspec
 
 from gridpact.core.model import Verdict
+from gridpact.ledger.billing.day_bills import check_billed
 from gridpact.ledger.certificates.keys import PLANT_DAY, SLOT_TRADES
-from gridpact.ledger.days.billing import check_billed
 from gridpact.ledger.days.goods import GOODS_DAY
 from gridpact.ledger.days.memberships import keeps_days
 from gridpact.ledger.days.pairs import PAIRED_DAY

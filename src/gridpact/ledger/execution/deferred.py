@@ -9,8 +9,8 @@ from __future__ import annotations
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import Verdict
+from gridpact.ledger.execution.duty_keys import Submission, check_duty_key
 from gridpact.ledger.kernel import AmountOverflowError, Draft, Event
-from gridpact.ledger.rules.duty_keys import Submission, check_duty_key
 from gridpact.ledger.rules.interfaces import Claimed, Rules
 from gridpact.ledger.rules.transactions import Claim
 

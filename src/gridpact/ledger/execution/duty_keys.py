@@ -14,10 +14,10 @@ from typing import Any, NamedTuple
 from gridpact.core.codec import Wire
 from gridpact.core.model import Party, Phase, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.archive.types import has_day_ended
 from gridpact.ledger.certificates.devices import devices_by_owner
 from gridpact.ledger.certificates.transactions import IssueCertificates, IssuePayload
 from gridpact.ledger.certificates.zones import certified_market
+from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.days.derived_readings import compute_estimates_due_s, list_meter_days
 from gridpact.ledger.days.trading import has_estimated_output
 from gridpact.ledger.days.types import midnight_s

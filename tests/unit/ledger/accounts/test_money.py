@@ -9,6 +9,7 @@ from tests.support.lifecycle_cases import apply, pass_barrier
 from gridpact.core.codec import Wire
 from gridpact.core.model import AccountMode, Phase, Role, Verdict
 from gridpact.core.units import INT64_MAX, INT64_MIN
+from gridpact.ledger.accounts.money import apply_withdraw
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import (
     Account,
@@ -21,7 +22,6 @@ from gridpact.ledger.kernel import (
 )
 from gridpact.ledger.rules.interfaces import Claimed
 from gridpact.ledger.rules.keys import claim_key
-from gridpact.ledger.rules.money import apply_withdraw
 from gridpact.ledger.rules.transactions import Claim, Deposit, Kind, MoneyPayload, Withdraw
 from gridpact.node import SimulatedKeys
 

@@ -24,9 +24,9 @@ from gridpact.core.codec import decode
 from gridpact.core.model import AccountMode, BillLine, LineKind, Phase, Role, Settlement, Verdict
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.units import INT64_MAX, QUANTITY_MAX
+from gridpact.ledger.billing.day_bills import is_due
 from gridpact.ledger.certificates.transactions import CorrectionPayload, CorrectReading, OpenZone
 from gridpact.ledger.days.balance import find_billing_violations
-from gridpact.ledger.days.billing import is_due
 from gridpact.ledger.days.intervals import locate_slot, slot_wh
 from gridpact.ledger.days.trading import traded_key
 from gridpact.ledger.days.types import (

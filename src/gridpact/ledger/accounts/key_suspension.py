@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from gridpact.core.codec import Name, Wire
 from gridpact.core.model import Party, Role, SlotState, Verdict
 from gridpact.core.model.certificates import Flag
-from gridpact.ledger.days.member_keys import restart_delays
+from gridpact.ledger.accounts.member_keys import restart_delays
 from gridpact.ledger.goods.types import CancelGoodsOrder, GoodsOrders
 from gridpact.ledger.kernel import Privacy, owner_of
 from gridpact.ledger.rules.admission import is_gate_open

@@ -7,13 +7,13 @@ import msgspec
 from gridpact.core.codec import Wire
 from gridpact.core.model import Closure, Metering, Party, Phase, SlotState, Verdict
 from gridpact.core.model.trace_jobs import TraceJob
+from gridpact.ledger.accounts.money import BANK, post_transfer
 from gridpact.ledger.kernel import Account, Draft, Leg, Privacy, account_key, owner_of, secret_key
 from gridpact.ledger.kernel.trees import leaf_hash, merkle_root
 from gridpact.ledger.rules.essential_roles import ESSENTIAL_ROLES
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, rules_version
 from gridpact.ledger.rules.keys import closure_key, metering_key, party_key
 from gridpact.ledger.rules.meters import active_meters
-from gridpact.ledger.rules.money import BANK, post_transfer
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import CloseAccount
 

@@ -6,7 +6,7 @@ import pytest
 from tests.support.erasure_cases import confirm, request, world
 
 from gridpact.core.model import Verdict
-from gridpact.ledger.rules.erasures import ErasureRequest, erasure_key
+from gridpact.ledger.accounts.erasures import ErasureRequest, erasure_key
 
 
 def test_a_request_records_its_block_and_collects_confirmations():

@@ -14,7 +14,7 @@ from msgspec import Meta
 
 from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Wire
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT
-from gridpact.ledger.allowances.terms import AllowanceTerms
+from gridpact.ledger.policy.allowances import AllowanceTerms
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import StateReader

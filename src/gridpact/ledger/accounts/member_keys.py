@@ -14,8 +14,8 @@ from gridpact.core.codec import Name, Natural, PublicKey, Wire
 from gridpact.core.model import Clock, Metering, Party, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.types import MemberKey, SetMemberKey, member_key_key, membership_key
-from gridpact.ledger.governance.policy import list_office_validators
 from gridpact.ledger.kernel import Draft
+from gridpact.ledger.policy.office import list_office_validators
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.keys import CLOCK, metering_key, party_key

@@ -15,9 +15,9 @@ from gridpact.core.model import (
     SlotTariff,
     Verdict,
 )
+from gridpact.ledger.execution.deferred import apply_claims
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import end_of_slot_s
-from gridpact.ledger.rules.deferred import apply_claims
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Steps, rules_version, slots_of_range
 from gridpact.ledger.rules.keys import CLOCK, endorsement_key, slot_key, tariff_key

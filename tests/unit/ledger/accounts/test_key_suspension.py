@@ -5,14 +5,14 @@ from tests.support.bilateral_harness import DealBench, deal
 from tests.support.ledger_harness import MARKET, OPERATOR, Bench, genesis_with
 from tests.support.lifecycle_cases import apply, pass_barrier
 from tests.support.timetables import TERMS, TIMETABLE, TimedBench
-from tests.unit.ledger.days.test_member_keys import close_gates, is_replaced, join, request
+from tests.unit.ledger.accounts.test_member_keys import close_gates, is_replaced, join, request
 from tests.unit.markets.bilateral.test_contracts import CONTRACT
 from tests.unit.node.written_ledger import WrittenBench
 
 from gridpact.core.model import Phase, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.days.key_suspension import SuspendKey
-from gridpact.ledger.days.member_keys import RequestKey
+from gridpact.ledger.accounts.key_suspension import SuspendKey
+from gridpact.ledger.accounts.member_keys import RequestKey
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter
 from gridpact.node import SimulatedKeys, audit_ledger

@@ -10,9 +10,9 @@ import msgspec
 
 from gridpact.core.codec import Name, Natural, Wire
 from gridpact.core.model import Closure, Role, Verdict
+from gridpact.ledger.accounts.account_closure import SUBJECT_FIELDS
 from gridpact.ledger.kernel import Privacy, State
 from gridpact.ledger.kernel.envelope import Transaction
-from gridpact.ledger.rules.account_closure import SUBJECT_FIELDS
 from gridpact.ledger.rules.interfaces import Call, KindRule
 from gridpact.ledger.rules.keys import Leaf, closure_key, of_kind
 from gridpact.ledger.rules.kinds import Kind

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gridpact.core.model import Bill, BillLine, LineKind, SlotTariff, Verdict
-from gridpact.ledger.archive.types import is_bill_closed
+from gridpact.ledger.days.closure import is_bill_closed
 from gridpact.ledger.days.memberships import keeps_days
 from gridpact.ledger.days.types import (
     DocumentCount,

@@ -9,11 +9,11 @@ from tests.support.timetables import TERMS, TIMETABLE, TimedBench
 
 from gridpact.core.model import AccountMode, Phase, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.days.member_keys import KEY_DELAY_S, RequestKey
+from gridpact.ledger.accounts.member_keys import KEY_DELAY_S, RequestKey
 from gridpact.ledger.days.types import SetMemberKey
-from gridpact.ledger.governance.policy import Deputy
 from gridpact.ledger.governance.types import KeyChange
 from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.policy.office import Deputy
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import SimulatedKeys
 

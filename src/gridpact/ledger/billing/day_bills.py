@@ -25,14 +25,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.units import floor_divide, split_by_largest_remainder
 from gridpact.ledger.allowances.corrections import count_members, follow_billed_day
-from gridpact.ledger.archive.types import has_day_ended, is_bill_closed
-from gridpact.ledger.certificates.restatement import restate
-from gridpact.ledger.certificates.restatement_plan import plan_restatement
-from gridpact.ledger.certificates.unbacked_sales import refund_unbacked_sales
-from gridpact.ledger.days.corrections import DividedDay, SlotShare, divide_day
-from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
-from gridpact.ledger.days.intervals import DayReadings
-from gridpact.ledger.days.lines import (
+from gridpact.ledger.billing.lines import (
     ENERGY_KINDS,
     add_refund,
     get_part,
@@ -40,6 +33,13 @@ from gridpact.ledger.days.lines import (
     sum_goods_lines,
     sum_other_lines,
 )
+from gridpact.ledger.certificates.restatement import restate
+from gridpact.ledger.certificates.restatement_plan import plan_restatement
+from gridpact.ledger.certificates.unbacked_sales import refund_unbacked_sales
+from gridpact.ledger.days.closure import has_day_ended, is_bill_closed
+from gridpact.ledger.days.corrections import DividedDay, SlotShare, divide_day
+from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
+from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.penalties import Reassessment, post_refunds, reassess_penalties
 from gridpact.ledger.days.records import diff_lines, read_by_member
 from gridpact.ledger.days.trading import DayPrices, day_prices_key

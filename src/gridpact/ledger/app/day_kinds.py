@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from gridpact.core.model import Role
-from gridpact.ledger.days import billing, ending, invoices, member_keys, memberships, readings
+from gridpact.ledger.accounts import member_keys
+from gridpact.ledger.billing import day_bills, ending, invoices
+from gridpact.ledger.days import memberships, readings
 from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
 from gridpact.ledger.days.pairs import PAIRED_DAY, PairedDay
 from gridpact.ledger.days.trading import DayPrices, TradedDay
@@ -34,7 +36,7 @@ DAY_KINDS: dict[int, KindRule] = {
     Kind.DAY_ENERGY: KindRule(Role.METERING_OPERATOR, readings.report_day, since=5),
     Kind.MARKED_DAY_ENERGY: KindRule(Role.METERING_OPERATOR, readings.report_marked_day, since=6),
     Kind.BILL_DAY: KindRule(
-        Role.OPERATOR, billing.bill_day, effect=billing.apply_bill_day, rank=88, since=6
+        Role.OPERATOR, day_bills.bill_day, effect=day_bills.apply_bill_day, rank=88, since=6
     ),
     Kind.ISSUE_DOCUMENTS: KindRule(
         Role.OPERATOR, invoices.issue_documents, effect=invoices.apply_documents, rank=98, since=5

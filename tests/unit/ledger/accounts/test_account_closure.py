@@ -29,9 +29,9 @@ from tests.support.path_cases import PATH_BODIES
 
 from gridpact.core.codec import sha256
 from gridpact.core.model import OPEN_PHASES, AccountMode, Closure, Phase, Role, Verdict
+from gridpact.ledger.accounts.account_closure import concerns
 from gridpact.ledger.kernel import Entry, Privacy, account_key, owner_of, secret_key
 from gridpact.ledger.kernel.trees import leaf_hash, merkle_root
-from gridpact.ledger.rules.account_closure import concerns
 from gridpact.ledger.rules.keys import bill_key, closure_key, metering_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.node import SimulatedKeys

@@ -1,0 +1,1 @@
+"""The life of a party's account: registration, keys, deposits, closure and erasure."""

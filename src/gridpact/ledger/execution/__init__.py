@@ -1,0 +1,1 @@
+"""When transactions take effect, and which of them a duty key may send."""

@@ -1,0 +1,1 @@
+"""The validators' standing decisions, which `governance` changes and other folders read."""
