@@ -77,7 +77,7 @@ ORDER_PATH = (
     Box(
         "2. Sign and submit",
         "The signed order goes to an engine, directly or over HTTP.",
-        ("node/client/wallet.py", "apps/web/api/ledger.py"),
+        ("node/transactions/wallet.py", "apps/web/api/ledger.py"),
     ),
     Box(
         "3. Commit",

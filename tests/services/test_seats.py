@@ -15,7 +15,7 @@ from gridpact.core.model import Phase
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.guard.report import read_report
-from gridpact.node.replica.folders import SIGNER
+from gridpact.node.membership.layout import SIGNER
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
 

@@ -9,8 +9,6 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from gridpact.node.client.keys import SimulatedKeys
-    from gridpact.node.client.wallet import Wallet
     from gridpact.node.engine.embedded import EmbeddedEngine
     from gridpact.node.engine.port import EnginePort, Refusal
     from gridpact.node.engine.signature_worker import verify_signature
@@ -18,6 +16,8 @@ if TYPE_CHECKING:
     from gridpact.node.privacy.export import export_participant
     from gridpact.node.storage.snapshot import restore_ledger, snapshot_ledger
     from gridpact.node.storage.store import LedgerStore
+    from gridpact.node.transactions.keys import SimulatedKeys
+    from gridpact.node.transactions.wallet import Wallet
     from gridpact.node.verification.audit import audit_ledger
     from gridpact.node.verification.prover import prove_bill, prove_state, prove_transaction
 
@@ -43,8 +43,8 @@ _MODULES = {
     "EnginePort": "engine.port",
     "LedgerStore": "storage.store",
     "Refusal": "engine.port",
-    "SimulatedKeys": "client.keys",
-    "Wallet": "client.wallet",
+    "SimulatedKeys": "transactions.keys",
+    "Wallet": "transactions.wallet",
     "audit_ledger": "verification.audit",
     "export_participant": "privacy.export",
     "forget_participant": "privacy.erasure",

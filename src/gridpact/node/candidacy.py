@@ -24,11 +24,12 @@ from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.node.cometbft.config import COMETBFT, derive_node_id, write_node_key
 from gridpact.node.cometbft.folders import write_cometbft_home
 from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.membership.known_seats import KNOWN_SEATS
+from gridpact.node.membership.layout import GENESIS, LEDGER, LINK_KEY, SIGNER
+from gridpact.node.membership.settings import NODE, PORT_MAX, is_host
 from gridpact.node.p2p import make_identity, write_key
-from gridpact.node.replica.folders import GENESIS, LEDGER, LINK_KEY, SIGNER, read_genesis
-from gridpact.node.replica.known_seats import KNOWN_SEATS
+from gridpact.node.replica.folders import read_genesis
 from gridpact.node.replica.newcomers import write_seated_home
-from gridpact.node.replica.settings import NODE, PORT_MAX, is_host
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey, key_path, new_key
 
 CANDIDATE = "candidate.json"

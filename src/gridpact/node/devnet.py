@@ -18,11 +18,11 @@ from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.files import written_aside
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node import cometbft, replica
-from gridpact.node.conditions import Monitor
 from gridpact.node.engine.identity import COMETBFT, stored_engine
-from gridpact.node.replica.settings import NODE
+from gridpact.node.health.conditions import Monitor
+from gridpact.node.health.metrics import Address, OverdueWork
+from gridpact.node.membership.settings import NODE
 from gridpact.node.rpc import NodeStatus, RemoteEngine, door_path
-from gridpact.node.runtime.metrics import Address, OverdueWork
 from gridpact.node.runtime.private_files import check_private_files
 from gridpact.node.storage.store import LedgerStore
 

@@ -11,15 +11,8 @@ from pathlib import Path
 from gridpact.core.log import get_logger
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.guard.report import SigningReport
-from gridpact.node.monitoring import StallTimer, read_ledger_gauges, read_peer_gauges
-from gridpact.node.office_copy.exchange import CopyExchange, open_exchange
-from gridpact.node.p2p import Counts as LinkCounts
-from gridpact.node.p2p.status import StatusExchange
-from gridpact.node.privacy.eraser import Eraser
-from gridpact.node.rpc import LocalApi, NodeStatus, door_path
-from gridpact.node.rpc.messages import NodeState
-from gridpact.node.rpc.server import build_status
-from gridpact.node.runtime.metrics import (
+from gridpact.node.health.gauges import StallTimer, read_ledger_gauges, read_peer_gauges
+from gridpact.node.health.metrics import (
     Address,
     Counts,
     Health,
@@ -27,7 +20,14 @@ from gridpact.node.runtime.metrics import (
     Metrics,
     OverdueWork,
 )
-from gridpact.node.voting_watch import VotingWatch
+from gridpact.node.health.voting_watch import VotingWatch
+from gridpact.node.office_copy.exchange import CopyExchange, open_exchange
+from gridpact.node.p2p import Counts as LinkCounts
+from gridpact.node.p2p.status import StatusExchange
+from gridpact.node.privacy.eraser import Eraser
+from gridpact.node.rpc import LocalApi, NodeStatus, door_path
+from gridpact.node.rpc.messages import NodeState
+from gridpact.node.rpc.server import build_status
 
 _log = get_logger(__name__)
 

@@ -20,7 +20,7 @@ from gridpact.node.client.submission import (
 )
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.duty_key import DUTY_KEY, create_next_key, install_key, open_duty_author
-from gridpact.node.replica.folders import LEDGER, SIGNER
+from gridpact.node.membership.layout import LEDGER, SIGNER
 from gridpact.node.signer.folder import read_settings
 from gridpact.node.signer.keyfile import unlock_with
 from gridpact.operations.duty import Assignment

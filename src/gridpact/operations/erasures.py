@@ -9,8 +9,8 @@ from gridpact.ledger.accounts.erasures import ERASURE_LEAF, ErasureRequest, Name
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.seats import get_seats
+from gridpact.node.membership.layout import LEDGER
 from gridpact.node.privacy.eraser import RETRY_S, read_erased
-from gridpact.node.replica.folders import LEDGER
 from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
 from gridpact.operations.view import LedgerView
 

@@ -24,7 +24,8 @@ from gridpact.node.candidacy import CANDIDATE, require_started
 from gridpact.node.client.submission import NONCE_RACES, pace_attempts, send, wait_until_current
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.duty_key import open_duty_author
-from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER, read_genesis
+from gridpact.node.membership.layout import GENESIS, LEDGER, SIGNER
+from gridpact.node.replica.folders import read_genesis
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.folder import list_keys, read_settings, unlock_successor

@@ -16,7 +16,7 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.timetable import DayPlan
 from gridpact.node.engine.identity import COMETBFT
-from gridpact.node.replica.settings import NODE, read_settings
+from gridpact.node.membership.settings import NODE, read_settings
 from gridpact.operations.duty import Context
 from gridpact.operations.view import LedgerView
 

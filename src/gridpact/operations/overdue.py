@@ -18,7 +18,7 @@ from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.transactions import Kind, MovePhase
 from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
-from gridpact.node.replica.folders import LEDGER
+from gridpact.node.membership.layout import LEDGER
 from gridpact.node.rpc.server import door_path, is_listening
 from gridpact.operations.duty import Context, Job, Overdue, Request
 from gridpact.operations.erasures import list_unconfirmed_erasures

@@ -23,7 +23,7 @@ from gridpact.node.duty_key import open_duty_author
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.port import EnginePort
-from gridpact.node.replica.folders import LEDGER
+from gridpact.node.membership.layout import LEDGER
 from gridpact.node.rpc import LocalApi, RemoteEngine, door_path
 from gridpact.node.rpc.server import build_status, is_listening
 from gridpact.operations.agents.contract import load_agent

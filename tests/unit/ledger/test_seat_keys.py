@@ -26,17 +26,17 @@ from gridpact.ledger.rules import seat_keys
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.seat_keys import RotateSeatKey, format_statement, list_retired_keys
 from gridpact.node import SimulatedKeys
+from gridpact.node.cometbft.guard import CometbftGuard
 from gridpact.node.cometbft.messages import (
     DUPLICATE_VOTE,
     FINALIZE_BLOCK,
     Misbehavior,
-    PublicKey,
     Validator,
     ValidatorUpdate,
 )
 from gridpact.node.engine import clock
-from gridpact.node.guard.cometbft import CometbftGuard
 from gridpact.node.guard.report import read_report
+from gridpact.node.protobuf.types import PublicKey
 from gridpact.node.replica.proposal_checks import ProposalChecks
 from gridpact.node.signer import make_key
 from gridpact.node.signer.keyfile import SigningKey

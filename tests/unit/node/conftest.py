@@ -11,7 +11,7 @@ from tests.support.waiting import extend_deadlines
 
 from gridpact.node.cometbft import process as cometbft_process
 from gridpact.node.cometbft import rpc
-from gridpact.node.runtime import metrics
+from gridpact.node.health import metrics
 from gridpact.node.signer import privval, service
 from gridpact.node.signer import process as signer_process
 

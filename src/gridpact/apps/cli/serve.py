@@ -101,7 +101,7 @@ def _serve_folder(folder: Path, place: Place, passphrase_file: Path | None, pass
     from gridpact.apps.web.server import serve as serve_site
     from gridpact.apps.web.sites import open_site
     from gridpact.community.office import SETTINGS
-    from gridpact.node.replica.settings import NODE
+    from gridpact.node.membership.settings import NODE
 
     if homes := sorted(folder.glob(f"*/{NODE}")):
         text = f"holds several validators; name one of them, such as {homes[0].parent}"

@@ -18,8 +18,8 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node.client.signing import Author, Written, sign_transaction
 from gridpact.node.signer.keyfile import SigningKey
+from gridpact.node.transactions.signing import Author, Written, sign_transaction
 
 
 class Signer:

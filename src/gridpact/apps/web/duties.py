@@ -18,7 +18,7 @@ from gridpact.community.actions.anchoring import follow_ledger
 from gridpact.community.actions.office_key import unseal_duty_key
 from gridpact.community.agents import office_agents
 from gridpact.node.duty_key import has_duties
-from gridpact.node.replica.settings import NODE
+from gridpact.node.membership.settings import NODE
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.duty import Assignment
 from gridpact.operations.planner import Roster

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any
 from litestar import Request, Response, get
 
 from gridpact.apps.web.site import Part
-from gridpact.node.conditions import Monitor
-from gridpact.node.replica.settings import NODE
+from gridpact.node.health.conditions import Monitor
+from gridpact.node.health.metrics import Condition
+from gridpact.node.membership.settings import NODE
 from gridpact.node.rpc.node_state import request_node_state
-from gridpact.node.runtime.metrics import Condition
 
 if TYPE_CHECKING:
     from gridpact.operations.service import NodeService

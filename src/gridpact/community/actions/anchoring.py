@@ -40,9 +40,9 @@ from gridpact.ledger.anchoring.communities import (
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.parent import TIMEOUT_S, ParentClient, ParentError
-from gridpact.node.client.signing import Author, Written, sign_transaction
 from gridpact.node.duty_key import has_duties
 from gridpact.node.signer.keyfile import new_key, public_key, unlock_with
+from gridpact.node.transactions.signing import Author, Written, sign_transaction
 from gridpact.node.verification.anchor_history import AnchorHistory, open_ledgers
 
 POLL_S = 10.0

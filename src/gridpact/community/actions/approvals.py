@@ -14,7 +14,7 @@ from gridpact.ledger.limits.types import DecideApproval
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import wait_until_current
 from gridpact.node.client.submitter import Author, Written
-from gridpact.node.replica.folders import LEDGER
+from gridpact.node.membership.layout import LEDGER
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:

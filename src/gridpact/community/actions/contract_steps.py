@@ -60,8 +60,8 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.core.codec import Wire
     from gridpact.ledger.supply.types import SupplyContract
-    from gridpact.node.client.signing import Author
     from gridpact.node.signer.keyfile import SigningKey
+    from gridpact.node.transactions.signing import Author
 
 PPM_PER_PERCENT = WHOLE_PPM // 100
 _DAY = timedelta(days=1)

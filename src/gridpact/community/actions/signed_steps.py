@@ -26,8 +26,8 @@ from gridpact.ledger.supply.types import (
     ShareAcceptance,
     ShareOffer,
 )
-from gridpact.node.client.signing import Author
 from gridpact.node.engine.signature_worker import verify_signature
+from gridpact.node.transactions.signing import Author
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

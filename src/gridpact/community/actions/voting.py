@@ -23,7 +23,7 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import NONCE_RACES, pace_attempts, send, wait_until_current
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.duty_key import has_duties, open_duty_author
-from gridpact.node.replica.folders import LEDGER
+from gridpact.node.membership.layout import LEDGER
 from gridpact.operations.duty import Context, Request
 from gridpact.operations.governance import enact_proposals
 from gridpact.operations.overdue import read_market_time_s

@@ -7,7 +7,7 @@ from pathlib import Path
 from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.duty_key import DUTY_KEY
-from gridpact.node.replica.folders import LEDGER
+from gridpact.node.membership.layout import LEDGER
 from gridpact.node.signer.keyfile import public_key as read_public_key
 from gridpact.operations.view import StoreView, read_ledger
 

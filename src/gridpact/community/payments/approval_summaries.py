@@ -19,7 +19,7 @@ from gridpact.ledger.limits.types import (
     requests_key,
 )
 from gridpact.ledger.policy.office import list_office_validators
-from gridpact.node.replica.folders import LEDGER
+from gridpact.node.membership.layout import LEDGER
 from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import StoreView, read_ledger
 

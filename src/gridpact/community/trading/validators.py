@@ -36,8 +36,9 @@ from gridpact.node.candidacy import (
 from gridpact.node.cometbft.config import COMETBFT, NODE_KEY, read_node_id, write_node_key
 from gridpact.node.duty_key import DUTY_KEY, DUTY_KEYS, DUTY_ROLES
 from gridpact.node.engine.identity import EMBEDDED
-from gridpact.node.replica.folders import GENESIS, LINK_KEY, RETIRED, SIGNER
-from gridpact.node.replica.settings import NODE
+from gridpact.node.membership.layout import GENESIS, LINK_KEY, SIGNER
+from gridpact.node.membership.settings import NODE
+from gridpact.node.replica.folders import RETIRED
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.ports import free_ports

@@ -1,1 +1,1 @@
-"""Keys, signing and submission of transactions."""
+"""Submission of transactions, to a running validator, an idle ledger or a parent chain."""

@@ -18,19 +18,19 @@ from gridpact.core.model import Party, Phase, Verdict
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, MovePhase
-from gridpact.node.client.keys import SimulatedKeys
 from gridpact.node.client.submitter import Author, Submitter, Written
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.engine.local import ResidentState
+from gridpact.node.membership.layout import LEDGER
 from gridpact.node.privacy.erasure import Forgotten, final_slot, remove_closed
-from gridpact.node.replica.folders import LEDGER
 from gridpact.node.rpc import RemoteEngine, door_path
 from gridpact.node.rpc.messages import PeerStatus
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.signer.keyfile import SIGNATURE_BYTES, SigningKey
 from gridpact.node.storage.store import LedgerStore
+from gridpact.node.transactions.keys import SimulatedKeys
 
 ANSWER_S = 30
 """Timeout for connecting to a validator."""

@@ -16,7 +16,9 @@ from gridpact.core.codec import sha256
 from gridpact.core.model import Clock, Party, Verdict
 from gridpact.ledger.rules.keys import CLOCK, party_key
 from gridpact.ledger.rules.transactions import Barrier, Kind
-from gridpact.node.client.signing import (
+from gridpact.node.engine.port import EnginePort
+from gridpact.node.rpc import RemoteEngine
+from gridpact.node.transactions.signing import (
     NEVER_S,
     Author,
     Position,
@@ -24,8 +26,6 @@ from gridpact.node.client.signing import (
     number_transactions,
     sign_transaction,
 )
-from gridpact.node.engine.port import EnginePort
-from gridpact.node.rpc import RemoteEngine
 
 __all__ = ["NEVER_S", "Author", "Outcome", "Position", "Submitter", "Written"]
 

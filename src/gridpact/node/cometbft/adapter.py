@@ -35,12 +35,12 @@ from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.config import GENESIS_TIME_S, check_init_chain
 from gridpact.node.cometbft.ledger import CometbftLedger
 from gridpact.node.cometbft.peer_filter import FILTER, PeerFilter
-from gridpact.node.cometbft.protobuf import Message
 from gridpact.node.cometbft.queries import answer_query
 from gridpact.node.cometbft.snapshots import PROOF_BLOCKS, make_tick
 from gridpact.node.cometbft.weights import weight_changes
 from gridpact.node.engine import clock
 from gridpact.node.engine.candidates import CandidateCache
+from gridpact.node.protobuf.codec import Message
 from gridpact.node.storage.store import LedgerStore
 
 PROPOSAL_WAITS_S = 2.0

@@ -21,11 +21,11 @@ from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.node.cometbft import config
 from gridpact.node.cometbft.config import COMETBFT, Timing
 from gridpact.node.cometbft.rpc import RpcClient
+from gridpact.node.membership.known_seats import read_known_seats, write_known_seats
+from gridpact.node.membership.layout import GENESIS, LEDGER, SIGNER
+from gridpact.node.membership.settings import NODE, PORT_MAX, check_addresses, is_host
 from gridpact.node.p2p import Member, make_identity, write_key
-from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER
-from gridpact.node.replica.known_seats import read_known_seats, write_known_seats
 from gridpact.node.replica.newcomers import check_seat
-from gridpact.node.replica.settings import NODE, PORT_MAX, check_addresses, is_host
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.folder import bind_key, make_key
 from gridpact.node.signer.keyfile import SEED_BYTES

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from gridpact.node.cometbft.protobuf import (
+from gridpact.node.protobuf.codec import (
     Message,
     Unsigned,
     WireError,
@@ -17,6 +17,7 @@ from gridpact.node.cometbft.protobuf import (
     encode_bytes_field,
     fields_of,
 )
+from gridpact.node.protobuf.types import PublicKey, Timestamp
 
 ACCEPT = 1
 """Result code for an accepted proposal, snapshot or chunk."""
@@ -32,19 +33,6 @@ DUPLICATE_VOTE = 1
 
 
 # Shared types
-
-
-class Timestamp(Message, frozen=True):
-    """A protobuf timestamp, counted from the Unix epoch."""
-
-    seconds: Annotated[int, 1] = 0
-    nanos: Annotated[int, 2] = 0
-
-
-class PublicKey(Message, frozen=True):
-    """A validator's key; Ed25519 is the only kind we use."""
-
-    ed25519: Annotated[bytes, 1] = b""
 
 
 class ValidatorUpdate(Message, frozen=True):

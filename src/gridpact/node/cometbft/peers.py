@@ -12,9 +12,9 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.cometbft.adapter import Adapter
 from gridpact.node.cometbft.config import COMETBFT, join_address
 from gridpact.node.cometbft.folders import NodeSettings
+from gridpact.node.membership.roster import Peers, Roster
+from gridpact.node.membership.settings import PORT_MAX, ReplicaMember, ReplicaSettings
 from gridpact.node.p2p import Mesh
-from gridpact.node.replica.roster import Peers, Roster
-from gridpact.node.replica.settings import PORT_MAX, ReplicaMember, ReplicaSettings
 
 _NODE_ADDRESS = re.compile(r"[0-9a-f]{40}@([\w.-]+|\[[0-9a-fA-F:.]+\]):[1-9][0-9]{0,4}", re.ASCII)
 

@@ -16,7 +16,7 @@ from collections.abc import Awaitable, Callable
 from gridpact.core.errors import GridpactError, InvariantError
 from gridpact.core.log import get_logger
 from gridpact.node.cometbft.messages import read_request, write_exception, write_response
-from gridpact.node.cometbft.protobuf import Message, WireError, prefix_length, read_varint
+from gridpact.node.protobuf.codec import Message, WireError, prefix_length, read_varint
 from gridpact.node.runtime.frames import READ_BYTES, FrameError, FrameReader
 from gridpact.node.runtime.ports import OwnerServer
 

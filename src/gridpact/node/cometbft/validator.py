@@ -13,6 +13,7 @@ from gridpact.node.cometbft.adapter import Adapter
 from gridpact.node.cometbft.config import COMETBFT
 from gridpact.node.cometbft.engine import CometbftEngine
 from gridpact.node.cometbft.folders import LINK_KEY, open_rpc, read_settings
+from gridpact.node.cometbft.guard import CometbftGuard
 from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.peer_calls import PeerCalls
 from gridpact.node.cometbft.peers import SeatFollower, open_roster
@@ -20,17 +21,9 @@ from gridpact.node.cometbft.process import CometbftProcess, find_program
 from gridpact.node.cometbft.reconnection import Reconnection
 from gridpact.node.cometbft.server import AbciServer
 from gridpact.node.cometbft.state_sync import StateSync
-from gridpact.node.guard.cometbft import CometbftGuard
 from gridpact.node.guard.report import SigningReport
 from gridpact.node.guard.service import must_ask
-from gridpact.node.monitoring import has_quorum
-from gridpact.node.office_copy.exchange import CHANNELS as COPY_CHANNELS
-from gridpact.node.p2p import Counts as LinkCounts
-from gridpact.node.p2p.status import StatusExchange
-from gridpact.node.replica import folders as replica_folders
-from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER
-from gridpact.node.replica.settings import NODE
-from gridpact.node.runtime.metrics import (
+from gridpact.node.health.metrics import (
     Address,
     Counts,
     Health,
@@ -39,6 +32,13 @@ from gridpact.node.runtime.metrics import (
     link_counts,
     verdict_counts,
 )
+from gridpact.node.membership import layout
+from gridpact.node.membership.layout import GENESIS, LEDGER, SIGNER
+from gridpact.node.membership.quorum import has_quorum
+from gridpact.node.membership.settings import NODE
+from gridpact.node.office_copy.exchange import CHANNELS as COPY_CHANNELS
+from gridpact.node.p2p import Counts as LinkCounts
+from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.runtime.ports import listening_on
 from gridpact.node.signer.errors import SignerGoneError
 from gridpact.node.signer.folder import SOCKET
@@ -83,7 +83,7 @@ class CometbftValidator(Validator):
                 self.adapter,
                 self.adapter.application.genesis_hash,
                 settings.listening,
-                home / (LINK_KEY if (home / LINK_KEY).exists() else replica_folders.LINK_KEY),
+                home / (LINK_KEY if (home / LINK_KEY).exists() else layout.LINK_KEY),
                 self._roster.peers.live,
             )
         except BaseException:

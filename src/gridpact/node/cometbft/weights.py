@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from gridpact.core.errors import InvariantError
-from gridpact.node.cometbft.messages import PublicKey, ValidatorUpdate
+from gridpact.node.cometbft.messages import ValidatorUpdate
+from gridpact.node.protobuf.types import PublicKey
 
 TOTAL_WEIGHT_MAX = (2**63 - 1) // 8
 """CometBFT's own limit for the sum of voting weights."""

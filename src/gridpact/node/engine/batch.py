@@ -20,12 +20,12 @@ from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import RULES, VOTING
-from gridpact.node.client.keys import SimulatedKeys
-from gridpact.node.client.wallet import Wallet
 from gridpact.node.engine.identity import EMBEDDED, engine_state
 from gridpact.node.engine.port import QueryResult, Refusal
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.storage.store import LedgerStore
+from gridpact.node.transactions.keys import SimulatedKeys
+from gridpact.node.transactions.wallet import Wallet
 
 BLOCK_BYTES_MAX = 4 * 2**20
 """Maximum size of a block's envelopes and payloads, which bounds the memory of run and audit."""

@@ -22,9 +22,9 @@ from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.kernel.envelope import SALT_BYTES
 from gridpact.ledger.kernel.memory_state import PlainDraft, PlainState
 from gridpact.ledger.rules.genesis import Genesis
-from gridpact.node.client.wallet import Wallet
 from gridpact.node.engine.identity import MEMORY, engine_state
 from gridpact.node.engine.port import QueryResult, Refusal
+from gridpact.node.transactions.wallet import Wallet
 
 
 class UnsignedWallet(Wallet):

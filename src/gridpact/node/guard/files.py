@@ -12,8 +12,8 @@ import msgspec
 from gridpact.core.errors import StoreError
 from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.log import get_logger
-from gridpact.node.guard.statements import Statement
 from gridpact.node.guard.witness import Evidence
+from gridpact.node.signer.statements import Statement
 from gridpact.node.storage.errors import store_errors
 
 SYNCED = "peer-signatures"

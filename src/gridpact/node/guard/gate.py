@@ -29,8 +29,8 @@ from gridpact.consensus.state_machine import (
 )
 from gridpact.node.guard.readers import ELECTION, FrameReader
 from gridpact.node.guard.state_machine import Guard, Phase
-from gridpact.node.guard.statements import Mark
 from gridpact.node.signer.replica_signer import WITHHELD
+from gridpact.node.signer.statements import Mark
 
 HELD_MAX = 32
 """Number of each peer's frames that wait for the end of the asking; older ones are dropped."""

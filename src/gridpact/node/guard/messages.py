@@ -8,7 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.core.codec import Name
-from gridpact.node.guard.statements import Statement
+from gridpact.node.signer.statements import Statement
 
 GUARD_CHANNEL = 13
 STATEMENTS_MAX = 8

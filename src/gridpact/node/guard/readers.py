@@ -14,7 +14,7 @@ from gridpact.consensus.pbft.views import term_of
 from gridpact.consensus.protocol import Position, Promises
 from gridpact.consensus.raft import messages as raft
 from gridpact.consensus.raft.sign_state import RaftPosition, RaftPromises
-from gridpact.node.guard.statements import Floor, Mark, Point, Statement
+from gridpact.node.signer.statements import Floor, Mark, Point, Statement
 
 ELECTION, PROGRESS, PROPOSAL = range(3)
 """Lanes: view changes and Raft's votes; votes for blocks and acknowledgements; PBFT's proposals."""

@@ -15,11 +15,11 @@ from gridpact.node.guard.files import StatementFiles, read_evidence, write_evide
 from gridpact.node.guard.messages import GUARD_CHANNEL
 from gridpact.node.guard.report import SigningReport, describe_rollback
 from gridpact.node.guard.state_machine import Guard, Phase
-from gridpact.node.guard.statements import Point, Reader
 from gridpact.node.guard.validators import RosterValidators
 from gridpact.node.guard.witness import Witness
 from gridpact.node.p2p import Mesh
 from gridpact.node.signer.recovery import Rollback, read_rollback, write_rollback
+from gridpact.node.signer.statements import Point, Reader
 
 ANSWERS_SINCE = 7
 """Every release that can execute this rules version has a guard."""

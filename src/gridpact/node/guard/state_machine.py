@@ -22,7 +22,9 @@ from gridpact.node.guard.messages import (
     decode_message,
     encode_message,
 )
-from gridpact.node.guard.statements import (
+from gridpact.node.guard.witness import Witness
+from gridpact.node.signer.recovery import Rollback
+from gridpact.node.signer.statements import (
     START,
     Mark,
     Point,
@@ -30,8 +32,6 @@ from gridpact.node.guard.statements import (
     Statement,
     raise_floor,
 )
-from gridpact.node.guard.witness import Witness
-from gridpact.node.signer.recovery import Rollback
 
 
 class Phase(Enum):

@@ -8,14 +8,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gridpact.ledger.rules.seats import compute_threshold
-from gridpact.node.guard.statements import Statement
-from gridpact.node.monitoring import has_quorum
+from gridpact.node.membership.quorum import has_quorum
 from gridpact.node.signer.client import Ed25519Verifier
 from gridpact.node.signer.folder import read_settings
 from gridpact.node.signer.keyfile import key_path, public_key
+from gridpact.node.signer.statements import Statement
 
 if TYPE_CHECKING:
-    from gridpact.node.replica.roster import Roster
+    from gridpact.node.membership.roster import Roster
 
 
 def list_unanimous(engine: str, weights: Mapping[str, int]) -> list[str]:

@@ -8,7 +8,7 @@ from typing import Annotated, Any
 import msgspec
 from msgspec import Meta
 
-from gridpact.node.guard.statements import Mark, Reader, Statement
+from gridpact.node.signer.statements import Mark, Reader, Statement
 
 SLOTS_MAX = 1024
 """Number of each validator's recent votes that are kept in memory to detect a second one."""

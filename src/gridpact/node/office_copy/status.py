@@ -15,10 +15,10 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import RULES, RulesInForce, party_key
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, get_seats
 from gridpact.ledger.rules.terms import StateReader
+from gridpact.node.membership.known_seats import is_removal_recorded
+from gridpact.node.membership.settings import NODE
 from gridpact.node.office_copy.heads import OFFICE, Position, SignedHead
 from gridpact.node.office_copy.store import CopyStore
-from gridpact.node.replica.known_seats import is_removal_recorded
-from gridpact.node.replica.settings import NODE
 from gridpact.node.signer.keyfile import public_key
 
 OFFICE_KEY, REVISION = "office-key.json", "office.revision"

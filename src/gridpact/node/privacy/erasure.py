@@ -28,20 +28,20 @@ from gridpact.ledger.rules.keys import CLOCK, closure_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind, MovePhase
 from gridpact.ledger.settlement.bills import SUMMED_WITH
 from gridpact.ledger.succession.types import HANDOVER
-from gridpact.node.client.keys import SimulatedKeys
-from gridpact.node.client.signing import (
-    Author,
-    Position,
-    Written,
-    number_transactions,
-    sign_transaction,
-)
 from gridpact.node.engine.embedded import simulated_time
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.privacy.personal_data import require_participant, scan_payloads
 from gridpact.node.storage.store import Forgetting, LedgerStore
 from gridpact.node.storage.tables import TOTALS
+from gridpact.node.transactions.keys import SimulatedKeys
+from gridpact.node.transactions.signing import (
+    Author,
+    Position,
+    Written,
+    number_transactions,
+    sign_transaction,
+)
 
 
 @dataclass(frozen=True, slots=True)

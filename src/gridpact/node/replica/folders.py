@@ -13,34 +13,30 @@ from gridpact.core.files import write_durably
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_hash, genesis_to_json
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.voting import ELECTIONS, FIXED
-from gridpact.node.p2p import make_identity, write_key
-from gridpact.node.replica.accepted_keys import (
+from gridpact.node.membership.accepted_keys import (
     AcceptedRotation,
     HistoryVerifier,
     find_current_key,
     read_rotations,
     write_rotations,
 )
-from gridpact.node.replica.blocks import BLOCK_BYTES_MAX, ITEM_BYTES
-from gridpact.node.replica.roster import Roster
-from gridpact.node.replica.settings import (
+from gridpact.node.membership.layout import GENESIS, LINK_KEY, SIGNER
+from gridpact.node.membership.roster import Roster
+from gridpact.node.membership.settings import (
     NODE,
     ReplicaMember,
     ReplicaSettings,
     read_settings,
     write_settings,
 )
+from gridpact.node.p2p import make_identity, write_key
+from gridpact.node.replica.blocks import BLOCK_BYTES_MAX, ITEM_BYTES
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer import make_key
 from gridpact.node.signer.key_ring import find_key, select_key
 from gridpact.node.signer.keyfile import Rotation, check_rotation
 from gridpact.node.verification.commit_proofs import TrustAnchor
 
-GENESIS = "genesis.json"
-LINK_KEY = "link.key"
-LEDGER = "ledger"
-SIGNER = "signer"
-"""Files and folders of a validator, beside its settings."""
 RETIRED = "retired-{name}"
 """Folder with the keys and the log of a validator that another has replaced in the same home."""
 

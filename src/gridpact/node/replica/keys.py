@@ -8,8 +8,8 @@ from gridpact.consensus.engines import ENGINES
 from gridpact.consensus.state_machine import Keys, Signer
 from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.ledger.rules.seats import get_seats
+from gridpact.node.membership.settings import ReplicaSettings
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
-from gridpact.node.replica.settings import ReplicaSettings
 from gridpact.node.signer.key_ring import select_key
 
 

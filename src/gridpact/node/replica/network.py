@@ -20,15 +20,16 @@ from gridpact.node.guard.messages import GUARD_CHANNEL
 from gridpact.node.guard.readers import make_reader
 from gridpact.node.guard.service import GuardService
 from gridpact.node.guard.validators import RosterValidators
+from gridpact.node.membership.layout import LINK_KEY, SIGNER
+from gridpact.node.membership.roster import Peers, Roster
+from gridpact.node.membership.settings import NODE, ReplicaSettings
 from gridpact.node.p2p import Mesh
-from gridpact.node.replica.folders import LINK_KEY, SIGNER, wal_path
+from gridpact.node.replica.folders import wal_path
 from gridpact.node.replica.guard import ReplicaGuard
 from gridpact.node.replica.host import Host
 from gridpact.node.replica.idle_timers import IdleTimers
 from gridpact.node.replica.keys import SwitchingSigner
 from gridpact.node.replica.records import Records
-from gridpact.node.replica.roster import Peers, Roster
-from gridpact.node.replica.settings import NODE, ReplicaSettings
 from gridpact.node.replica.thread import NetworkThread, StartedHost
 from gridpact.node.replica.trace import Recorder
 from gridpact.node.replica.wal import WriteAheadLog

@@ -18,16 +18,16 @@ from gridpact.core.files import write_atomically, write_durably
 from gridpact.core.log import get_logger
 from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_json
 from gridpact.ledger.rules.genesis import Genesis, Seat
-from gridpact.node.replica.accepted_keys import read_rotations, write_rotations
-from gridpact.node.replica.folders import GENESIS, SIGNER, check_genesis, make_keys, read_genesis
-from gridpact.node.replica.known_seats import (
+from gridpact.node.membership.accepted_keys import read_rotations, write_rotations
+from gridpact.node.membership.known_seats import (
     KNOWN_SEATS,
     KnownSeats,
     read_known_seats,
     write_known_seats,
 )
-from gridpact.node.replica.roster import Roster, to_member
-from gridpact.node.replica.settings import (
+from gridpact.node.membership.layout import GENESIS, SIGNER
+from gridpact.node.membership.roster import Roster, to_member
+from gridpact.node.membership.settings import (
     NODE,
     ReplicaMember,
     ReplicaSettings,
@@ -35,6 +35,7 @@ from gridpact.node.replica.settings import (
     read_settings,
     write_settings,
 )
+from gridpact.node.replica.folders import check_genesis, make_keys, read_genesis
 from gridpact.node.signer.folder import bind_key
 
 ONE_WAY_MS = 5

@@ -15,34 +15,7 @@ from gridpact.core.log import get_logger
 from gridpact.ledger.rules.voting import FIXED
 from gridpact.node.guard.report import SigningReport
 from gridpact.node.guard.service import must_ask
-from gridpact.node.monitoring import has_quorum
-from gridpact.node.office_copy.exchange import CHANNELS as COPY_CHANNELS
-from gridpact.node.p2p import Counts as LinkCounts
-from gridpact.node.p2p.status import StatusExchange
-from gridpact.node.privacy.eraser import ERASED
-from gridpact.node.replica.blocks import encode_message
-from gridpact.node.replica.engine import ReplicaEngine
-from gridpact.node.replica.folders import (
-    GENESIS,
-    LEDGER,
-    SIGNER,
-    check_voting,
-    read_genesis,
-    trusted_by,
-    wal_path,
-)
-from gridpact.node.replica.host import ReplicaOutput
-from gridpact.node.replica.log_purge import purge_log
-from gridpact.node.replica.network import make_network
-from gridpact.node.replica.newcomers import watch_members
-from gridpact.node.replica.proposals import Weights
-from gridpact.node.replica.reads import APPLICATION_CHANNEL
-from gridpact.node.replica.replicated_ledger import ReplicatedLedger
-from gridpact.node.replica.roster import Roster
-from gridpact.node.replica.settings import NODE, read_settings
-from gridpact.node.replica.sync import LedgerSync
-from gridpact.node.replica.thread import NetworkThread
-from gridpact.node.runtime.metrics import (
+from gridpact.node.health.metrics import (
     Address,
     Counts,
     Health,
@@ -51,6 +24,26 @@ from gridpact.node.runtime.metrics import (
     link_counts,
     verdict_counts,
 )
+from gridpact.node.membership.layout import GENESIS, LEDGER, SIGNER
+from gridpact.node.membership.quorum import has_quorum
+from gridpact.node.membership.roster import Roster
+from gridpact.node.membership.settings import NODE, read_settings
+from gridpact.node.office_copy.exchange import CHANNELS as COPY_CHANNELS
+from gridpact.node.p2p import Counts as LinkCounts
+from gridpact.node.p2p.status import StatusExchange
+from gridpact.node.privacy.eraser import ERASED
+from gridpact.node.replica.blocks import encode_message
+from gridpact.node.replica.engine import ReplicaEngine
+from gridpact.node.replica.folders import check_voting, read_genesis, trusted_by, wal_path
+from gridpact.node.replica.host import ReplicaOutput
+from gridpact.node.replica.log_purge import purge_log
+from gridpact.node.replica.network import make_network
+from gridpact.node.replica.newcomers import watch_members
+from gridpact.node.replica.proposals import Weights
+from gridpact.node.replica.reads import APPLICATION_CHANNEL
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
+from gridpact.node.replica.sync import LedgerSync
+from gridpact.node.replica.thread import NetworkThread
 from gridpact.node.signer.key_ring import erase_keys_before
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.validator import Validator

@@ -1,1 +1,1 @@
-"""Process utilities: framing, logs, metrics, event loops, ports and worker pools."""
+"""Process utilities: framing, logs, event loops, ports and worker pools."""

@@ -14,8 +14,8 @@ from typing import TypeVar
 from msgspec.structs import replace
 
 from gridpact.core.log import get_logger
-from gridpact.node.cometbft.messages import PublicKey, Timestamp
-from gridpact.node.cometbft.protobuf import WireError, decode, encode, prefix_length, read_varint
+from gridpact.node.protobuf.codec import WireError, decode, encode, prefix_length, read_varint
+from gridpact.node.protobuf.types import PublicKey, Timestamp
 from gridpact.node.runtime.frames import FrameError, FrameReader
 from gridpact.node.runtime.ports import unix_address
 from gridpact.node.signer.cometbft_signer import (

@@ -9,8 +9,7 @@ from __future__ import annotations
 import struct
 from typing import Annotated
 
-from gridpact.node.cometbft.messages import PublicKey, Timestamp
-from gridpact.node.cometbft.protobuf import (
+from gridpact.node.protobuf.codec import (
     Message,
     Unsigned,
     encode,
@@ -18,6 +17,7 @@ from gridpact.node.cometbft.protobuf import (
     prefix_length,
     varint,
 )
+from gridpact.node.protobuf.types import PublicKey, Timestamp
 
 PREVOTE_TYPE, PRECOMMIT_TYPE, PROPOSAL_TYPE = 1, 2, 32
 """Values of CometBFT's `SignedMsgType`."""

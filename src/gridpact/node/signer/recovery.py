@@ -14,7 +14,7 @@ import msgspec
 
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, sync_folder, write_atomically
-from gridpact.node.guard.statements import Floor
+from gridpact.node.signer.statements import Floor
 
 BEHIND = "behind.json"
 ALLOWED = "allowed.json"

@@ -1,1 +1,1 @@
-"""The ledger's SQLite store, with its schema, integrity checks, backups and snapshots."""
+"""The ledger's SQLite store, with its schema, integrity checks and snapshots."""

@@ -9,9 +9,9 @@ from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Entry, Privacy
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of, root_of
+from gridpact.node.storage.first_state import first_state_of
 from gridpact.node.storage.rows import Base
 from gridpact.node.storage.tables import LedgerTables
-from gridpact.node.verification.history import first_state_of
 
 
 def check_base(store: LedgerTables, base: Base, report: Callable[[str], None]) -> dict[str, Entry]:

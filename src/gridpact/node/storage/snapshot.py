@@ -31,9 +31,9 @@ from gridpact.ledger.rules.keys import RULES
 from gridpact.ledger.rules.statements import check_lines, line_count
 from gridpact.ledger.rules.upgrades import rules_problem
 from gridpact.node.storage.archive_check import open_archive
+from gridpact.node.storage.first_state import first_state_of
 from gridpact.node.storage.snapshot_writer import write_snapshot
 from gridpact.node.storage.store import LedgerStore
-from gridpact.node.verification.history import first_state_of
 
 
 def snapshot_ledger(folder: Path, *, signed: bool = False) -> tuple[bytes, Record]:

@@ -1,1 +1,1 @@
-"""Audits by replay, and proofs of state entries, transactions, commits and anchors."""
+"""Audits by replay, checked backups, and proofs of entries, transactions, commits and anchors."""

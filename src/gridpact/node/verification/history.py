@@ -57,21 +57,7 @@ from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.storage.rows import Base, StoredTransaction
 from gridpact.node.storage.tables import LedgerTables
 
-PUBLIC_START = ("party", "metering", "endorsement", "schedule", SEATS)
-"""State namespaces that an audit without payloads tracks, besides deferred transactions."""
 _VERDICTS = frozenset(map(int, Verdict))
-
-
-def first_state_of(entries: Mapping[str, Entry]) -> dict[str, Entry]:
-    """Return the subset of the state from which an audit without payloads starts."""
-    state: dict[str, Entry] = {}
-    for key, entry in entries.items():
-        if isinstance(entry.value, Claim):
-            claim = msgspec.structs.replace(entry.value, payload=b"")
-            state[key] = Entry(claim, b"", -1, encode(claim))
-        elif key.partition("/")[0] in PUBLIC_START:
-            state[key] = entry
-    return state
 
 
 def stored_record(store: LedgerTables, height: int, report: Callable[[str], None]) -> Record | None:

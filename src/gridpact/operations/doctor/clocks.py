@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterator, Mapping
 
 from gridpact.node.engine import clock
-from gridpact.node.monitoring import compute_clock_offset_s
+from gridpact.node.health.gauges import compute_clock_offset_s
 from gridpact.node.p2p.status import ReceivedStatus
 from gridpact.operations.doctor.facts import LedgerFacts
 from gridpact.operations.doctor.findings import Finding

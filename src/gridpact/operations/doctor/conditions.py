@@ -9,7 +9,7 @@ from pathlib import Path
 from gridpact.core.errors import InputError
 from gridpact.node.cometbft.process import find_program
 from gridpact.node.cometbft.release import describe_vulnerability
-from gridpact.node.runtime.metrics import Condition
+from gridpact.node.health.metrics import Condition
 from gridpact.operations.doctor.findings import Finding
 
 _REMEDIED_ELSEWHERE = ("stalled", "non-voting", "double-signing", "no-deputy")

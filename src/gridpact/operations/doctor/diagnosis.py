@@ -9,12 +9,12 @@ from pathlib import Path
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.node.cometbft.config import COMETBFT
-from gridpact.node.conditions import Monitor
 from gridpact.node.duty_key import has_duties
 from gridpact.node.engine.clock import is_stepped
+from gridpact.node.health.conditions import Monitor
+from gridpact.node.membership.layout import LEDGER
+from gridpact.node.membership.settings import NODE
 from gridpact.node.p2p.probe import Probe
-from gridpact.node.replica.folders import LEDGER
-from gridpact.node.replica.settings import NODE
 from gridpact.node.rpc.node_state import request_node_state
 from gridpact.node.rpc.server import door_path, is_listening
 from gridpact.operations.doctor import ports

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.node.engine import clock
-from gridpact.node.replica.folders import LEDGER
+from gridpact.node.membership.layout import LEDGER
 from gridpact.operations.doctor.facts import LedgerFacts
 from gridpact.operations.doctor.findings import Finding
 

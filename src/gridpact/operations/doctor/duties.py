@@ -7,7 +7,7 @@ from pathlib import Path
 
 from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.ledger.rules.seats import get_seats
-from gridpact.node.replica.folders import LEDGER
+from gridpact.node.membership.layout import LEDGER
 from gridpact.operations.doctor.findings import Finding
 from gridpact.operations.governance import STANDBY_OPTIONS, list_market_runners
 from gridpact.operations.overdue import read_overdue_work

@@ -18,8 +18,9 @@ from gridpact.node.cometbft import folders as cometbft
 from gridpact.node.cometbft import payload_exchange
 from gridpact.node.cometbft.config import COMETBFT, GENESIS_TIME_S, read_founder_keys
 from gridpact.node.cometbft.peers import list_nodes, open_roster
+from gridpact.node.membership.layout import GENESIS, LEDGER, LINK_KEY
 from gridpact.node.p2p import Member
-from gridpact.node.replica.folders import GENESIS, LEDGER, LINK_KEY, read_genesis
+from gridpact.node.replica.folders import read_genesis
 from gridpact.node.replica.network import LINK_VERSION
 from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.overdue import read_market_time_s

@@ -13,9 +13,9 @@ from gridpact.ledger.rules.seats import Seats
 from gridpact.node import signer
 from gridpact.node.cometbft.config import COMETBFT, NODE_KEY, read_node_id
 from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.membership.accepted_keys import find_current_key, read_rotations
+from gridpact.node.membership.layout import GENESIS, SIGNER
 from gridpact.node.p2p.identity import client_context
-from gridpact.node.replica.accepted_keys import find_current_key, read_rotations
-from gridpact.node.replica.folders import GENESIS, SIGNER
 from gridpact.node.runtime.private_files import KEYS
 from gridpact.node.signer.key_ring import find_key
 from gridpact.node.signer.keyfile import public_key

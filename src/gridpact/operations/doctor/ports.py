@@ -9,12 +9,13 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.ledger.app.genesis_files import genesis_hash
-from gridpact.node.monitoring import compute_blocks_behind, has_quorum
+from gridpact.node.health.gauges import compute_blocks_behind
+from gridpact.node.health.metrics import Condition
+from gridpact.node.membership.quorum import has_quorum
 from gridpact.node.p2p import Member
 from gridpact.node.p2p.identity import client_context
 from gridpact.node.p2p.probe import TIMEOUT_S, Outcome, Probe, probe
 from gridpact.node.p2p.sockets import describe_failure
-from gridpact.node.runtime.metrics import Condition
 from gridpact.operations.doctor.facts import Endpoint, LedgerFacts, ValidatorFacts
 from gridpact.operations.doctor.findings import Finding
 

@@ -22,7 +22,7 @@ from gridpact.ledger.rules.meters import service_days
 from gridpact.ledger.rules.paths import Connection, connection_key
 from gridpact.ledger.rules.terms import MarketTerms, get_terms
 from gridpact.ledger.rules.timetable import DayPlan
-from gridpact.node.replica.folders import LEDGER
+from gridpact.node.membership.layout import LEDGER
 from gridpact.operations.carbon import POWER_FACTOR_PERMILLE
 from gridpact.operations.duty import Context
 from gridpact.operations.grid.peaks import forecast_peaks_w

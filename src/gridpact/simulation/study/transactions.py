@@ -29,7 +29,7 @@ from gridpact.ledger.rules.transactions import (
 )
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.node import SimulatedKeys
-from gridpact.node.client.signing import NEVER_S
+from gridpact.node.transactions.signing import NEVER_S
 from gridpact.simulation.runner.genesis import list_preferences, list_registrations
 from gridpact.simulation.runner.metering import EXPIRY_S
 from gridpact.simulation.runner.trader import list_curtailments

@@ -24,8 +24,8 @@ from gridpact.community.office import KEY, MARKET, Office
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.supply.types import EndNotice, SupplyStep
-from gridpact.node.client.signing import Author, Written, sign_transaction
 from gridpact.node.signer.keyfile import new_key, unlock
+from gridpact.node.transactions.signing import Author, Written, sign_transaction
 
 NOW = datetime(2026, 10, 20, 10, tzinfo=UTC)
 FIRST = date(2026, 11, 1)

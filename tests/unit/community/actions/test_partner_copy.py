@@ -42,8 +42,8 @@ from gridpact.community.views.office_copy import list_held_back, open_store, rea
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import SlotOrders
 from gridpact.ledger.rules.keys import position_key
+from gridpact.node.membership.known_seats import record_removal
 from gridpact.node.office_copy.status import STALE_AFTER_S
-from gridpact.node.replica.known_seats import record_removal
 from gridpact.node.signer.keyfile import unlock, unlock_with
 
 pytestmark = pytest.mark.usefixtures("quick_keys")

@@ -31,7 +31,7 @@ from gridpact.ledger.rules.tallies import Elector, count_ballots, count_delegate
 from gridpact.ledger.rules.transactions import Ballot, CastBallot, CloseAccount, Kind
 from gridpact.ledger.rules.voting import are_safe
 from gridpact.node import SimulatedKeys
-from gridpact.node.monitoring import has_quorum
+from gridpact.node.membership.quorum import has_quorum
 from gridpact.operations.view import StateView
 
 NAMES = ("v1", "v2", "v3", "v4", "v5")

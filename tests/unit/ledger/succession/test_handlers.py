@@ -33,7 +33,7 @@ from gridpact.ledger.succession.types import (
     Handover,
     ImportState,
 )
-from gridpact.node.client.keys import SimulatedKeys
+from gridpact.node.transactions.keys import SimulatedKeys
 
 SALT = b"\x07" * 32
 ACCOUNT = CarriedEntry("account/ann", SALT, encode(Account(3, -1, 0, 0)), [])

@@ -15,7 +15,7 @@ from gridpact.node import LedgerStore
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.adapter import Adapter
 from gridpact.node.cometbft.config import app_state, chain_id
-from gridpact.node.cometbft.protobuf import Message
+from gridpact.node.protobuf.codec import Message
 
 
 def keys_of(names: Iterable[str]) -> dict[str, bytes]:

@@ -20,8 +20,8 @@ from tests.unit.node.cometbft.wire import read_response, write_request
 from gridpact.core.codec import sha256
 from gridpact.core.errors import StoreError
 from gridpact.node.cometbft import messages as abci
-from gridpact.node.cometbft.protobuf import Message, encode, read_varint, varint
 from gridpact.node.cometbft.server import CONNECTIONS_MAX, REQUESTS_WAITING_MAX, AbciServer
+from gridpact.node.protobuf.codec import Message, encode, read_varint, varint
 
 BLOCK = abci.RequestBlock((b"one", b"two" * 60), b"h" * 32, 9, abci.Timestamp(17, 5))
 ASKED: list[tuple[int, Message]] = [

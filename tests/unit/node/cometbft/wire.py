@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gridpact.node.cometbft import messages as abci
-from gridpact.node.cometbft.protobuf import Message, decode, encode, encode_bytes_field, fields_of
+from gridpact.node.protobuf.codec import Message, decode, encode, encode_bytes_field, fields_of
 
 RECHECK = 1
 """`CheckTx` type for a transaction that is checked again after a block."""

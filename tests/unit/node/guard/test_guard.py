@@ -35,9 +35,9 @@ from gridpact.node.guard.gate import RETRY_MS, Gate
 from gridpact.node.guard.messages import Accuse, Answer, Ask, Share, Unanimous, encode_message
 from gridpact.node.guard.readers import PbftReader, make_reader
 from gridpact.node.guard.state_machine import Guard, Phase
-from gridpact.node.guard.statements import Floor, Statement
 from gridpact.node.guard.witness import EVIDENCE_PER_KEY, Witness
 from gridpact.node.signer.recovery import Rollback
+from gridpact.node.signer.statements import Floor, Statement
 
 CHAIN, KEYS = bytes(32), Keyring(b"secret")
 RED, BLUE = b"r" * 32, b"b" * 32

@@ -7,9 +7,8 @@ from pathlib import Path
 import pytest
 from tests.unit.node.signer.test_privval import CHAIN_ID, Asker
 
-from gridpact.node.guard.cometbft import CometbftReader
+from gridpact.node.cometbft.guard import CometbftReader
 from gridpact.node.guard.report import read_report
-from gridpact.node.guard.statements import Floor
 from gridpact.node.signer import allow, make_key
 from gridpact.node.signer.guard_link import ASKING, INDISPENSABLE
 from gridpact.node.signer.privval_messages import (
@@ -23,6 +22,7 @@ from gridpact.node.signer.privval_messages import (
     vote_bytes,
 )
 from gridpact.node.signer.recovery import Rollback, write_rollback
+from gridpact.node.signer.statements import Floor
 
 
 @pytest.mark.parametrize(

@@ -15,9 +15,9 @@ from tests.unit.node.replica.test_validator import Network, until
 from gridpact.core.model import Role
 from gridpact.ledger.rules.genesis import Genesis, Validator
 from gridpact.node import SimulatedKeys
-from gridpact.node.conditions import Monitor
 from gridpact.node.guard.report import read_report
-from gridpact.node.replica.folders import SIGNER
+from gridpact.node.health.conditions import Monitor
+from gridpact.node.membership.layout import SIGNER
 from gridpact.node.signer import allow, show
 
 

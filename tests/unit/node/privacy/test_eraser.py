@@ -16,14 +16,15 @@ from tests.unit.node.replica.test_validator import Network, until
 from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.codec import encode
 from gridpact.ledger.rules.transactions import Barrier, Kind
-from gridpact.node.client.keys import SimulatedKeys
+from gridpact.node.membership.layout import LEDGER
 from gridpact.node.privacy import eraser
 from gridpact.node.privacy.eraser import Eraser, read_erased
 from gridpact.node.replica import write_homes
 from gridpact.node.replica.blocks import Point
-from gridpact.node.replica.folders import LEDGER, RETIRED
+from gridpact.node.replica.folders import RETIRED
 from gridpact.node.replica.log_purge import purge_log
 from gridpact.node.storage.store import CACHE, DATABASE, LedgerStore
+from gridpact.node.transactions.keys import SimulatedKeys
 from gridpact.node.verification.audit import audit_ledger
 from gridpact.operations.duty import Context, Overdue, Request, Wake
 from gridpact.operations.erasures import confirm_erasures, list_unconfirmed_erasures

@@ -14,14 +14,15 @@ from gridpact.ledger.rules.genesis import DEFAULT_LIMITS, Genesis, Validator
 from gridpact.node import SimulatedKeys
 from gridpact.node.devnet import Devnet
 from gridpact.node.engine.identity import EMBEDDED
+from gridpact.node.membership.layout import GENESIS, LEDGER
+from gridpact.node.membership.settings import NODE
 from gridpact.node.replica import (
     ReplicaValidator,
     read_settings,
     write_homes,
     write_settings,
 )
-from gridpact.node.replica.folders import GENESIS, LEDGER, read_genesis
-from gridpact.node.replica.settings import NODE
+from gridpact.node.replica.folders import read_genesis
 from gridpact.node.signer.folder import show
 
 

@@ -15,9 +15,9 @@ from gridpact.core.model import Role, Verdict
 from gridpact.ledger.anchoring.transactions import chain_key
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.node import SimulatedKeys
-from gridpact.node.conditions import Monitor
+from gridpact.node.health.conditions import Monitor
+from gridpact.node.membership.layout import GENESIS, LEDGER, SIGNER
 from gridpact.node.replica import retained_blocks
-from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER
 from gridpact.node.signer import show
 from gridpact.node.signer.folder import list_keys
 from gridpact.node.verification.anchoring import next_anchors

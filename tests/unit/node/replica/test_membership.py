@@ -25,11 +25,11 @@ from gridpact.ledger.governance.types import Admission, Changes
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import LedgerStore, SimulatedKeys
 from gridpact.node.candidacy import ValidatorKeys
+from gridpact.node.membership.layout import GENESIS, LEDGER
 from gridpact.node.p2p import Mesh
 from gridpact.node.p2p.status import STATUS_CHANNEL
 from gridpact.node.replica import idle_timers, retained_blocks, sync, sync_server
 from gridpact.node.replica.blocks import BlocksAsked
-from gridpact.node.replica.folders import GENESIS, LEDGER
 from gridpact.node.replica.newcomers import write_seated_home
 from gridpact.node.replica.thread import NetworkThread
 from gridpact.node.runtime.ports import free_ports

@@ -14,8 +14,10 @@ from gridpact.core.errors import InputError
 from gridpact.core.files import write_atomically
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node import SimulatedKeys
+from gridpact.node.membership.layout import GENESIS
+from gridpact.node.membership.settings import NODE, ReplicaMember, read_settings
 from gridpact.node.replica import newcomers
-from gridpact.node.replica.folders import GENESIS, trusted_by, write_homes
+from gridpact.node.replica.folders import trusted_by, write_homes
 from gridpact.node.replica.newcomers import (
     admit,
     make_founder,
@@ -24,7 +26,6 @@ from gridpact.node.replica.newcomers import (
     watch_members,
     write_member,
 )
-from gridpact.node.replica.settings import NODE, ReplicaMember, read_settings
 
 PORT = 7105
 

@@ -7,7 +7,7 @@ import io
 
 import pytest
 
-from gridpact.node.cometbft.protobuf import read_varint, varint
+from gridpact.node.protobuf.codec import read_varint, varint
 from gridpact.node.runtime.frames import FrameError, FrameReader, frame, read_frame, read_length
 
 MESSAGES = [b"", b"x", b"\x00" * 300, bytes(range(256))]

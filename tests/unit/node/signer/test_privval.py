@@ -18,9 +18,9 @@ from msgspec.structs import replace
 from tests.support.waiting import HANG_S
 
 from gridpact.core.errors import InputError
-from gridpact.node.cometbft.messages import PublicKey, Timestamp
-from gridpact.node.cometbft.protobuf import WireError, decode, encode, read_varint, varint
 from gridpact.node.engine.signature_worker import verify_signature
+from gridpact.node.protobuf.codec import WireError, decode, encode, read_varint, varint
+from gridpact.node.protobuf.types import PublicKey, Timestamp
 from gridpact.node.signer.cometbft_signer import CometbftPosition, CometbftSigner, SignRequest
 from gridpact.node.signer.folder import POSITION, allow, make_key, show
 from gridpact.node.signer.keyfile import key_path, unlock

@@ -22,16 +22,17 @@ from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.governance.types import Changes, Enact, Propose, Vote
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import LedgerStore
-from gridpact.node.client.signing import Author, Written, sign_transaction
 from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.membership.layout import GENESIS, LEDGER, LINK_KEY
 from gridpact.node.p2p import Mesh
 from gridpact.node.p2p.status import StatusExchange, decode_status
 from gridpact.node.replica import read_peers, read_settings
-from gridpact.node.replica.folders import GENESIS, LEDGER, LINK_KEY, read_genesis
+from gridpact.node.replica.folders import read_genesis
 from gridpact.node.replica.network import LINK_VERSION
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.keyfile import unlock_with
+from gridpact.node.transactions.signing import Author, Written, sign_transaction
 
 OWN, B, C, D = "own", "b", "c", "operator"
 """The doctor examines `OWN`."""

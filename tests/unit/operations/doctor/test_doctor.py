@@ -36,9 +36,9 @@ from gridpact.core.version import __version__
 from gridpact.ledger.governance.types import Admission, RoleChange
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.node.cometbft.config import NODE_KEY
+from gridpact.node.membership.settings import write_settings
 from gridpact.node.p2p import probe
 from gridpact.node.replica import read_peers, read_settings
-from gridpact.node.replica.settings import write_settings
 from gridpact.node.replica.validator import ReplicaValidator
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.recovery import Recovery

@@ -52,7 +52,7 @@ def invite(
     from gridpact.community.views.members import read_people
     from gridpact.core.errors import InputError, Problem
     from gridpact.node.candidacy import require_joined
-    from gridpact.node.replica.settings import NODE
+    from gridpact.node.membership.settings import NODE
 
     # An office on validators has both files, and knows its members by name.
     beside_validator = not (folder / SETTINGS).is_file()

@@ -264,7 +264,7 @@ def describe_market(genesis: Genesis) -> Iterator[str]:
 def describe_validators(consortium: Consortium) -> Iterator[str]:
     """Describe a new ledger's validators, so that the office can check the files it was sent."""
     from gridpact.ledger.rules.seats import compute_threshold
-    from gridpact.node.monitoring import has_quorum
+    from gridpact.node.membership.quorum import has_quorum
 
     if not (founders := consortium.list_founders()):
         return

@@ -108,7 +108,7 @@ def _print_terms(history: Sequence[MarketTerms]) -> None:
 def _read_validator_terms(folder: Path) -> Sequence[MarketTerms]:
     from gridpact.ledger.rules.terms import TermsHistory, terms_key
     from gridpact.node.candidacy import require_started
-    from gridpact.node.replica.folders import LEDGER
+    from gridpact.node.membership.layout import LEDGER
     from gridpact.operations.view import read_ledger
 
     require_started(folder)

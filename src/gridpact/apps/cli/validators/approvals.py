@@ -31,7 +31,7 @@ def list_(folder: Folder, as_json: Json = False) -> None:
     from gridpact.core.text.amounts import money_with_code
     from gridpact.node.candidacy import require_started
     from gridpact.node.client.submission import wait_until_current
-    from gridpact.node.replica.folders import LEDGER
+    from gridpact.node.membership.layout import LEDGER
     from gridpact.operations.view import read_ledger
 
     require_started(folder)

@@ -37,7 +37,7 @@ def doctor(
 
     Example: `gridpact doctor sonnfeld`
     """
-    from gridpact.node.conditions import acknowledge_bookings
+    from gridpact.node.health.conditions import acknowledge_bookings
     from gridpact.operations.doctor.diagnosis import diagnose
 
     if acknowledge is not None:

@@ -20,10 +20,10 @@ from gridpact.ledger.rules.terms import get_terms
 from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.devnet import serve_home
 from gridpact.node.engine.clock import is_stepped
+from gridpact.node.health.metrics import Address
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.logs import log_as_json
-from gridpact.node.runtime.metrics import Address
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
 from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.overdue import read_market_time_s, read_overdue_work

@@ -47,8 +47,9 @@ def join(
 
     Example: `gridpact join val-5 --like val-1 --name val-5 --port 7105 -o val-5.json`
     """
+    from gridpact.node.membership.layout import GENESIS
     from gridpact.node.replica import make_founder, make_newcomer, write_member
-    from gridpact.node.replica.folders import GENESIS, read_genesis
+    from gridpact.node.replica.folders import read_genesis
 
     source = genesis or (like and like / GENESIS)
     if source and read_genesis(source).seats:
@@ -82,7 +83,8 @@ def admit(
     Example: `gridpact admit out/devnet/validator-1 val-5.json`
     """
     from gridpact.node import replica
-    from gridpact.node.replica.folders import GENESIS, read_genesis
+    from gridpact.node.membership.layout import GENESIS
+    from gridpact.node.replica.folders import read_genesis
     from gridpact.node.replica.newcomers import check_admits
 
     check_admits(home)

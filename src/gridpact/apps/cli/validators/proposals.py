@@ -149,7 +149,7 @@ def list_(folder: Folder, as_json: Json = False) -> None:
     """
     from gridpact.community.views.proposals import summarize_policy, summarize_proposals
     from gridpact.node.candidacy import require_started
-    from gridpact.node.replica.folders import LEDGER
+    from gridpact.node.membership.layout import LEDGER
     from gridpact.operations.separation import find_exposure
     from gridpact.operations.view import read_ledger
 

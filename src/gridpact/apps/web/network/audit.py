@@ -17,8 +17,8 @@ from gridpact.apps.web.network.records import get_audit_time, list_check_codes, 
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.office import LEDGER
-from gridpact.node.storage.backup import copy_ledger
 from gridpact.node.storage.store import DATABASE, GENESIS
+from gridpact.node.verification.backup import copy_ledger
 
 PATH = "/record"
 DETAILS = f"{PATH}/details"

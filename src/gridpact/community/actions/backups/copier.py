@@ -41,7 +41,7 @@ from gridpact.node.office_copy.store import FOLDER, SEALED, CopyStore, Sealing
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import SigningKey
-from gridpact.node.storage.backup import copy_database
+from gridpact.node.verification.backup import copy_database
 from gridpact.operations.view import read_ledger
 
 RECOVERY = "recovery-key.json"

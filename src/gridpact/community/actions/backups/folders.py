@@ -28,9 +28,9 @@ from gridpact.core.text.translation import Message
 from gridpact.node.duty_key import DUTY_KEYS, SEALED
 from gridpact.node.office_copy.store import FOLDER as COPY
 from gridpact.node.signer.keyfile import public_key
-from gridpact.node.storage.backup import copy_database, copy_ledger
 from gridpact.node.storage.predecessors import PREDECESSORS, locate_predecessor
 from gridpact.node.storage.store import GENESIS, LedgerStore
+from gridpact.node.verification.backup import copy_database, copy_ledger
 from gridpact.node.verification.succession import check_link
 from gridpact.operations.overdue import FAILURES
 

@@ -73,14 +73,14 @@ from gridpact.node.client.submitter import Author, Written
 from gridpact.node.cometbft.config import COMETBFT
 from gridpact.node.duty_key import DUTY_KEY, SEALED_DUTY_KEY
 from gridpact.node.engine.local import LiveLedger
-from gridpact.node.replica.folders import SIGNER
-from gridpact.node.replica.known_seats import KNOWN_SEATS
-from gridpact.node.replica.settings import NODE
+from gridpact.node.membership.known_seats import KNOWN_SEATS
+from gridpact.node.membership.layout import SIGNER
+from gridpact.node.membership.settings import NODE
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
-from gridpact.node.storage.backup import copy_ledger
 from gridpact.node.storage.predecessors import PREDECESSORS, name_predecessor
 from gridpact.node.storage.store import LedgerStore
+from gridpact.node.verification.backup import copy_ledger
 from gridpact.operations.carbon import read_buses
 from gridpact.operations.tariffs import STOPPED
 from gridpact.operations.view import read_ledger

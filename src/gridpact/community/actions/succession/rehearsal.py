@@ -10,7 +10,7 @@ from gridpact.community.office import LEDGER
 from gridpact.community.views.anchoring import ANCHORING
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_durably, written_aside
-from gridpact.node.storage.backup import copy_ledger
+from gridpact.node.verification.backup import copy_ledger
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -10,7 +10,7 @@ from gridpact.consensus.raft.messages import VoteReply
 from gridpact.lab.simulator.schedule import CHAIN
 from gridpact.node.guard.messages import Accuse, Answer, encode_message
 from gridpact.node.guard.state_machine import Guard
-from gridpact.node.guard.statements import Statement
+from gridpact.node.signer.statements import Statement
 
 _FAR = 10**6
 """A view or term that no run reaches."""

@@ -17,8 +17,8 @@ from gridpact.lab.simulator.subjects import with_parts
 from gridpact.lab.simulator.trial import LIVENESS
 from gridpact.node.guard.gate import Gate
 from gridpact.node.guard.state_machine import Guard, Phase
-from gridpact.node.guard.statements import Reader
 from gridpact.node.guard.witness import FindKey, Witness
+from gridpact.node.signer.statements import Reader
 
 
 class ImpatientGuard(Guard):

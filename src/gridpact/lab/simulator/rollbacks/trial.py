@@ -36,9 +36,9 @@ from gridpact.node.guard.gate import Gate
 from gridpact.node.guard.messages import Answer, decode_message
 from gridpact.node.guard.readers import FrameReader, make_reader
 from gridpact.node.guard.state_machine import Guard
-from gridpact.node.guard.statements import Floor
 from gridpact.node.guard.witness import Witness
 from gridpact.node.signer.recovery import Rollback
+from gridpact.node.signer.statements import Floor
 
 GUARDED = ("pbft", "sdbft", "score-dpos", "raft")
 """Protocols that run with rollbacks."""

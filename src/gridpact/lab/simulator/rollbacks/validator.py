@@ -20,10 +20,10 @@ from gridpact.consensus.state_machine import (
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.node.guard.gate import Gate
 from gridpact.node.guard.state_machine import Phase
-from gridpact.node.guard.statements import Floor, Statement
 from gridpact.node.guard.validators import list_unanimous
-from gridpact.node.monitoring import has_quorum
+from gridpact.node.membership.quorum import has_quorum
 from gridpact.node.signer.client import is_withheld
+from gridpact.node.signer.statements import Floor, Statement
 
 GUARD_PREFIX = b"\xc1"
 """Stands for the guard's channel. No MessagePack value, and so no frame, starts with this byte."""

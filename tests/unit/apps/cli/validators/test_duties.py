@@ -16,7 +16,7 @@ from tests.support.searches import cases
 from tests.support.trading_community import admit, day, day_file, found, init, run
 from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
-from tests.unit.node.runtime.test_metrics import get
+from tests.unit.node.health.test_metrics import get
 
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE
 from gridpact.community.trading.validators import locate_local_validators

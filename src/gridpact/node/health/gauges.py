@@ -8,18 +8,15 @@ import statistics
 import time
 from collections.abc import Collection, Mapping
 
-from gridpact.consensus.engines import ENGINES, protocol_of
-from gridpact.consensus.quorum import byzantine_quorum, majority
-from gridpact.consensus.state_machine import Finality
 from gridpact.ledger.governance.types import ChangeProposal, list_proposals
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.engine import clock
 from gridpact.node.engine.local import LocalEngine
+from gridpact.node.health.metrics import Labels
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import ReceivedStatus
-from gridpact.node.runtime.metrics import Labels
 
 Gauges = dict[tuple[str, Labels], float]
 SAMPLE_S = 10.0
@@ -46,22 +43,6 @@ class StallTimer:
         while True:
             await asyncio.sleep(SAMPLE_S)
             self.sample(time.monotonic())
-
-
-def has_quorum(engine: str, weights: Mapping[str, int], names: Collection[str]) -> bool:
-    """Return whether these validators can commit a block without the others.
-
-    >>> five = dict.fromkeys("abcde", 1)
-    >>> [has_quorum(engine, five, "abc") for engine in ("raft", "pbft", "cometbft")]
-    [True, False, False]
-    """
-    weight, total = sum(weights.get(name, 0) for name in set(names)), sum(weights.values())
-    if not ENGINES[engine].protocol:
-        return 3 * weight > 2 * total  # CometBFT
-    if protocol_of(engine).finality is not Finality.BYZANTINE:
-        return majority(weight, total)
-    faulty = sum(sorted(weights.values(), reverse=True)[: (len(weights) - 1) // 3])
-    return byzantine_quorum(weight, total, faulty)
 
 
 def compute_blocks_behind(height: int, statuses: Collection[ReceivedStatus]) -> int:

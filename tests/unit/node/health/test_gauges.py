@@ -14,21 +14,21 @@ import pytest
 from tests.support import governance
 from tests.support.ledger_harness import Bench, SimulatedKeys, genesis_with
 from tests.unit.apps.cli.small_run import call
-from tests.unit.node.runtime.test_metrics import COUNTS, STATUS, get
+from tests.unit.node.health.test_metrics import COUNTS, STATUS, get
 
 from gridpact.core.text.translation import Message
 from gridpact.ledger.governance.types import RoleChange
 from gridpact.ledger.rules.interfaces import RULES_VERSION
-from gridpact.node.monitoring import read_ledger_gauges, read_peer_gauges
+from gridpact.node.health.gauges import read_ledger_gauges, read_peer_gauges
+from gridpact.node.health.metrics import Condition, Health, Metrics
 from gridpact.node.p2p import Counts
 from gridpact.node.p2p.status import ReceivedStatus, Status
-from gridpact.node.runtime.metrics import Condition, Health, Metrics
 from gridpact.node.runtime.ports import free_ports
 
 RULES = (files("gridpact") / "data" / "alerts.yml").read_text()
 ALERTS = re.findall(r"- alert: (\w+)", RULES)
 CASES = Path(__file__).with_name("alert_cases.yml")
-RUNBOOK = Path(__file__).parents[3] / "docs" / "how-to" / "runbook.md"
+RUNBOOK = Path(__file__).parents[4] / "docs" / "how-to" / "runbook.md"
 
 
 def report(height: int, offset_s: int) -> ReceivedStatus:

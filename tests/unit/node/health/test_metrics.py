@@ -11,8 +11,8 @@ import pytest
 from tests.support.waiting import HANG_S
 
 from gridpact.core.errors import StoreError
+from gridpact.node.health.metrics import Health, Metrics
 from gridpact.node.rpc import NodeStatus
-from gridpact.node.runtime.metrics import Health, Metrics
 from gridpact.node.runtime.ports import free_ports
 
 STATUS = NodeStatus(0, "v1", "raft", b"\x01" * 32, 7, b"\x02" * 32, b"\x03" * 32, "v2", 3, 5)

@@ -24,15 +24,15 @@ from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.node.guard.report import read_report
+from gridpact.node.health.metrics import Condition
+from gridpact.node.health.voting_watch import has_retired_key
+from gridpact.node.membership.accepted_keys import read_rotations
+from gridpact.node.membership.layout import LEDGER, SIGNER
+from gridpact.node.membership.settings import NODE
 from gridpact.node.office_copy.status import read_copy_status
-from gridpact.node.replica.accepted_keys import read_rotations
-from gridpact.node.replica.folders import LEDGER, SIGNER
-from gridpact.node.replica.settings import NODE
 from gridpact.node.rpc.messages import NodeState
-from gridpact.node.runtime.metrics import Condition
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.unusual_bookings import BookingSearch
-from gridpact.node.voting_watch import has_retired_key
 
 REVIEWED = "reviewed-bookings.txt"
 """File with the height up to which a person has reviewed the unusual bookings."""

@@ -16,21 +16,21 @@ from pathlib import Path
 from gridpact.core.files import OWNER_ONLY
 from gridpact.node.cometbft.adapter import Adapter
 from gridpact.node.cometbft.payload_exchange import PayloadLink
-from gridpact.node.cometbft.protobuf import WireError, encode_bytes_field, read_varint
 from gridpact.node.guard.messages import GUARD_CHANNEL
 from gridpact.node.guard.report import SigningReport
 from gridpact.node.guard.service import GuardService, must_ask
 from gridpact.node.guard.state_machine import Phase
-from gridpact.node.guard.statements import Mark, Statement
 from gridpact.node.guard.validators import RosterValidators
 from gridpact.node.guard.witness import Evidence
-from gridpact.node.replica.roster import Roster
+from gridpact.node.membership.roster import Roster
+from gridpact.node.protobuf.codec import WireError, encode_bytes_field, read_varint
 from gridpact.node.runtime.ports import unix_address
 from gridpact.node.signer.cometbft_signer import PRECOMMIT, PREVOTE, PROPOSE, CometbftPosition
 from gridpact.node.signer.folder import POSITION, read_settings
 from gridpact.node.signer.guard_link import ASKING, FLOORED, GUARD_SOCKET, INDISPENSABLE, REFUSED
 from gridpact.node.signer.privval_messages import PRECOMMIT_TYPE, PREVOTE_TYPE, PROPOSAL_TYPE
 from gridpact.node.signer.sign_state import read_position
+from gridpact.node.signer.statements import Mark, Statement
 from gridpact.node.storage.errors import store_errors
 
 _LANE = 0

@@ -18,10 +18,10 @@ from gridpact.ledger.rules.transactions import Kind, RaiseRules
 from gridpact.node import SimulatedKeys
 from gridpact.node.candidacy import ValidatorKeys, join_network
 from gridpact.node.guard.validators import RosterValidators
+from gridpact.node.membership.known_seats import KNOWN_SEATS, is_removal_recorded
+from gridpact.node.membership.layout import GENESIS
+from gridpact.node.membership.roster import Roster, to_member
 from gridpact.node.replica import admit, read_peers, read_settings, write_homes, write_settings
-from gridpact.node.replica.folders import GENESIS
-from gridpact.node.replica.known_seats import KNOWN_SEATS, is_removal_recorded
-from gridpact.node.replica.roster import Roster, to_member
 
 KEYS = ValidatorKeys.generate("coop", "pbft", "127.0.0.1", 7105)
 COOP = to_member(KEYS.candidate.to_seat())

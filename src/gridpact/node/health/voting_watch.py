@@ -19,7 +19,7 @@ from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.guard.report import SigningReport
-from gridpact.node.monitoring import SAMPLE_S, compute_blocks_behind
+from gridpact.node.health.gauges import SAMPLE_S, compute_blocks_behind
 from gridpact.node.p2p import Counts
 from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.signer.folder import list_keys, read_settings

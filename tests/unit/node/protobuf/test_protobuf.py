@@ -12,7 +12,7 @@ from tests.support.searches import examples
 from tests.unit.node.cometbft.wire import read_response, write_request
 
 from gridpact.node.cometbft import messages as abci
-from gridpact.node.cometbft.protobuf import (
+from gridpact.node.protobuf.codec import (
     Field,
     Message,
     WireError,

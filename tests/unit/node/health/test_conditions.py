@@ -15,7 +15,7 @@ from tests.support.site_client import connect
 from tests.support.trading_community import admit, run
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.test_health import get_health
-from tests.unit.node.runtime.test_metrics import COUNTS, STATUS, get
+from tests.unit.node.health.test_metrics import COUNTS, STATUS, get
 from tests.unit.node.verification.test_unusual_bookings import pass_barrier, pay_out
 from tests.unit.operations.doctor.consortium import AlteredStatus, B, Consortium, create_consortium
 
@@ -27,21 +27,21 @@ from gridpact.core.model import Verdict
 from gridpact.ledger.governance.types import Vote
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node import conditions
-from gridpact.node.client.signing import Author, Written, sign_transaction
-from gridpact.node.conditions import STALLED_AFTER_S, Monitor
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.guard.files import EVIDENCE, write_evidence
 from gridpact.node.guard.report import SigningReport
 from gridpact.node.guard.witness import Evidence
+from gridpact.node.health import conditions
+from gridpact.node.health.conditions import STALLED_AFTER_S, Monitor
+from gridpact.node.health.metrics import Health, Metrics
+from gridpact.node.health.voting_watch import BEHIND_AFTER_S
+from gridpact.node.membership.layout import SIGNER
 from gridpact.node.office_copy.status import CopyStatus
-from gridpact.node.replica.folders import SIGNER
 from gridpact.node.replica.validator import ReplicaValidator
 from gridpact.node.rpc.messages import NodeState
-from gridpact.node.runtime.metrics import Health, Metrics
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
-from gridpact.node.voting_watch import BEHIND_AFTER_S
+from gridpact.node.transactions.signing import Author, Written, sign_transaction
 from gridpact.operations.doctor import ports
 from gridpact.operations.doctor.conditions import check_cometbft
 from gridpact.operations.view import read_ledger

@@ -13,17 +13,17 @@ from gridpact.consensus.pbft.messages import Certificate, Commit, Proof, ViewCha
 from gridpact.core.errors import InputError
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.node import SimulatedKeys
+from gridpact.node.membership import accepted_keys
+from gridpact.node.membership.accepted_keys import ROTATIONS, _is_until
+from gridpact.node.membership.layout import SIGNER
+from gridpact.node.membership.roster import Roster
 from gridpact.node.replica import (
     accept_rotation,
-    accepted_keys,
     read_settings,
     trusted_by,
     write_homes,
 )
-from gridpact.node.replica.accepted_keys import ROTATIONS, _is_until
-from gridpact.node.replica.folders import SIGNER
 from gridpact.node.replica.newcomers import make_newcomer
-from gridpact.node.replica.roster import Roster
 from gridpact.node.signer import add_key, reseal, show
 from gridpact.node.signer.keyfile import (
     Rotation,

@@ -25,19 +25,19 @@ from gridpact.ledger.rules.elections import ELECTIONS
 from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats, make_keyless_seat
-from gridpact.node.replica.accepted_keys import (
+from gridpact.node.membership.accepted_keys import (
     HistoryVerifier,
     close_rotations,
     find_current_key,
     read_rotations,
 )
-from gridpact.node.replica.known_seats import (
+from gridpact.node.membership.known_seats import (
     KnownSeats,
     read_known_seats,
     record_removal,
     write_known_seats,
 )
-from gridpact.node.replica.settings import ReplicaMember, ReplicaSettings, split_address
+from gridpact.node.membership.settings import ReplicaMember, ReplicaSettings, split_address
 
 _log = get_logger(__name__)
 

@@ -9,7 +9,7 @@ from nacl.bindings import crypto_sign, crypto_sign_BYTES
 from gridpact.core.codec import Wire
 from gridpact.ledger.kernel.envelope import sealed_payload, signing_digest, unsigned_envelope
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node.client.keys import SimulatedKeys
+from gridpact.node.transactions.keys import SimulatedKeys
 
 
 class Wallet:

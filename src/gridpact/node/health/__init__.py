@@ -1,0 +1,1 @@
+"""A validator's health: gauges, conditions that need a person, and their HTTP endpoints."""

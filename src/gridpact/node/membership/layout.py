@@ -1,0 +1,6 @@
+"""The names of the files and folders in a validator's home, beside its settings."""
+
+GENESIS = "genesis.json"
+LINK_KEY = "link.key"
+LEDGER = "ledger"
+SIGNER = "signer"

@@ -1,0 +1,25 @@
+"""The quorum rule of each consensus engine."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+
+from gridpact.consensus.engines import ENGINES, protocol_of
+from gridpact.consensus.quorum import byzantine_quorum, majority
+from gridpact.consensus.state_machine import Finality
+
+
+def has_quorum(engine: str, weights: Mapping[str, int], names: Collection[str]) -> bool:
+    """Return whether these validators can commit a block without the others.
+
+    >>> five = dict.fromkeys("abcde", 1)
+    >>> [has_quorum(engine, five, "abc") for engine in ("raft", "pbft", "cometbft")]
+    [True, False, False]
+    """
+    weight, total = sum(weights.get(name, 0) for name in set(names)), sum(weights.values())
+    if not ENGINES[engine].protocol:
+        return 3 * weight > 2 * total  # CometBFT
+    if protocol_of(engine).finality is not Finality.BYZANTINE:
+        return majority(weight, total)
+    faulty = sum(sorted(weights.values(), reverse=True)[: (len(weights) - 1) // 3])
+    return byzantine_quorum(weight, total, faulty)

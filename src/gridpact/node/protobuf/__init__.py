@@ -1,0 +1,1 @@
+"""Protocol buffers, in which CometBFT talks to the application and to the signer."""

@@ -1,0 +1,1 @@
+"""Construction and signing of transactions, and the keys of simulated members."""
