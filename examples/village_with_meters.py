@@ -34,7 +34,7 @@ import uvicorn
 import gridpact
 from gridpact.apps.meter.settings import read_meter
 from gridpact.apps.meter.store import MeterStore
-from gridpact.apps.web.demo.scenario_site import live_site
+from gridpact.apps.sites.scenario import live_site
 from gridpact.apps.web.server import Place, build_app
 from gridpact.core.codec import decode
 from gridpact.core.model import CreditNote, Scenario

@@ -99,4 +99,9 @@ def test_few_lines_ask_for_the_mode():
 
 def test_the_office_and_the_pages_split_no_ledger_key():
     assert find_lines(KEY_SPLIT, {"example": 'day = key.rpartition("/")[2]'}) == ["example:1"]
-    assert find_lines(KEY_SPLIT, select_sources("community", "apps.web", "apps.cli.office")) == []
+    assert (
+        find_lines(
+            KEY_SPLIT, select_sources("community", "apps.web", "apps.sites", "apps.cli.office")
+        )
+        == []
+    )

@@ -26,8 +26,9 @@ from statistics import median
 from typing import NamedTuple
 
 from gridpact.lab.benches.community import START, write_day, write_members
-from gridpact.lab.benches.day import processor_s, through_the_year
+from gridpact.lab.benches.day import through_the_year
 from gridpact.lab.invoice_sender import fill_in_sender
+from gridpact.lab.resource_usage import processor_s
 from gridpact.node.cometbft.process import SETTING, find_program
 from gridpact.simulation.scenario import builtin_scenario, load_profiles
 

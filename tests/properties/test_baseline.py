@@ -15,8 +15,8 @@ import gridpact
 from gridpact.apps.api.runs import choose_scenario
 from gridpact.core.model import Forecasting, Settlement
 from gridpact.core.model.assets import Planning
+from gridpact.simulation.comparison.metrics import market_day
 from gridpact.simulation.reports.baseline import collect_baseline_facts
-from gridpact.simulation.reports.comparison.metrics import market_day
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.member.page import MemberPages
 from gridpact.simulation.reports.summary import run_json

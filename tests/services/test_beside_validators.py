@@ -13,7 +13,7 @@ from tests.support.site_client import connect
 from tests.support.waiting import HANG_S
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.apps.web.sites import open_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.core.codec import sha256
 from gridpact.core.model import Verdict
 from gridpact.lab.load import validator_names

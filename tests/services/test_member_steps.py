@@ -14,7 +14,7 @@ from playwright.sync_api import Browser, Page, expect
 from tests.support.served_site import serving
 from tests.support.tutorials import follow, runner, steps
 
-from gridpact.apps.web.sites import open_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.community.office import KEY, Office
 from gridpact.community.periods.issue_log import read_bills
 from gridpact.lab.demo_village.founding import found_village

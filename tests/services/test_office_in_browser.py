@@ -12,8 +12,8 @@ from tests.support.community_folder import ADA, DAYS, FIRST, KEY, SUN, day_file,
 from tests.support.served_site import serving
 from tests.support.waiting import HANG_S
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.sites import open_site
 
 NOON_S = int(datetime(2027, 1, 5, 12, tzinfo=UTC).timestamp())
 

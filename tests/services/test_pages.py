@@ -12,9 +12,9 @@ from tests.support.served_site import serving
 from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import scenario_in, with_feeder
 
+from gridpact.apps.sites.folder import open_site
+from gridpact.apps.sites.scenario import live_site
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.demo.scenario_site import live_site
-from gridpact.apps.web.sites import open_site
 from gridpact.community.actions.issuance.close import close
 
 HOUR_S = 3600

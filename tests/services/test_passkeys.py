@@ -9,9 +9,9 @@ from playwright.sync_api import Browser
 from tests.support.community_folder import new_office
 from tests.support.served_site import serving
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.passkeys.store import list_passkeys
-from gridpact.apps.web.sites import open_site
 
 DEVICE = {
     "protocol": "ctap2",

@@ -54,10 +54,10 @@ from tests.support.http_user import HttpUser
 from tests.support.keyboard_user import KeyboardUser
 from tests.support.served_site import HOSTS
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
-from gridpact.apps.web.sites import open_site
 
 pytestmark = pytest.mark.usefixtures("quick_keys")
 User = KeyboardUser | HttpUser

@@ -13,8 +13,8 @@ from tests.support.community_folder import set_email
 from tests.support.mail_server import MailServer
 from tests.support.sepa_office import build_office, configure
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.office.billing.run_watcher import RunWatcher
-from gridpact.apps.web.sites import open_site
 from gridpact.community.actions.backups.schedule import Schedule, save_schedule
 from gridpact.community.actions.types import Session
 from gridpact.community.office import KEY, Office

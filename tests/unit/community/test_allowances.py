@@ -28,8 +28,8 @@ from tests.support.two_seats import STANDBY, found_stepped_consortium
 from tests.support.web_forms import read_errors, submit
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.sites import open_site
 from gridpact.community.agents import read_instructions
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, Office

@@ -19,13 +19,13 @@ from gridpact.core.registry import MARKETS, order_books
 from gridpact.core.text.times import date_text
 from gridpact.energy.tables.toml_table import Findings, TableReader
 from gridpact.node.runtime.workers import worker_pool
-from gridpact.simulation.reports.comparison.metrics import (
+from gridpact.simulation.comparison.metrics import (
     TARIFFS,
     Comparison,
     MarketDay,
     market_day,
 )
-from gridpact.simulation.reports.comparison.rows import SHADING_PERCENT
+from gridpact.simulation.comparison.rows import SHADING_PERCENT
 from gridpact.simulation.scenario import load_profiles
 from gridpact.simulation.scenario.market_settings import settings_reader
 from gridpact.simulation.scenario.tariffs import prices_of

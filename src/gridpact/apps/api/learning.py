@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from datetime import date
     from pathlib import Path
 
-    from gridpact.apps.learning.environments import MarketEnv, MemberEnv
+    from gridpact.apps.api.training.environments import MarketEnv, MemberEnv
     from gridpact.core.model import Scenario
 
 
@@ -42,7 +42,7 @@ def parallel_env(
         InputError: the input is invalid or not supported, or the extra `learning` is missing.
     """
     try:
-        from gridpact.apps.learning.environments import MarketEnv
+        from gridpact.apps.api.training.environments import MarketEnv
     except ModuleNotFoundError as error:
         text = f"learning environments need {error.name}; {install('learning')}"
         raise InputError([Problem("parallel_env", text)]) from error
@@ -81,6 +81,6 @@ def member_env(
         episode_days=episode_days,
         steer_devices=steer_devices,
     )
-    from gridpact.apps.learning.environments import MemberEnv  # known to be installed by now
+    from gridpact.apps.api.training.environments import MemberEnv  # known to be installed by now
 
     return MemberEnv(market)

@@ -10,19 +10,19 @@ import polars as pl
 
 from gridpact.apps.api.sweep_table import EQUIPMENT, INPUTS, NO_BAND, SweepTable, write_table
 from gridpact.core.files import make_folder, write_atomically
-from gridpact.simulation.reports.baseline import (
-    RESERVE_TOLERANCE_WH,
-    RESERVES,
-    UNMET_NEEDS,
-    UNPRICED,
-)
-from gridpact.simulation.reports.comparison.metrics import UNEQUAL_TERMS
-from gridpact.simulation.reports.comparison.statistics import (
+from gridpact.simulation.comparison.metrics import UNEQUAL_TERMS
+from gridpact.simulation.comparison.statistics import (
     ALL_MEMBERS,
     SHARE_MAX,
     compute_margin_factor,
     compute_share_interval,
     describe_gains,
+)
+from gridpact.simulation.reports.baseline import (
+    RESERVE_TOLERANCE_WH,
+    RESERVES,
+    UNMET_NEEDS,
+    UNPRICED,
 )
 
 if TYPE_CHECKING:
@@ -124,7 +124,7 @@ class SweepGains:
         Raises:
             StoreError: the page could not be written.
         """
-        from gridpact.simulation.reports.comparison.sweep_page import render_sweep
+        from gridpact.simulation.comparison.sweep_page import render_sweep
 
         path = Path(folder) / PAGE
         make_folder(path.parent)

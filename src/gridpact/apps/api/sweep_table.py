@@ -18,7 +18,7 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, take_lock, write_atomically
-from gridpact.simulation.reports.comparison.statistics import describe_gains
+from gridpact.simulation.comparison.statistics import describe_gains
 from gridpact.simulation.scenario.variants import Variant
 from gridpact.simulation.study import Study
 from gridpact.simulation.study.results import ACCOUNT_SUMS

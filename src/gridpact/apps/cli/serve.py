@@ -95,11 +95,11 @@ def serve(
 
 def _serve_folder(folder: Path, place: Place, passphrase_file: Path | None, password: str) -> None:
     """Serve a community, a validator or the results of a simulation."""
+    from gridpact.apps.sites.folder import open_site
     from gridpact.apps.web.addresses import is_local
     from gridpact.apps.web.duties import add_duties
     from gridpact.apps.web.server import first_invitation
     from gridpact.apps.web.server import serve as serve_site
-    from gridpact.apps.web.sites import open_site
     from gridpact.community.office import SETTINGS
     from gridpact.node.membership.settings import NODE
 
@@ -133,11 +133,11 @@ def _limit_heaps() -> None:
 
 def _serve_wizard(folder: Path, place: Place, passphrase_file: Path | None, password: str) -> None:
     """Serve the setup of a new community, and then that community."""
+    from gridpact.apps.sites.folder import open_site
     from gridpact.apps.web.duties import add_duties
     from gridpact.apps.web.server import build_app, run_app
     from gridpact.apps.web.setup.app import SetupApp
     from gridpact.apps.web.setup.wizard import Wizard, check_new_folder
-    from gridpact.apps.web.sites import open_site
     from gridpact.node.signer.keyfile import find_passphrase
 
     check_new_folder(folder)
@@ -160,7 +160,7 @@ def _serve_scenario(file: Path, speed: int, begin: int, place: Place) -> None:
     """Serve a live market for a scenario file."""
     from functools import partial
 
-    from gridpact.apps.web.demo.scenario_site import live_site
+    from gridpact.apps.sites.scenario import live_site
     from gridpact.apps.web.server import serve as serve_site
     from gridpact.simulation.live import RunningClock
     from gridpact.simulation.scenario import load_scenario

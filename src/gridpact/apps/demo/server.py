@@ -29,7 +29,7 @@ def serve_demo(place: Place, speed: int, begin_hour: int, echo: Callable[[str], 
 
     # By default this signal would end the process without deleting the village's folder.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-    import_pages = partial(import_module, "gridpact.apps.web.sites")
+    import_pages = partial(import_module, "gridpact.apps.sites.folder")
     has_expired = True
     while has_expired:
         echo("Founding the village; this takes a few seconds.")
@@ -42,8 +42,8 @@ def serve_demo(place: Place, speed: int, begin_hour: int, echo: Callable[[str], 
 
 def open_village_site(village: Village) -> Site:
     """Create the site in which guests can be any member, the office or an auditor."""
+    from gridpact.apps.sites.folder import open_site
     from gridpact.apps.web.health import health_route
-    from gridpact.apps.web.sites import open_site
     from gridpact.community.office import KEY
     from gridpact.node.signer.keyfile import unlock
     from gridpact.operations.service import NodeService

@@ -22,7 +22,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import DeviceTerms, Support
-from gridpact.lab.benches.day import peak_memory_mb
+from gridpact.lab.resource_usage import peak_memory_mb
 from gridpact.lab.workload import (
     MARKET,
     SLOT_LENGTH_S,

@@ -12,8 +12,9 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gridpact.lab.benches.day import Figures, processor_s, through_the_year
+from gridpact.lab.benches.day import Figures, through_the_year
 from gridpact.lab.invoice_sender import fill_in_sender
+from gridpact.lab.resource_usage import processor_s
 from gridpact.simulation.scenario import builtin_scenario, load_profiles
 
 if TYPE_CHECKING:

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import resource
-import sys
 import tempfile
 from datetime import date, timedelta
 from pathlib import Path
@@ -20,6 +18,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.lab.benches.verify_rate import verify_rate
+from gridpact.lab.resource_usage import peak_memory_mb, processor_s
 from gridpact.node.engine.identity import MEMORY
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.scenario import builtin_scenario
@@ -116,15 +115,3 @@ def _measure(scenario: Scenario) -> Figures:
 
 def _spent_s(result: RunResult) -> float:
     return sum(result.timings_s[stage] for stage in ("inputs", "trading", "summary"))
-
-
-def processor_s() -> float:
-    """Return the CPU time of this process and its terminated children."""
-    spent = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
-    return sum(usage.ru_utime + usage.ru_stime for usage in spent)
-
-
-def peak_memory_mb() -> int:
-    """Return the peak resident memory of this process."""
-    kilobytes = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    return kilobytes // (2**20 if sys.platform == "darwin" else 2**10)

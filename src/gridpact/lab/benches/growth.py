@@ -17,8 +17,9 @@ from pathlib import Path
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, SETTINGS
 from gridpact.energy.tables.calendar import days_between
-from gridpact.lab.benches.day import Figures, processor_s
+from gridpact.lab.benches.day import Figures
 from gridpact.lab.invoice_sender import fill_in_sender
+from gridpact.lab.resource_usage import processor_s
 from gridpact.node.signer.keyfile import unlock
 from gridpact.node.storage.store import DATABASE, LedgerStore
 from gridpact.operations.service import NodeService

@@ -10,7 +10,8 @@ from time import process_time
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import invariant
-from gridpact.lab.benches.day import Figures, peak_memory_mb, through_the_year
+from gridpact.lab.benches.day import Figures, through_the_year
+from gridpact.lab.resource_usage import peak_memory_mb
 from gridpact.node.engine.identity import MEMORY
 from gridpact.node.runtime.workers import worker_pool
 from gridpact.simulation.runner import run_scenario

@@ -22,8 +22,8 @@ from gridpact.core.errors import invariant
 from gridpact.core.jit import force_path, kernel
 from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
 from gridpact.energy.carbon import Tracer
-from gridpact.lab.benches.day import peak_memory_mb
 from gridpact.lab.benches.timer import processor_ms
+from gridpact.lab.resource_usage import peak_memory_mb
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, IntArray

@@ -20,8 +20,8 @@ from tests.unit.apps.cli.small_run import SCENARIO, write_scenario
 import gridpact
 from gridpact.apps.api import comparison
 from gridpact.core.errors import InputError
-from gridpact.simulation.reports.comparison.metrics import TARIFFS, Comparison, MarketDay
-from gridpact.simulation.reports.comparison.summary import comparison_json
+from gridpact.simulation.comparison.metrics import TARIFFS, Comparison, MarketDay
+from gridpact.simulation.comparison.summary import comparison_json
 from gridpact.simulation.reports.summary import run_json
 
 WASHING = """

@@ -20,16 +20,16 @@ import gridpact
 from gridpact.apps.api import comparison
 from gridpact.apps.api.sweep_table import MEMBERS
 from gridpact.core.errors import InputError
-from gridpact.simulation.reports.comparison.metrics import UNEQUAL_TERMS
-from gridpact.simulation.reports.comparison.rows import measures_of
-from gridpact.simulation.reports.comparison.sentences import lead_of
-from gridpact.simulation.reports.comparison.statistics import (
+from gridpact.simulation.comparison.metrics import UNEQUAL_TERMS
+from gridpact.simulation.comparison.rows import measures_of
+from gridpact.simulation.comparison.sentences import lead_of
+from gridpact.simulation.comparison.statistics import (
     compute_gini,
     compute_margin_factor,
     compute_share_interval,
     describe_gains,
 )
-from gridpact.simulation.reports.comparison.sweep_summary import format_summary
+from gridpact.simulation.comparison.sweep_summary import format_summary
 
 # Firm contracts on a naive forecast make some members lose.
 STREET = """\

@@ -17,8 +17,8 @@ from tests.support.trading_community import run
 
 from gridpact.apps.demo.processes import Village
 from gridpact.apps.demo.server import open_village_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.sites import open_site
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.bookings import list_unmatched
 from gridpact.community.actions.registration.admission import plan_approval, propose_fields

@@ -26,13 +26,13 @@ from tests.support.searches import cases, sized
 from tests.support.site_client import connect
 from tests.support.waiting import HANG_S
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web import read_tokens
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.apps.web.site import Part
-from gridpact.apps.web.sites import open_site
 from gridpact.community import mail_server
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.issuance.close import close

@@ -18,8 +18,8 @@ from typer.testing import CliRunner
 
 from gridpact import verify_bill
 from gridpact.apps.cli import app as cli
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.data import engine as timely
-from gridpact.apps.web.sites import open_site
 from gridpact.core.model import Phase
 from gridpact.lab.workload import Signed, Workload, send
 from gridpact.node import EmbeddedEngine, LedgerStore

@@ -17,7 +17,7 @@ from tests.unit.apps.web.member.member_client import browse
 
 from gridpact import MemberClient
 from gridpact.apps.client.contracts import STEP_PATH
-from gridpact.apps.web.sites import open_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.keys import replace_member_key
 from gridpact.community.office import KEY, MARKET, Office

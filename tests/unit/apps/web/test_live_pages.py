@@ -11,7 +11,7 @@ from tests.support.site_client import connect
 from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import scenario_in
 
-from gridpact.apps.web.demo.scenario_site import live_site
+from gridpact.apps.sites.scenario import live_site
 from gridpact.core.codec import decode
 from gridpact.core.model import Clock, Party
 

@@ -26,7 +26,7 @@ from gridpact.apps.meter.registers import Limits
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.store import MeterStore
 from gridpact.apps.meter.trading import Trader
-from gridpact.apps.web.sites import open_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY
 from gridpact.core.errors import InputError

@@ -8,7 +8,7 @@ from tests.support.community_folder import KEY, day_file, take, unlock
 from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import NAMES, sign_in
 
-from gridpact.apps.web.sites import open_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.community.actions.backups import folders as backup
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.issuance.close import close

@@ -15,8 +15,8 @@ from gridpact import MemberClient
 from gridpact.apps.client.server import Server
 from gridpact.apps.client.signer import Signer
 from gridpact.apps.meter.device_key import DeviceKeyFile
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.duties import add_duties
-from gridpact.apps.web.sites import open_site
 from gridpact.community.actions import office_key
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.node_key import NodeKey

@@ -19,7 +19,7 @@ from tests.support.contract_market import (
 )
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.apps.web.sites import open_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.community import clock
 from gridpact.community.actions import contract_steps as actions
 from gridpact.community.actions.erasure import forget

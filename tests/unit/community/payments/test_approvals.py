@@ -14,8 +14,8 @@ from tests.support.trading_invoices import TABLE, close_december, list_documents
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, press, words_of
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.office.billing.run_watcher import RunWatcher
-from gridpact.apps.web.sites import open_site
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.founding import Founding
 from gridpact.community.actions.payments import WriteOff

@@ -13,7 +13,7 @@ from tests.unit.apps.web.office_client import clicking, send_files, words_of
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.apps.web.sites import open_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.ledger_days import energy_of

@@ -15,7 +15,7 @@ from tests.support.trading_community import admit, init, run
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, read_form
 
-from gridpact.apps.web.sites import open_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.community.actions.founding import Founding
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, Office

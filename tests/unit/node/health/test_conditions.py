@@ -19,9 +19,9 @@ from tests.unit.node.health.test_metrics import COUNTS, STATUS, get
 from tests.unit.node.verification.test_unusual_bookings import pass_barrier, pay_out
 from tests.unit.operations.doctor.consortium import AlteredStatus, B, Consortium, create_consortium
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.sites import open_site
 from gridpact.community.actions import founding
 from gridpact.core.model import Verdict
 from gridpact.ledger.governance.types import Vote

@@ -49,9 +49,9 @@ def markets(
     Example: `gridpact compare markets village --market auction,sharing --out out/markets`
     """
     from gridpact.apps.api.comparison import compare_markets
-    from gridpact.simulation.reports.comparison.page import NUMBERS, write_comparison
-    from gridpact.simulation.reports.comparison.summary import comparison_json
-    from gridpact.simulation.reports.comparison.terminal import ComparisonTable
+    from gridpact.simulation.comparison.page import NUMBERS, write_comparison
+    from gridpact.simulation.comparison.summary import comparison_json
+    from gridpact.simulation.comparison.terminal import ComparisonTable
 
     if out is not None:
         _check_free(out, NUMBERS)

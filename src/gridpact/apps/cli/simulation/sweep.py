@@ -45,7 +45,7 @@ def sweep(
     from gridpact.apps.api.sweep_results import PAGE
     from gridpact.apps.api.sweep_table import FILE, REASON
     from gridpact.apps.api.sweeps import sweep_gains
-    from gridpact.simulation.reports.comparison.sweep_summary import TERMINAL_WIDTH, format_summary
+    from gridpact.simulation.comparison.sweep_summary import TERMINAL_WIDTH, format_summary
     from gridpact.simulation.scenario.fields import values_from
     from gridpact.simulation.scenario.variants import VARIANTS_MAX
 

@@ -12,7 +12,7 @@ from litestar.params import FromPath
 from markupsafe import Markup
 
 from gridpact.apps.web.help.topics import TOPICS, is_available, list_topics
-from gridpact.apps.web.manual import convert_markdown
+from gridpact.apps.web.markdown import convert_markdown
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part

@@ -8,7 +8,7 @@ from pathlib import Path
 from random import Random
 
 from gridpact.core.units import SECONDS_PER_HOUR
-from gridpact.lab.benches.day import processor_s
+from gridpact.lab.resource_usage import processor_s
 from gridpact.lab.studies.auction.study import BUYER_GAIN, SELLER_GAIN
 from gridpact.lab.studies.auction.year import BUYERS, FEED_IN, RETAIL, load_year
 from gridpact.lab.studies.ethereum.books import clear_book, clear_on_evm, random_book

@@ -16,7 +16,6 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.bilateral.agents import negotiation
-from gridpact.markets.bilateral.agents.units import list_unit_limits
 from gridpact.markets.bilateral.offers import OFFERS, ContractOffer, OpenOffers
 from gridpact.markets.bilateral.outcome import BilateralOutcome, PublishedOffer, SignedContract
 from gridpact.markets.bilateral.rules import bilateral_market
@@ -28,6 +27,7 @@ from gridpact.markets.bilateral.terms import (
     SlotDeals,
     contract_id,
 )
+from gridpact.markets.order_book.agents.units import list_unit_limits
 from gridpact.simulation.runner.contract_totals import contracted_trades
 from gridpact.simulation.runner.household_agents import HomePlayers
 from gridpact.simulation.runner.market_agents import Agreed, Delivered, Outcome

@@ -15,7 +15,8 @@ from gridpact.markets.bilateral.rules import (
     PenaltyRules,
     Split,
 )
-from gridpact.markets.bilateral.settings import CONTRACT_PERCENT, BilateralConfig, UnitSettings
+from gridpact.markets.bilateral.settings import CONTRACT_PERCENT, BilateralConfig
+from gridpact.markets.order_book.unit_settings import UnitSettings
 from gridpact.simulation.scenario.market_settings import OF_ORDERS, SettingsReader
 
 if TYPE_CHECKING:

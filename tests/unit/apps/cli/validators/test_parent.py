@@ -18,8 +18,8 @@ from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.duties import add_duties
-from gridpact.apps.web.sites import open_site
 from gridpact.community.actions import anchoring
 from gridpact.community.actions.backups.records import is_record
 from gridpact.community.actions.settings_file import (

@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN, new_office, take
 
-from gridpact.apps.web.sites import open_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.community.office import SETTINGS, Office
 
 ZONE = ZoneInfo("Europe/Vienna")

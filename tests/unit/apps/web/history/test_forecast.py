@@ -7,12 +7,12 @@ import pytest
 from tests.support.site_client import connect
 from tests.unit.apps.web.history.conftest import DAYS, ZONE
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web import passwords, read_tokens
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.api.household import PATH
 from gridpact.apps.web.data.expected_prices import ExpectedPrices
 from gridpact.apps.web.data.forecast import ForecastHour, find_best_hours, forecast, forecast_prices
-from gridpact.apps.web.sites import open_site
 from gridpact.core.model import Phase, SlotState, SlotTariff
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.rules.keys import slot_key

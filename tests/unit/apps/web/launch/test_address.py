@@ -25,13 +25,13 @@ from tests.support.site_client import connect
 from tests.unit.apps.web.launch.conftest import list_done, list_marks
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web import address_test
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.server import Place, run_app
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
-from gridpact.apps.web.sites import open_site
 
 NAME = "energie.example.org"
 """A name that appears only in headers."""

@@ -14,9 +14,9 @@ from tests.unit.apps.web.launch.conftest import list_done, list_marks
 from tests.unit.apps.web.members.conftest import change_settings, list_invalid_fields, submit
 from tests.unit.apps.web.office_client import clicking, words_of
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.legal import COOKIES
-from gridpact.apps.web.sites import open_site
 from gridpact.community.actions.backups.schedule import Schedule, run_backup, save_schedule
 from gridpact.community.creation import create
 from gridpact.community.invoicing.tax_profile import load_shipped_profiles

@@ -12,9 +12,9 @@ from tests.support.community_folder import KEY, unlock
 from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import PASSWORD, join
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.second_factor.store import STEP_S, build_totp
-from gridpact.apps.web.sites import open_site
 
 ACCESS, FACTORS = "/office/members/access", "/account/second-factor"
 

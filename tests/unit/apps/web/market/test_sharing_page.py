@@ -6,7 +6,7 @@ from tests.support.community_folder import join as register
 from tests.support.community_folder import take, with_sender
 from tests.support.site_client import connect
 
-from gridpact.apps.web.sites import open_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.community.creation import create
 from gridpact.community.office import Office
 from gridpact.community.settings import example

@@ -12,10 +12,10 @@ from tests.support.site_client import connect
 from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import run, scenario_in, with_feeder
 
-from gridpact.apps.web.demo.scenario_site import live_site
+from gridpact.apps.sites.folder import open_site
+from gridpact.apps.sites.scenario import live_site
 from gridpact.apps.web.market import reader
 from gridpact.apps.web.market.auction import read_auction
-from gridpact.apps.web.sites import open_site
 from gridpact.core.codec import decode
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import Phase, SharedEnergy, Side, SlotState

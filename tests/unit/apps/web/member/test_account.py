@@ -15,9 +15,9 @@ from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import PASSWORD, join, sign_in
 from tests.unit.apps.web.office_client import words_of
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.accounts import FILE, Role
 from gridpact.apps.web.passwords import RESET_S
-from gridpact.apps.web.sites import open_site
 from gridpact.community.office import SETTINGS
 
 ADDRESS, MAIL_PASSWORD, NEW = "https://energie.example.org", "nur-für-den-Test§", "apple tree 2026"

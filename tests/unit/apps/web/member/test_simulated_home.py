@@ -12,7 +12,7 @@ from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import scenario_in
 
 from gridpact.apps.api.verification import verify_bill
-from gridpact.apps.web.demo.scenario_site import live_site
+from gridpact.apps.sites.scenario import live_site
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.simulation.live import LiveMarket
 

@@ -11,8 +11,8 @@ from tests.support.site_client import connect
 from tests.support.trading_community import admit, day, run
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.office.task_board import TaskBoard
-from gridpact.apps.web.sites import open_site
 from gridpact.community.office import KEY
 from gridpact.ledger.accounts.erasures import NameErasure
 from gridpact.ledger.rules.kinds import Kind

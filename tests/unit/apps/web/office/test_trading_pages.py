@@ -9,11 +9,11 @@ from tests.support.trading_community import day
 from tests.support.trading_invoices import list_documents, report, start, trade, write_day
 from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import FILE, Accounts, Role
 from gridpact.apps.web.network.audit import PATH as AUDIT
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
-from gridpact.apps.web.sites import open_site
 from gridpact.community.office import Office
 
 PAGES = ("", "/closing", "/gains", "/members", "/payments", "/settings", "/readings")

@@ -15,10 +15,10 @@ from tests.support.operator_messages import list_starts, sdat_e66
 from tests.unit.apps.cli.office.test_import import ambiguous_file
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.data import uploads
 from gridpact.apps.web.office.readings.tasks import list_tasks
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
-from gridpact.apps.web.sites import open_site
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.office import Office
 from gridpact.community.views.snapshot import CommunitySource

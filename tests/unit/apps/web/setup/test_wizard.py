@@ -12,12 +12,12 @@ from litestar.testing import TestClient
 from tests.support.web_forms import read_errors, read_form, submit
 from tests.unit.apps.web.office_client import words_of
 
+from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.office.settings.market_fields import DESIGNS
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
-from gridpact.apps.web.sites import open_site
 from gridpact.community.actions.office_key import recovered
 from gridpact.community.office import KEY, Office
 from gridpact.core.registry import MARKETS

@@ -12,7 +12,7 @@ from tests.support.trading_community import day, run
 from tests.unit.apps.cli.small_run import call
 from tests.unit.community.trading.test_validators import apply
 
-from gridpact.apps.web.sites import open_site
+from gridpact.apps.sites.folder import open_site
 from gridpact.community.actions.backups.archives import check_backup
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.erasure import forget

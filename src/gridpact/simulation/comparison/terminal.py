@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from rich.text import Text
 
-from gridpact.simulation.reports.comparison.metrics import Comparison, MarketDay
-from gridpact.simulation.reports.comparison.rows import Measure, column_name, measures_of
-from gridpact.simulation.reports.comparison.sentences import (
+from gridpact.simulation.comparison.metrics import Comparison, MarketDay
+from gridpact.simulation.comparison.rows import Measure, column_name, measures_of
+from gridpact.simulation.comparison.sentences import (
     heading_of,
     headline,
     lead_of,

@@ -8,8 +8,8 @@ from textwrap import wrap
 import polars as pl
 
 from gridpact.core.units import NANO_PER_CURRENCY, WH_PER_KWH
-from gridpact.simulation.reports.comparison.metrics import Comparison, MarketDay
-from gridpact.simulation.reports.comparison.rows import column_name
+from gridpact.simulation.comparison.metrics import Comparison, MarketDay
+from gridpact.simulation.comparison.rows import column_name
 from gridpact.simulation.reports.export.tables import csv_text
 from gridpact.simulation.reports.page.plots import Figure, Spec, frame, one_panel, steps, title
 

@@ -11,7 +11,7 @@ from gymnasium.utils.env_checker import check_env
 from pettingzoo.test import parallel_api_test, parallel_seed_test
 
 import gridpact
-from gridpact.apps.learning.funds import FundsBound
+from gridpact.apps.api.training.funds import FundsBound
 from gridpact.core.errors import InputError, SettingWarning
 from gridpact.core.model import (
     AccountMode,
@@ -256,7 +256,7 @@ def test_a_setting_without_effect_gives_a_warning():
 
 
 def test_a_missing_extra_is_named(monkeypatch):
-    monkeypatch.delitem(sys.modules, "gridpact.apps.learning.environments", raising=False)
+    monkeypatch.delitem(sys.modules, "gridpact.apps.api.training.environments", raising=False)
     monkeypatch.setitem(sys.modules, "pettingzoo", None)
     with pytest.raises(InputError, match=r"need pettingzoo.*\[learning\]"):
         gridpact.parallel_env(VILLAGE)

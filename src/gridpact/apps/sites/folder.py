@@ -6,6 +6,7 @@ import time
 from functools import partial
 from pathlib import Path
 
+from gridpact.apps.manual.routes import MANUAL
 from gridpact.apps.web.api.routes import build_api_parts
 from gridpact.apps.web.applications import APPLYING
 from gridpact.apps.web.auth import SIGNING_IN
@@ -20,7 +21,6 @@ from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.help.pages import HELP
 from gridpact.apps.web.installation import INSTALLATION
 from gridpact.apps.web.legal import LEGAL
-from gridpact.apps.web.manual import MANUAL
 from gridpact.apps.web.market.routes import build_market_parts
 from gridpact.apps.web.member.routes import build_member_parts
 from gridpact.apps.web.network.routes import NETWORK

@@ -6,8 +6,8 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.simulation.reports.comparison.statistics import ALL_MEMBERS
-from gridpact.simulation.reports.comparison.sweep_summary import (
+from gridpact.simulation.comparison.statistics import ALL_MEMBERS
+from gridpact.simulation.comparison.sweep_summary import (
     COST,
     COST_WITHOUT,
     GAIN,

@@ -7,17 +7,17 @@ from pathlib import Path
 
 from gridpact.core.files import make_folder, write_atomically
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.simulation.reports.comparison.metrics import Comparison
-from gridpact.simulation.reports.comparison.plots import gains_figure, import_figure, traded_figure
-from gridpact.simulation.reports.comparison.rows import column_name, measures_of
-from gridpact.simulation.reports.comparison.sentences import (
+from gridpact.simulation.comparison.metrics import Comparison
+from gridpact.simulation.comparison.plots import gains_figure, import_figure, traded_figure
+from gridpact.simulation.comparison.rows import column_name, measures_of
+from gridpact.simulation.comparison.sentences import (
     heading_of,
     headline,
     lead_of,
     remarks_of,
     rules_of,
 )
-from gridpact.simulation.reports.comparison.summary import comparison_json
+from gridpact.simulation.comparison.summary import comparison_json
 from gridpact.simulation.reports.page.document import document
 from gridpact.simulation.reports.page.elements import Section, pairs, plotted
 

@@ -15,7 +15,7 @@ from gridpact.core.text.amounts import (
 )
 from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.units import UG_PER_KG, W_PER_KW
-from gridpact.simulation.reports.comparison.metrics import TARIFFS, Comparison, MarketDay
+from gridpact.simulation.comparison.metrics import TARIFFS, Comparison, MarketDay
 
 SHADING_PERCENT = 10
 """Mean shading of one member's quotes, in percent of the price band."""

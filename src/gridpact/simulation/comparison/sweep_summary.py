@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.text.amounts import counted, real_text
 from gridpact.core.units import NANO_PER_CURRENCY
-from gridpact.simulation.reports.comparison.statistics import ALL_MEMBERS, SHARE_MAX
+from gridpact.simulation.comparison.statistics import ALL_MEMBERS, SHARE_MAX
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

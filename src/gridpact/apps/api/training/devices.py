@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from gridpact.apps.learning.encoding import Observation, decode_action
+from gridpact.apps.api.training.encoding import Observation, decode_action
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.devices import MC_PER_C
 from gridpact.core.units import SECONDS_PER_HOUR, UWH_PER_WH, WH_PER_KWH, ceil_divide
@@ -14,9 +14,9 @@ from gridpact.simulation.agents.commands import Commands
 from gridpact.simulation.agents.weather import measure_outdoor_mc
 
 if TYPE_CHECKING:
-    from gridpact.apps.learning.encoding import MemberView
-    from gridpact.apps.learning.episode import Episode
-    from gridpact.apps.learning.steering import Decision
+    from gridpact.apps.api.training.encoding import MemberView
+    from gridpact.apps.api.training.episode import Episode
+    from gridpact.apps.api.training.steering import Decision
     from gridpact.core.model import Slot
     from gridpact.simulation.agents.home_state import HomeState
 

@@ -11,8 +11,8 @@ import polars as pl
 from gridpact.core.text.amounts import energy_text
 from gridpact.core.text.times import zone_of
 from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.simulation.comparison.statistics import compute_gini
 from gridpact.simulation.reports.baseline import compare_homes
-from gridpact.simulation.reports.comparison.statistics import compute_gini
 from gridpact.simulation.reports.export.columns import DELIVERED_WH
 from gridpact.simulation.reports.export.tables import START
 from gridpact.simulation.reports.physics import CarbonTotals, sum_in_order

@@ -10,12 +10,12 @@ from urllib.parse import urljoin
 from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
-from markdown_it import MarkdownIt
 from markupsafe import Markup
 
 from gridpact.apps.manual.generated.pages import read_markdown
 from gridpact.apps.manual.sources import manual_pages
 from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.markdown import convert_markdown
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, only
 from gridpact.apps.web.site import Part
@@ -36,13 +36,6 @@ def show_manual(request: WebRequest, name: FromPath[str]) -> Response[Any]:
         return Response(path.read_bytes(), media_type=_IMAGE_TYPES[path.suffix])
     title, body = _convert_page(source)
     return render(request, "manual.html", title=title, body=body)
-
-
-def convert_markdown(text: str) -> tuple[str, Markup]:
-    """Return the title in a page's first line, and the rest as HTML."""
-    heading, _, text = text.partition("\n")
-    html = MarkdownIt("commonmark", {"html": False}).enable("table").render(text)
-    return heading.lstrip("# "), Markup(html)  # noqa: S704 - the parser escapes HTML
 
 
 @cache

@@ -17,23 +17,23 @@ from pettingzoo import ParallelEnv
 from gridpact.apps.api.results import Result
 from gridpact.apps.api.run_folder import LEDGER
 from gridpact.apps.api.runs import SEED_MAX
-from gridpact.apps.learning.coverage import list_unsupported, number_day, select_days
-from gridpact.apps.learning.devices import (
+from gridpact.apps.api.training.coverage import list_unsupported, number_day, select_days
+from gridpact.apps.api.training.devices import (
     ACTION_NAMES,
     DeviceObservation,
     UnservedEnergy,
     add_devices,
     decode_device_action,
 )
-from gridpact.apps.learning.encoding import (
+from gridpact.apps.api.training.encoding import (
     MemberView,
     Observation,
     Observer,
     Vector,
     decode_actions,
 )
-from gridpact.apps.learning.episode import Episode
-from gridpact.apps.learning.steering import Decisions, ReplayPlayers
+from gridpact.apps.api.training.episode import Episode
+from gridpact.apps.api.training.steering import Decisions, ReplayPlayers
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.simulation.runner import run_scenario

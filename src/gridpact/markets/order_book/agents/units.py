@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_HOUR, ceil_divide
-from gridpact.markets.bilateral.settings import UnitSettings
+from gridpact.markets.order_book.unit_settings import UnitSettings
 
 if TYPE_CHECKING:
     from gridpact.core.model import Member, Profiles, Scenario

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from gridpact.apps.learning.steering import Decision, Decisions
+from gridpact.apps.api.training.steering import Decision, Decisions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.quantize import round_half_even
 from gridpact.core.units import (
@@ -27,7 +27,7 @@ from gridpact.simulation.agents.quote_strategies import BAND_STEPS
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from gridpact.apps.learning.episode import Episode
+    from gridpact.apps.api.training.episode import Episode
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.study.loop import SlotLoop
 

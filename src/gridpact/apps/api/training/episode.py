@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from gridpact.apps.learning.funds import FundsBound
-from gridpact.apps.learning.slot_market import LedgerMarket
-from gridpact.apps.learning.steering import SteeredQuoter, steer_homes
+from gridpact.apps.api.training.funds import FundsBound
+from gridpact.apps.api.training.slot_market import LedgerMarket
+from gridpact.apps.api.training.steering import SteeredQuoter, steer_homes
 from gridpact.core.model import Settlement
 from gridpact.simulation.study.coverage import NotCoveredError, list_uncovered
 from gridpact.simulation.study.loop import SlotLoop
 from gridpact.simulation.study.market import ArrayMarket
 
 if TYPE_CHECKING:
-    from gridpact.apps.learning.steering import Decisions
+    from gridpact.apps.api.training.steering import Decisions
     from gridpact.core.model import Profiles, Scenario
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.runner.grid_operator import Lines

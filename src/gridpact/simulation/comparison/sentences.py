@@ -6,13 +6,13 @@ from collections.abc import Iterator
 
 from gridpact.core.text.amounts import counted, money_with_code
 from gridpact.core.text.formatting import round_money
-from gridpact.simulation.reports.comparison.metrics import (
+from gridpact.simulation.comparison.metrics import (
     TARIFFS,
     UNEQUAL_TERMS,
     Comparison,
     differences,
 )
-from gridpact.simulation.reports.comparison.rows import NAMES, import_peak_of
+from gridpact.simulation.comparison.rows import NAMES, import_peak_of
 from gridpact.simulation.reports.facts import DOT
 from gridpact.simulation.reports.winners import change_of, sides_of
 

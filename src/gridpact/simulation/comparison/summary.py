@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import asdict
 
 from gridpact.core.version import __version__
-from gridpact.simulation.reports.comparison.metrics import Comparison, MarketDay, differences
-from gridpact.simulation.reports.comparison.rows import SHADING_PERCENT
+from gridpact.simulation.comparison.metrics import Comparison, MarketDay, differences
+from gridpact.simulation.comparison.rows import SHADING_PERCENT
 
 FIGURES = (
     *("rules", "gain_nano", "plant_gain_nano", "paid_nano", "received_nano"),

@@ -10,18 +10,18 @@ from rich.console import Console
 from tests.unit.simulation.reports.pages import Page, figures_of, plain
 
 from gridpact.core.model import RunResult
-from gridpact.simulation.reports.comparison.metrics import (
+from gridpact.simulation.comparison.metrics import (
     TARIFFS,
     Comparison,
     differences,
     gini_permille,
     market_day,
 )
-from gridpact.simulation.reports.comparison.page import comparison_page
-from gridpact.simulation.reports.comparison.plots import gains_figure
-from gridpact.simulation.reports.comparison.rows import measures_of
-from gridpact.simulation.reports.comparison.sentences import lead_of
-from gridpact.simulation.reports.comparison.terminal import ComparisonTable
+from gridpact.simulation.comparison.page import comparison_page
+from gridpact.simulation.comparison.plots import gains_figure
+from gridpact.simulation.comparison.rows import measures_of
+from gridpact.simulation.comparison.sentences import lead_of
+from gridpact.simulation.comparison.terminal import ComparisonTable
 from gridpact.simulation.study import summarize_run
 
 NAME = '<b>&"x'
