@@ -32,6 +32,8 @@ QUICK_BUDGET_S = 150.0
 ESSENTIAL = {
     "the ledger": (
         "tests/golden/*",
+        "tests/unit/ledger/accounts/*",
+        "tests/unit/ledger/execution/*",
         "tests/unit/ledger/kernel/*",
         "tests/unit/ledger/rules/*",
         "tests/unit/ledger/settlement/*",

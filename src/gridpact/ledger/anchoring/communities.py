@@ -1,4 +1,4 @@
-"""The communities of a parent chain: their admission by proposal, and the blocks that they anchor.
+"""The communities of a parent chain: their records, and the blocks that they anchor.
 
 A community anchors single blocks: its latest one, which commits to all earlier ones, and those on
 which its invoices rest. Only a proposal changes its key, adds a ledger or discards anchors, so no

@@ -1,1 +1,1 @@
-"""The daily records of a community in any market: memberships, readings, bills and invoices."""
+"""The daily records of a community in any market: memberships, readings and settled slots."""

@@ -1,1 +1,1 @@
-"""Transaction handlers common to all markets, and the interfaces for market mechanisms."""
+"""The transaction types, state keys and handlers that all markets share, and their interfaces."""
