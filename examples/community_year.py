@@ -116,7 +116,9 @@ def main(data: Path, out: Path) -> None:
         statement = out / f"bank-{month}.csv"
         write_statement(statement, folder, month, last + timedelta(10))
         said = (
-            said.strip() + "; " + gridpact("community", "pay", folder, statement).splitlines()[-1]
+            said.strip()
+            + "; "
+            + gridpact("community", "bank", "import", folder, statement).splitlines()[-1]
         )
         print(month, said.strip(), flush=True)
         if month == "2016-10":
@@ -126,7 +128,7 @@ def main(data: Path, out: Path) -> None:
             print("corrected:", gridpact("community", "import", folder, *paths).splitlines()[-1])
     print(gridpact("community", "forget", folder, f"Haus {LEAVING}").splitlines()[0])
     print(gridpact("community", "status", folder))
-    print(gridpact("audit", folder / "ledger"))
+    print(gridpact("ledger", "audit", folder / "ledger"))
 
 
 if __name__ == "__main__":

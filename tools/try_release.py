@@ -125,7 +125,7 @@ def main(chosen: list[str]) -> None:
                 print(f"{version}, {origin}: traded, audited and billed", flush=True)
                 if origin == "wheel":
                     install(python, str(source), folder)
-                    # `prove` has printed this command.
+                    # `ledger prove` has printed this command.
                     use((re.findall(r"verify bill\.proof --root \w+", printed)[-1],), folder)
                     print(f"{version}, source archive: verified a bill", flush=True)
 

@@ -1,4 +1,4 @@
-"""`gridpact rehearse`, and the network namespaces in which it runs validators."""
+"""`gridpact lab rehearse`, and the network namespaces in which it runs validators."""
 
 import os
 import signal

@@ -1,4 +1,4 @@
-"""`gridpact rehearse --script feeder`, and whether its recomputation notices other inputs."""
+"""`gridpact lab rehearse --script feeder`, and whether its recomputation notices other inputs."""
 
 import importlib.util
 from datetime import date

@@ -63,4 +63,4 @@ def test_first_steps_of_a_consortium(tmp_path):
         # One slot may have cleared before the town stopped, and reached this ledger only later.
         before = list_trading_slots()
         wait_until(lambda: len(list_trading_slots() - before) >= 3, pause_s=1)
-    assert "ok" in in_process("gridpact audit coop/ledger")
+    assert "ok" in in_process("gridpact ledger audit coop/ledger")

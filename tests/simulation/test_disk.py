@@ -327,7 +327,7 @@ def test_ledger_with_a_wrong_state_is_not_kept_locked(tmp_path: Path) -> None:
     db = sqlite3.connect(folder / "ledger.sqlite", isolation_level=None)
     (original,) = db.execute("SELECT value FROM state WHERE key = 'system/bank'").fetchone()
     db.execute("UPDATE state SET value = x'9403ff0000' WHERE key = 'system/bank'")
-    with pytest.raises(StoreError, match="gridpact audit"):
+    with pytest.raises(StoreError, match="gridpact ledger audit"):
         asyncio.run(EmbeddedEngine.start(LedgerStore.open(folder)))
     db.execute("UPDATE state SET value = ? WHERE key = 'system/bank'", (original,))
     db.close()

@@ -1,6 +1,6 @@
 """Invalid frames raise a suspicion and change nothing, and faulty replicas are detected.
 
-A million frames take a few minutes: `gridpact fuzz --frames --count 1000000`.
+A million frames take a few minutes: `gridpact lab fuzz --frames --count 1000000`.
 """
 
 from __future__ import annotations

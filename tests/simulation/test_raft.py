@@ -109,7 +109,7 @@ def test_a_shrunk_schedule_still_fails() -> None:
     assert len(shorter.keep) < len(request.plan(8).actions)
     assert shorter.run(8).rule == rule
     assert shorter.replay(8).startswith(
-        "gridpact simulate weighted-raft --profile paper --seeds 8:9 --keep "
+        "gridpact lab consensus weighted-raft --profile paper --seeds 8:9 --keep "
     )
 
 

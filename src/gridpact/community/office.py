@@ -192,8 +192,8 @@ class Office:
             if has_duties(folder):
                 text = (
                     f"has no {SETTINGS}, because only the office's validator has the community's "
-                    "records; use `gridpact doctor`, `gridpact proposal` or `gridpact serve` "
-                    "with this folder"
+                    "records; use `gridpact validator doctor`, `gridpact validator proposal` or "
+                    "`gridpact serve` with this folder"
                 )
             raise InputError([Problem(str(folder), text)])
         if is_moving(folder):

@@ -240,8 +240,8 @@ def require_matched_entries(office: Office) -> None:
             entries=", ".join(labels[:10]) + (", …" if labels[10:] else ""),
             remedy=Message(
                 "List them with `{command} --unmatched`, "
-                "and decide each with --for, --ignore or --duplicate.",
-                command=command_line("pay", office.folder),
+                "and decide each with `bank assign`, `bank ignore` or `bank duplicate`.",
+                command=command_line("bank list", office.folder),
             ).in_browser(Message("Match them first, under Payments.")),
         )
         raise build_stop("entries_unmatched_after_restore", [Problem(str(office.folder), text)])

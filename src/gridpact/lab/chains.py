@@ -44,7 +44,8 @@ def make_communities(
     Args:
         folder: must be empty or absent.
         engine: consensus engine of the communities; the parent uses `MASTER_ENGINE`.
-        scenario: scenario to trade; without one the networks are set up for `gridpact load`.
+        scenario: scenario to trade; without one the networks are set up for
+            `gridpact lab load-test`.
 
     Raises:
         InputError: the folder is not empty, or the engine is unknown.

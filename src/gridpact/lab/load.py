@@ -87,7 +87,11 @@ def find_network(folder: Path) -> Devnet:
     homes = sorted(path.parent for path in folder.glob("*/node.json"))
     if not homes:
         raise InputError(
-            [Problem(str(folder), "contains no network; create one with `gridpact devnet`")]
+            [
+                Problem(
+                    str(folder), "contains no network; create one with `gridpact validator devnet`"
+                )
+            ]
         )
     return Devnet(homes)
 
@@ -104,7 +108,11 @@ async def workload_of(network: Devnet, engine: EnginePort) -> Workload:
     if genesis_hash(workload.genesis) != engine.genesis_hash:
         where = str(network.ledger().parent.parent)
         raise InputError(
-            [Problem(where, "is not a load-test network; create one with `gridpact devnet`")]
+            [
+                Problem(
+                    where, "is not a load-test network; create one with `gridpact validator devnet`"
+                )
+            ]
         )
     await workload.resume(engine, SLOTS)
     if workload.phase == 0:

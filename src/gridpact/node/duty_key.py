@@ -92,6 +92,6 @@ def open_duty_author(folder: Path, entries: Mapping[str, Entry]) -> Author:
         return Author(max(holders, key=lambda name: holders[name] & Role.VALIDATOR), key.sign)
     text = (
         f"no party of this ledger has the key {key.public.hex()}; restore the file from a backup, "
-        f"or see `gridpact duty-key new {folder}`"
+        f"or see `gridpact validator duty-key new {folder}`"
     )
     raise InputError([Problem(str(folder / DUTY_KEY), text)])

@@ -48,7 +48,10 @@ class DutyRoster:
             install_key(self._folder, self._party, public_key)
             key = unlock_with(self._folder / DUTY_KEY)
             if key.public != public_key:
-                text = f"is not the key of {self._party} any more; see `gridpact duty-key new`"
+                text = (
+                    f"is not the key of {self._party} any more; see `gridpact validator duty-key "
+                    "new`"
+                )
                 raise InputError([Problem(str(self._folder / DUTY_KEY), text)])
             self._duties = assign_duties(self._folder, view.genesis, Author(self._party, key.sign))
             self._public_key = public_key
@@ -96,8 +99,8 @@ def prepare_duty_key(folder: Path) -> tuple[str, bytes]:
         is_shared = len(get_seats(view.genesis, view).active) > 1
     if not (is_shared and runs_by_itself(folder / LEDGER)):
         text = (
-            "has no other validators who could replace its duty key; use `gridpact duty-key "
-            "rotate`, or restore a lost key from a backup"
+            "has no other validators who could replace its duty key; use `gridpact validator "
+            "duty-key rotate`, or restore a lost key from a backup"
         )
         raise InputError([Problem(str(folder), text)])
     party = read_settings(folder / SIGNER).name

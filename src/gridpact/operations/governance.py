@@ -33,7 +33,7 @@ from gridpact.operations.view import LedgerView
 STANDBY_OPTIONS = (
     "--grant NAME=operator --grant NAME=price-authority --grant NAME=metering-operator"
 )
-"""The options of `gridpact proposal new` that let a validator run the market."""
+"""The options of `gridpact validator proposal new` that let a validator run the market."""
 
 
 def check_changes(view: LedgerView, changes: Changes) -> Obstacle | None:

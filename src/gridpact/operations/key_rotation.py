@@ -70,7 +70,7 @@ def rotate_signing_key(home: Path, passphrase: bytes | None) -> bytes:
         if version < ROTATION_SINCE:
             text = (
                 f"its ledger has rules {version}, under which a seat keeps its key; upgrade with "
-                f"`gridpact proposal new {home} --rules {version + 1}`"
+                f"`gridpact validator proposal new {home} --rules {version + 1}`"
             )
             raise InputError([Problem(str(home), text)])
         if seat is None:

@@ -29,7 +29,9 @@ class Exposure(NamedTuple):
 
     def describe_remedy(self, folder: Path) -> str:
         """Return the steps of the upgrade, for the validator in a folder."""
-        command = f"gridpact proposal new {shlex.quote(str(folder))} --rules {SEPARATION_SINCE}"
+        command = (
+            f"gridpact validator proposal new {shlex.quote(str(folder))} --rules {SEPARATION_SINCE}"
+        )
         return f"Upgrade gridpact on every validator, run `{command}`, and have the others approve."
 
     def describe(self, folder: Path) -> str:

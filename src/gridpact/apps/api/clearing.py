@@ -63,7 +63,7 @@ def clear_auction(
         offers: orders to sell.
         tie: the allocation rule among orders with equal prices.
         market: `auction`, `uniform` (one price for all), `pay-as-bid`, `listing` or `muda`, as
-            `gridpact clear` names them.
+            `gridpact market clear` names them.
     Raises:
         InputError: either side is invalid; lists all problems by column and row.
 

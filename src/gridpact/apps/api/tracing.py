@@ -128,8 +128,8 @@ def trace(
     """Trace the carbon of every bus, load, source and branch through solved power flows.
 
     Args:
-        flow: a file of solved flows, a network as `gridpact trace` names it, or T snapshots in
-            memory.
+        flow: a file of solved flows, a network as `gridpact market trace` names it, or T snapshots
+            in memory.
         t_per_mwh: emission factors by source id, or by the groups `import` and `generation`. Each
             is t/MWh, a (low, high) interval, or a technology such as `pv-rooftop`. In-memory
             snapshots also accept an array of shape (G,) or (T, G).
@@ -141,7 +141,7 @@ def trace(
         meters: load and generation of a bus as two flows, or as their difference.
         stores: initial storage states for in-memory snapshots; files define their own.
     Returns:
-        arrays and tables of all snapshots; `gridpact trace --out` keeps only some in memory.
+        arrays and tables of all snapshots; `gridpact market trace --out` keeps only some in memory.
     Raises:
         InputError: the files, flows or arguments are invalid; lists all problems.
         TracingError: power circulates in a loop that no source feeds.

@@ -37,7 +37,7 @@ class ProvedCarbon:
 
 
 def verify_bill(proof: bytes, root: str) -> ProvedBill:
-    """Verify a proof written by `Result.prove_bill` or `gridpact prove --bill`.
+    """Verify a proof written by `Result.prove_bill` or `gridpact ledger prove --bill`.
 
     Args:
         proof: contents of the proof file.
@@ -49,13 +49,13 @@ def verify_bill(proof: bytes, root: str) -> ProvedBill:
     statement, height = _verify_statement(proof, root)
     if statement is None or not isinstance(statement.value, Bill):
         raise InputError(
-            [Problem("proof", "is not a proof of a bill; create one with `prove --bill`")]
+            [Problem("proof", "is not a proof of a bill; create one with `ledger prove --bill`")]
         )
     return ProvedBill(statement.key, statement.value, statement.lines, height)
 
 
 def verify_carbon(proof: bytes, root: str) -> ProvedCarbon:
-    """Verify a proof written by `Result.prove_carbon` or `gridpact prove --carbon`.
+    """Verify a proof written by `Result.prove_carbon` or `gridpact ledger prove --carbon`.
 
     Args:
         proof: contents of the proof file.
@@ -66,7 +66,7 @@ def verify_carbon(proof: bytes, root: str) -> ProvedCarbon:
     """
     statement, height = _verify_statement(proof, root)
     if statement is None or not isinstance(statement.value, CarbonStatement):
-        message = "is not a proof of a carbon statement; create one with `prove --carbon`"
+        message = "is not a proof of a carbon statement; create one with `ledger prove --carbon`"
         raise InputError([Problem("proof", message)])
     return ProvedCarbon(statement.key, statement.value, statement.carbon, height)
 

@@ -160,12 +160,12 @@ class CancelDocument(Action[None, Cancellation]):
         texts = (
             Message(
                 "{amount} for it is in the file {file} of {day}. If the bank does not have that "
-                "file yet, run `{command}` now. Otherwise `pay` settles the difference once the "
-                "bank has booked it.",
+                "file yet, run `{command}` now. Otherwise `bank sepa` settles the difference "
+                "once the bank has booked it.",
                 amount=amount,
                 file=file,
                 day=Plain(due.sent),
-                command=command_line("pay", office.folder, "--not-at-bank", file),
+                command=command_line("bank withdraw", office.folder, file),
             ).in_browser(
                 Message(
                     "{amount} for this document is in the bank file {file}. If the bank does not "

@@ -276,7 +276,7 @@ def undo(office: Office, labels: Sequence[str], key: SigningKey, today: date) ->
     for label in labels:
         if (entry := books.find_entry(label)) is None:
             text = Message(
-                "No entry has this id. `community pay --list` shows all entries."
+                "No entry has this id. `community bank list` shows all entries."
             ).in_browser(Message("This entry does not exist."))
             raise InputError([Problem(label, text)])
         if entry.state not in {*PENDING, State.VOID}:

@@ -79,7 +79,7 @@ def reverse_entry(office: Office, voucher: str) -> None:
         if entry.keys[0] is not None:
             text = Message(
                 "Only cash entries can be reversed. "
-                "Undo the booking of a bank entry with `gridpact community pay --undo`."
+                "Undo the booking of a bank entry with `gridpact community bank undo`."
             )
             raise InputError([Problem(voucher, text)])
         reverse_cash_entry(db, entry)

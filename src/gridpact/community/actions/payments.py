@@ -307,7 +307,7 @@ def check_unmatched_entries(office: Office) -> list[Finding]:
         "Members may have paid with {count} unmatched bank row. See `{command} --unmatched`.",
         "Members may have paid with {count} unmatched bank rows. See `{command} --unmatched`.",
         count=count,
-        command=command_line("pay", office.folder),
+        command=command_line("bank list", office.folder),
     ).in_browser(Message("Some bank entries are unmatched, so members may have paid already."))
     return [Finding("unmatched_entries", Level.WARNING, text)] if count else []
 

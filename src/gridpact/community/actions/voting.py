@@ -43,7 +43,7 @@ _KINDS = {
 }
 _EXPLANATIONS = {
     Verdict.TOO_MANY_PROPOSALS: f"this validator has {OPEN_MAX} open proposals; reject one first",
-    Verdict.PROPOSAL_CLOSED: "voting on it has just ended; see `gridpact proposal list`",
+    Verdict.PROPOSAL_CLOSED: "voting on it has just ended; see `gridpact validator proposal list`",
 }
 
 

@@ -35,7 +35,9 @@ def write_request(path: Path, change: CommunityChange) -> None:
 
 def read_request(path: Path) -> CommunityChange:
     """Read a request file, or raise InputError."""
-    problem = Problem(str(path), "is not a file of `gridpact parent request`; ask for a new one")
+    problem = Problem(
+        str(path), "is not a file of `gridpact ledger parent request`; ask for a new one"
+    )
     try:
         file = msgspec.json.decode(read_text(path), type=_RequestFile)
     except (msgspec.MsgspecError, RecursionError) as error:

@@ -129,7 +129,7 @@ def _explain_missing_record(office: Office) -> Message:
 def _advise(office: Office) -> Message:
     if number := find_fee_proposal(office):
         return Message("Proposal {number} has these fees, and is not enacted yet.", number=number)
-    command = shlex.join(["gridpact", "proposal", "new", str(office.folder), "--fees"])
+    command = shlex.join(["gridpact", "validator", "proposal", "new", str(office.folder), "--fees"])
     return Message("Propose them with `{command}`.", command=command).in_browser(
         Message("Propose them on the Network page: choose “New proposal”, then “Fees”.")
     )

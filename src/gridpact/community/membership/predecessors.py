@@ -27,7 +27,7 @@ def erase_from_predecessors(office: Office, member: str) -> None:
 
 
 def export_from_predecessors(office: Office, member: str) -> list[dict[str, object]]:
-    """Return `gridpact export` of each frozen ledger that knows a member, the latest first."""
+    """Return `ledger export` of each frozen ledger that knows a member, the latest first."""
     return [export_participant(ledger, member) for ledger in _find_ledgers(office, member)]
 
 

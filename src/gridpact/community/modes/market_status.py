@@ -54,7 +54,7 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
     yield from describe_pending_keys(office, people)
     yield from (f"! {finding}" for finding in check_fees(office))
     for item in list_awaiting_vote(office.folder):
-        command = shlex.join(["gridpact", "proposal", "list", str(office.folder)])
+        command = shlex.join(["gridpact", "validator", "proposal", "list", str(office.folder)])
         yield (
             f"! proposal {item.number} by {item.proposer} needs your vote before "
             f"{item.expires:%Y-%m-%d %H:%M}; read it: {command}"
@@ -70,7 +70,7 @@ def _describe_requests(office: Office, people: Sequence[Person]) -> Iterator[str
     for request in read_requests(office.folder):
         advice = str(request.advise_office())
         if request.is_payment and not request.missing:
-            command = shlex.join(["gridpact", "approval", "book", str(office.folder)])
+            command = shlex.join(["gridpact", "validator", "approval", "book", str(office.folder)])
             advice += f" To book it now: {command}"
         yield f"! request {request.id}: {request.describe(names.get(request.member, ''))}. {advice}"
 

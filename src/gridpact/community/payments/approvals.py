@@ -89,7 +89,7 @@ def require_approval(office: Office, key: SigningKey, tasks: Sequence[Task]) -> 
     advice = Message(
         "Nothing was booked or issued. Repeat this once another validator has approved it; "
         "`{command}` shows the requests.",
-        command=shlex.join(["gridpact", "approval", "list", str(office.folder)]),
+        command=shlex.join(["gridpact", "validator", "approval", "list", str(office.folder)]),
     ).in_browser(
         Message("Nothing was booked or issued. Repeat this once another validator has approved it.")
     )

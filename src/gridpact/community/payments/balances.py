@@ -335,9 +335,9 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
             elif period:
                 when = f"waits for a new document: close {period} again"
             elif needs_confirmation and sum_write_offs(office).get(item.reference, 0) > 0:
-                when = "paid after a write-off: reverse that with `community pay --undo`"
+                when = "paid after a write-off: reverse that with `community bank undo`"
             elif needs_confirmation:
-                when = "overpaid: confirm the refund with `community pay --refund`"
+                when = "overpaid: confirm the refund with `community bank refund`"
             elif carried_from:
                 when = "carried forward to the next document"
             elif sent:
@@ -362,10 +362,9 @@ def describe_late_payment(office: Office, reference: str) -> Message | None:
     if sum_write_offs(office).get(reference, 0) <= 0:
         return None
     labels = list_write_off_labels(office, reference)
-    options = " ".join(f"--undo {label}" for label in labels)
     return Message(
         "The debt was paid after it had been written off. Undo the write-off: `{command}`.",
-        command=f"community pay {options}",
+        command=f"community bank undo {' '.join(labels)}",
     ).in_browser(
         Message(
             "The debt was paid after it had been written off. Undo the write-off {entry} under "

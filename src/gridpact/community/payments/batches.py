@@ -158,7 +158,7 @@ def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
         )
         remedy = Message(
             "If it left out a single payment, run `{command}`.",
-            command=command_line("pay", office.folder, "--not-executed", "INVOICE"),
+            command=command_line("bank not-executed", office.folder, "INVOICE"),
         ).in_browser(Message("If it left out a single payment, open that under Open amounts."))
         has_rest = len(booked) < len(items)
         raise InputError([Problem(file, part) for part in ((text, remedy) if has_rest else [text])])

@@ -98,7 +98,7 @@ class DebitHistory:
             entry=entry.label,
             day=entry.row.day,
             reason=reason,
-            command=command_line("pay", self._office.folder, "--reason", f"{entry.label}=CODE"),
+            command=command_line("bank return-reason", self._office.folder, f"{entry.label}=CODE"),
         ).in_browser(
             Message(
                 "A direct debit was returned on {day} for an unknown reason ({reason}), so this "

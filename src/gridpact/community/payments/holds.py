@@ -205,7 +205,7 @@ def hold_payouts_to_debtors(
         if item.open_cents > 0 or not reason or released.get(item.reference, 0) >= whole_cents:
             ready.append(entry)
             continue
-        command = command_line("pay", office.folder, "--refund", item.documents[-1])
+        command = command_line("bank refund", office.folder, item.documents[-1])
         text = Message(
             "The payout of {amount} waits. {reason} {remedy}",
             amount=Money(-item.open_cents * NANO_PER_CENT, office.settings.currency),

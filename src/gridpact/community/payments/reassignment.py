@@ -78,9 +78,9 @@ def assign(books: Reconciliation, name: str, ids: Sequence[int], targets: Iterab
             "This entry takes back a payment that is not booked on {reference}. Book the direct "
             "debit or payment first. {remedy}",
             reference=wanted[0],
-            remedy=Message("If the entry is a cost of the community, use --ignore.").in_browser(
-                Message("If the entry is a cost of the community, book it as a cost.")
-            ),
+            remedy=Message(
+                "If the entry is a cost of the community, use `bank ignore`."
+            ).in_browser(Message("If the entry is a cost of the community, book it as a cost.")),
         )
         raise _reject(name, text)
     books.change(entry.id, State.BOOKED, allocation)

@@ -127,7 +127,8 @@ class Reconciliation:
             name=item.member.name,
             number=item.valid_number,
             remedy=Message(
-                "If the bank left it out, use --not-executed {number}.", number=item.valid_number
+                "If the bank left it out, use `bank not-executed` for {number}.",
+                number=item.valid_number,
             ).in_browser(
                 Message("If the bank left it out, choose “Not executed?” on that document's page.")
             ),

@@ -198,7 +198,7 @@ def describe_held(folder: Path, files: Sequence[HeldFile]) -> Iterator[str]:
         if reason is Reason.UNREADABLE and not single:  # No option of `import` helps a message.
             remedy = "remove the cause and let the inbox try again"
         elif reason.is_statement:
-            remedy = f"check it and run `{command_line('pay', folder, *paths)}`"
+            remedy = f"check it and run `{command_line('bank import', folder, *paths)}`"
         else:
             remedy = f"run `{command_line('import', folder, *paths)}`"
         advice = f"{remedy}, or delete the {'wrong files' if paths[1:] else 'file'}"

@@ -183,7 +183,7 @@ def _explain(office: Office, reason: str, final: datetime) -> Message:
         ),
         "unbalanced": Message(
             "The ledger's records of the members do not add up. Check it with `{command}`.",
-            command=shlex.join(["gridpact", "audit", str(office.folder)]),
+            command=shlex.join(["gridpact", "ledger", "audit", str(office.folder)]),
         ).in_browser(
             Message(
                 "The ledger's records of the members do not add up. Run an audit on the "

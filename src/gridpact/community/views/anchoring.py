@@ -211,7 +211,7 @@ def describe_anchors(folder: Path, status: AnchorStatus) -> list[Finding]:
 
 
 def _describe_obstacle(folder: Path, state: State) -> Message | None:
-    request = shlex.join(["gridpact", "parent", "request", str(folder), "-o", "FILE"])
+    request = shlex.join(["gridpact", "ledger", "parent", "request", str(folder), "-o", "FILE"])
     if state == "diverged":
         return Message(
             "The ledger differs from its anchors, so nothing is anchored. If this folder was "

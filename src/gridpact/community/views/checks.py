@@ -1,4 +1,4 @@
-"""The checks before money moves, which `close` and `pay` run in every mode."""
+"""The checks before money moves, which `close` and `bank sepa` run in every mode."""
 
 from __future__ import annotations
 

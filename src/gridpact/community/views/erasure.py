@@ -125,12 +125,12 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
         if account.available_nano < 0:
             yield Message(
                 "The member owes {amount}. Book the payment first, or write it off (on the "
-                "command line: `gridpact community pay --write-off`).",
+                "command line: `gridpact community bank write-off`).",
                 amount=amount,
             )
         else:
             yield Message(
                 "The member is owed {amount}. Book the payout first, or write it off (on the "
-                "command line: `gridpact community pay --write-off`).",
+                "command line: `gridpact community bank write-off`).",
                 amount=amount,
             )

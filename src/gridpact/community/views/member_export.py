@@ -31,7 +31,7 @@ from gridpact.node.privacy.export import export_participant
 
 
 def export_member(office: Office, person: Person) -> dict[str, Any]:
-    """Return the office's records of a member and the result of `gridpact export`, as JSON values.
+    """Return the office's records of a member and the result of `ledger export`, as JSON values.
 
     Raises:
         StoreError: stored data cannot be decoded.

@@ -1,6 +1,6 @@
 """Benchmark of outsourced tracing: masking, provider and verification costs against local solving.
 
-The flows are those of `bench tracing` at noon; each case is one snapshot, decomposed by source.
+The flows are those of `lab bench tracing` at noon; each case is one snapshot, decomposed by source.
 Times are CPU times, except for the multi-process job, which is wall-clock.
 """
 

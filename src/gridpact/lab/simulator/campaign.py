@@ -65,7 +65,7 @@ class Request:
         self, seed: int, keep: Collection[int] | None = None, stop_ms: int | None = None
     ) -> str:
         """Return the command that reproduces a run."""
-        words = ["gridpact simulate", self.protocol, "--profile", self.profile.value]
+        words = ["gridpact lab consensus", self.protocol, "--profile", self.profile.value]
         words += ["--seeds", f"{seed}:{seed + 1}"]
         if self.kinds is not None:
             words += ["--faults", ",".join(self.kinds)]

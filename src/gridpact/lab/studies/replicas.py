@@ -44,7 +44,7 @@ SIGNATURE_BYTES = 64
 PAPER_PATIENCE_MS = 5_000
 """Leader timeout of a delegate in SDBFT's paper profile; see its `PROTOCOL.md`."""
 JUDGE_US = US_PER_MS
-"""Time to verify a clearing, as measured by `gridpact bench verify`."""
+"""Time to verify a clearing, as measured by `gridpact lab bench verify`."""
 POLL_US = 10 * US_PER_MS
 """Interval at which pending payloads are offered to the leader."""
 OVERDUE_US = SECOND_US // 2

@@ -20,7 +20,7 @@ from gridpact.ledger.kernel.proofs import ProofError, ProofFile, VerifiedProof, 
 
 
 class AnchoredFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The file that `prove --anchored` writes: JSON with bytes in base64."""
+    """The file that `ledger prove --anchored` writes: JSON with bytes in base64."""
 
     format: Literal["gridpact-anchored"]
     version: Literal[1]

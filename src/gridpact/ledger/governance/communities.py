@@ -54,7 +54,7 @@ def find_community_obstacle(
     name = change.name
     known, party = state.get(community_key(name), ChildCommunity), state.get(party_key(name), Party)
     if not is_parent_chain(genesis):
-        text = "only a parent chain admits communities; `gridpact parent init` founds one"
+        text = "only a parent chain admits communities; `gridpact ledger parent init` founds one"
         return Obstacle(Verdict.COMMUNITY_WRONG, text)
     if not change.public_key:
         if known is None or not known.is_active or change.ledgers:

@@ -56,7 +56,7 @@ class TransactionClaim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class ProofFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
-    """The file that `prove` writes and `verify` reads: JSON with bytes in base64."""
+    """The file that `ledger prove` writes and `verify` reads: JSON with bytes in base64."""
 
     format: Literal["gridpact-proof"]
     version: Literal[1, 2, 3]

@@ -1,7 +1,7 @@
 """Rules of a sharing community: allocation key, price, participations and shares.
 
-A genesis file sets them for a market on the ledger; `gridpact clear sharing` reads them from a
-file.
+A genesis file sets them for a market on the ledger; `gridpact market clear sharing` reads them from
+a file.
 """
 
 from __future__ import annotations

@@ -125,7 +125,7 @@ def send(
                 if time.monotonic() > deadline:
                     raise StoreError(
                         f"{ledger.parent}: nothing was committed in {timeout_s:g} s, but it may "
-                        f"be later; `gridpact doctor {ledger.parent}` shows what is wrong"
+                        f"be later; `gridpact validator doctor {ledger.parent}` shows what is wrong"
                     )
             verdicts = [outcome.verdict for outcome in sending.result()]
         finally:

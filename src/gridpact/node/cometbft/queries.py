@@ -14,7 +14,7 @@ from gridpact.node.cometbft.messages import RequestQuery, ResponseQuery
 from gridpact.node.storage.store import LedgerStore
 
 STATE = "/state"
-"""Query path for a state key in `data`; returns its value or, with `prove`, a proof file."""
+"""Query path for a state key in `data`; returns its value or, with `ledger prove`, a proof file."""
 RECEIPT = "/receipt"
 """Query path for a transaction id in `data`; returns its receipt."""
 UNKNOWN_PATH, UNKNOWN_KEY, PERSONAL, NO_BLOCK = 1, 2, 3, 4

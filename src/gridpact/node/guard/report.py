@@ -1,4 +1,4 @@
-"""The state of a validator's signing guard, for health checks, alerts and `doctor`."""
+"""The state of a validator's signing guard, for health checks, alerts and `validator doctor`."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ def describe_rollback(home: Path, position: str) -> str:
     return (
         f"stays silent: a peer holds its signature for {position}, which this folder does not "
         "know. The folder is an older copy, or a second copy is running. Make sure that no other "
-        f"copy runs, stop this one, run `gridpact signer allow {shlex.quote(str(home))}` and start "
-        "it again"
+        f"copy runs, stop this one, run `gridpact validator signer allow {shlex.quote(str(home))}` "
+        "and start it again"
     )
 
 

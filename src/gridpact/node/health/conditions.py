@@ -87,7 +87,7 @@ class Monitor:
                 conditions.extend(self._check_bookings(store))
         except (GridpactError, OSError) as error:
             message = Message("A file cannot be read, so some problems may go unnoticed.")
-            remedy = Message("`gridpact doctor FOLDER` names the file.")
+            remedy = Message("`gridpact validator doctor FOLDER` names the file.")
             conditions.append(Condition("unreadable", message, remedy, str(error)))
         return conditions
 
@@ -104,8 +104,8 @@ class Monitor:
                 count=len(heights),
             )
             remedy = Message(
-                "Review the list of `gridpact audit FOLDER` with the office. Then run "
-                "`gridpact doctor FOLDER --acknowledge {height}`.",
+                "Review the list of `gridpact ledger audit FOLDER` with the office. Then run "
+                "`gridpact validator doctor FOLDER --acknowledge {height}`.",
                 height=str(max(heights)),
             )
             yield Condition("unusual-bookings", message, remedy)
@@ -136,8 +136,8 @@ def _read_reviewed_height(home: Path) -> int:
 def _describe_rollback() -> Condition:
     message = Message("This validator is silent, because its folder is older than its last vote.")
     remedy = Message(
-        "Make sure that no other copy runs. Stop it, run `gridpact signer allow FOLDER`, and "
-        "start it again."
+        "Make sure that no other copy runs. Stop it, run `gridpact validator signer allow FOLDER`, "
+        "and start it again."
     )
     return Condition("silent", message, remedy)
 
@@ -169,15 +169,15 @@ def _check_running(node: NodeState) -> Iterator[Condition]:
     elif node.is_behind:
         message = Message("This validator stays behind its peers and receives no blocks.")
         remedy = Message(
-            "Run `gridpact doctor FOLDER`. Read the node's log, and ask the other operators "
-            "whether theirs drop its messages."
+            "Run `gridpact validator doctor FOLDER`. Read the node's log, and ask the other "
+            "operators whether theirs drop its messages."
         )
         yield Condition("behind", message, remedy)
     elif node.has_quorum and node.stalled_s >= STALLED_AFTER_S:
         message = Message("The validators are connected, but commit no waiting transactions.")
         remedy = Message(
-            "Have every operator run `gridpact doctor FOLDER`, which compares keys, clocks and "
-            "versions, and read the node's log."
+            "Have every operator run `gridpact validator doctor FOLDER`, which compares keys, "
+            "clocks and versions, and read the node's log."
         )
         yield Condition("stalled", message, remedy)
     elif node.has_quorum and not node.is_well:
@@ -190,7 +190,7 @@ def _check_running(node: NodeState) -> Iterator[Condition]:
         )
         remedy = Message(
             "It does not count towards the quorum. Its operator finds the reason with "
-            "`gridpact doctor FOLDER`."
+            "`gridpact validator doctor FOLDER`."
         )
         yield Condition("non-voting", message, remedy, validators=node.non_voters)
     if node.copies:
@@ -219,8 +219,8 @@ def _check_evidence(home: Path, state: _StoredState, node: NodeState | None) -> 
             "A validator has signed conflicting blocks: {names}.", names=", ".join(sorted(names))
         )
         remedy = Message(
-            "Its operator must stop all copies but one and run `gridpact signer rotate FOLDER`. "
-            "Otherwise remove the validator."
+            "Its operator must stop all copies but one and run `gridpact validator signer rotate "
+            "FOLDER`. Otherwise remove the validator."
         )
         yield Condition("double-signing", message, remedy)
 
@@ -263,6 +263,6 @@ def _check_approvals(state: _StoredState) -> Iterator[Condition]:
             count=count,
         )
         remedy = Message(
-            "A partner approves or rejects; see `gridpact approval list FOLDER`."
+            "A partner approves or rejects; see `gridpact validator approval list FOLDER`."
         ).in_browser(Message("A partner approves or rejects under Manual bookings."))
         yield Condition("approval-waiting", message, remedy)

@@ -64,7 +64,7 @@ class Condition(NamedTuple):
     message: Message
     remedy: Message
     detail: str = ""
-    """Text of an error, which may name files and is therefore only for `doctor`."""
+    """Text of an error, which may name files and is therefore only for `validator doctor`."""
     validators: tuple[str, ...] = ()
     """The validators that cannot vote, for the condition `non-voting`."""
 

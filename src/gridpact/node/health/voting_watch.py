@@ -31,7 +31,9 @@ _RETIRED_KEY = (
     "cannot vote: its signing key was replaced, and this folder is a copy from before that. Put "
     "the newer signer/ back, or replace the validator; see `gridpact manual runbook`"
 )
-_BEHIND = "cannot vote: it stays behind its peers and receives no blocks; run `gridpact doctor`"
+_BEHIND = (
+    "cannot vote: it stays behind its peers and receives no blocks; run `gridpact validator doctor`"
+)
 
 _log = get_logger(__name__)
 

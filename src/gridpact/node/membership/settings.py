@@ -173,7 +173,7 @@ def find_invalid_values(settings: ReplicaSettings) -> Iterator[str]:
         if not _is_public_key(member.public_key):
             yield (
                 f"members[{i}].public_key {member.public_key!r} is not 64 hexadecimal digits; "
-                f"`gridpact signer show` prints that of {member.name}"
+                f"`gridpact validator signer show` prints that of {member.name}"
             )
     for key, value, minimum, maximum, remedy in numbers:
         if not minimum <= value <= maximum:

@@ -269,7 +269,8 @@ def _annual_totals(store: LedgerStore, documents: list[Document]) -> dict[str, d
             line = decode(BillLine, document.data)
         except CodecError as error:
             raise StoreError(
-                f"{store.folder}: a line of {document.series!r}: {error}; run `gridpact audit`"
+                f"{store.folder}: a line of {document.series!r}: {error}; run `gridpact ledger "
+                "audit`"
             ) from error
         year = totals[document.series.split("/")[2].partition("-")[0]]
         kind = SUMMED_WITH.get(line.kind, line.kind)

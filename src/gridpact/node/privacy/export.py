@@ -57,7 +57,7 @@ UNITS = {
 
 
 def export_participant(folder: Path, participant: str) -> dict[str, object]:
-    """Return the deterministic document that `gridpact export` writes.
+    """Return the deterministic document that `gridpact ledger export` writes.
 
     Raises:
         InputError: the participant is unknown; the message lists the known ones.
@@ -122,7 +122,7 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
                 "transactions": [_transaction(transaction) for transaction in about],
             }
     except CodecError as error:
-        raise StoreError(f"{folder}: {error}; run `gridpact audit {folder}`") from error
+        raise StoreError(f"{folder}: {error}; run `gridpact ledger audit {folder}`") from error
     finally:
         store.close()
 

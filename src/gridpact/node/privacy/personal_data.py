@@ -168,7 +168,8 @@ def _read(store: LedgerTables) -> Iterator[OwnTransaction]:
         except CodecError as error:
             if row.verdict == Verdict.ACCEPTED:
                 raise StoreError(
-                    f"{store.folder}: transaction {row.id.hex()}: {error}; run `gridpact audit`"
+                    f"{store.folder}: transaction {row.id.hex()}: {error}; run `gridpact ledger "
+                    "audit`"
                 ) from error
 
 

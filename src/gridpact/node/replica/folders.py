@@ -225,7 +225,10 @@ def accept_rotation(home: Path, rotation: Rotation) -> str:
         raise InputError([Problem("rotation", text)])
     seats = [seat for seat in roster.list_live() if seat.name == name and seat.consensus_key]
     if seats and ENGINES[settings.engine].changes_seats:
-        text = f"the key of {name} is on the ledger; it runs `gridpact signer rotate` on its own"
+        text = (
+            f"the key of {name} is on the ledger; it runs `gridpact validator signer rotate` on "
+            "its own"
+        )
         raise InputError([Problem("rotation", text)])
     accepted = AcceptedRotation(name, old.hex(), new.hex())
     if all((item.old_key, item.new_key) != (old.hex(), new.hex()) for item in rotations):

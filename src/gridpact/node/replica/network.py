@@ -197,7 +197,7 @@ def _stale_log_error(
     return SignerRefusedError(
         f"{home}: was restored from an older copy: its log ends at {last} in term {term}, but this "
         f"validator has signed up to {begun.reach} in term {signed_term}; it stays silent until "
-        f"`gridpact signer allow {home}`"
+        f"`gridpact validator signer allow {home}`"
     )
 
 

@@ -176,7 +176,7 @@ def read_member(path: Path) -> ReplicaMember:
     try:
         return msgspec.json.decode(path.read_bytes(), type=ReplicaMember)
     except (OSError, msgspec.MsgspecError, UnicodeDecodeError) as error:
-        text = f"is not a newcomer's file: {error}; `gridpact join` writes such a file"
+        text = f"is not a newcomer's file: {error}; `gridpact validator join` writes such a file"
         raise InputError([Problem(str(path), text)]) from error
 
 
@@ -223,8 +223,8 @@ def _explain_admission(engine: str) -> str:
         return f"only the founders take part in this network, because {engine} cannot add seats"
     return (
         "this network admits validators by proposal: the newcomer runs `gridpact community "
-        "candidate`, and a validator passes its file to `gridpact proposal new FOLDER --admit "
-        "FILE`; founders need no `admit`"
+        "candidate`, and a validator passes its file to `gridpact validator proposal new FOLDER "
+        "--admit FILE`; founders need no `validator admit`"
     )
 
 

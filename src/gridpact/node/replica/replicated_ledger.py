@@ -38,7 +38,7 @@ class ReplicatedLedger(LiveLedger):
 
         Raises:
             InputError: the ledger was created by another engine.
-            StoreError: the stored data is inconsistent; run `audit`.
+            StoreError: the stored data is inconsistent; run `ledger audit`.
         """
         super().__init__(store, engine)
         self.checked = CandidateCache(lambda: self.application)

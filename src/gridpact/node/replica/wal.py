@@ -165,8 +165,8 @@ def _recovery_advice(path: Path) -> str:
     """Return the instructions for restarting without the log while keeping the signing key."""
     return (
         f"move {path} away, and nothing else: the signer beside it has the only key. At the next "
-        f"start the validator waits for `gridpact signer allow {path.parent}`, then it gets from "
-        "the others what it lacks"
+        f"start the validator waits for `gridpact validator signer allow {path.parent}`, then it "
+        "gets from the others what it lacks"
     )
 
 

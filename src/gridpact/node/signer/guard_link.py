@@ -34,7 +34,7 @@ def check_guard(folder: Path, request: SignRequest) -> None:
     if rollback.shown is not None:
         raise SignerRefusedError(
             f"a peer holds a later signature, for {rollback.position}; an operator must run "
-            "`gridpact signer allow`"
+            "`gridpact validator signer allow`"
         )
     if is_asking:
         tell_guard(folder, REFUSED)

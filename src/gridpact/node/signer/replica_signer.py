@@ -165,7 +165,7 @@ class ReplicaSigner:
         if self._status is Status.BEHIND:
             raise SignerRefusedError(
                 "the write-ahead log is behind the last signed message; an operator must run "
-                "`gridpact signer allow`"
+                "`gridpact validator signer allow`"
             )
         return self._status
 

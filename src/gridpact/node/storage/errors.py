@@ -22,7 +22,9 @@ def store_errors(folder: Path) -> Iterator[None]:
         yield
     except sqlite3.OperationalError as error:
         text = str(error)
-        remedy = "the disk failed or is gone; check it, then start again and run `gridpact audit`"
+        remedy = (
+            "the disk failed or is gone; check it, then start again and run `gridpact ledger audit`"
+        )
         if "full" in text:
             remedy = "free some space and start again"
         elif "readonly" in text or "read-only" in text:

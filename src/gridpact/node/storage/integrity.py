@@ -2,7 +2,8 @@
 
 SQLite checks the pages, rows are checked against the hashes in their block records, and the state
 is compared with its root on loading. To keep startup time bounded, blocks too old to be served to
-peers, the archive, the lines of bills and the pages of a large file are left to `gridpact audit`.
+peers, the archive, the lines of bills and the pages of a large file are left to
+`gridpact ledger audit`.
 """
 
 from __future__ import annotations
@@ -46,8 +47,8 @@ def check_soundness(store: LedgerStore, *, all_pages: bool = False) -> None:
 def remedy(folder: Path) -> str:
     """Return the recovery instructions for a corrupt ledger."""
     return (
-        f"run `gridpact audit {folder}` for more, then move {folder} away: a validator gets it "
-        "from the others at the next start, any other ledger is restored from a copy"
+        f"run `gridpact ledger audit {folder}` for more, then move {folder} away: a validator gets "
+        "it from the others at the next start, any other ledger is restored from a copy"
     )
 
 

@@ -70,7 +70,7 @@ def write_snapshot(folder: Path, file: BinaryIO, *, signed: bool = False) -> Rec
 
 
 def _make_error(store: LedgerStore, text: str) -> StoreError:
-    return StoreError(f"{store.folder}: {text}; run `gridpact audit {store.folder}`")
+    return StoreError(f"{store.folder}: {text}; run `gridpact ledger audit {store.folder}`")
 
 
 def _compute_root(store: LedgerStore) -> bytes:

@@ -64,7 +64,7 @@ def next_anchors(
     if known != anchored.record:
         text = (
             f"block {anchored.height} differs from the anchored block, so nothing was sent; "
-            "`gridpact audit --anchored` shows which block was rewritten"
+            "`gridpact ledger audit --anchored` shows which block was rewritten"
         )
         raise InputError([Problem(str(child.folder), text)])
     chain, last = genesis_hash(child.genesis), child.height()
@@ -149,7 +149,7 @@ def prove_anchored(child: LedgerStore, master: LedgerStore, claim: ProofFile) ->
     if not later:
         text = (
             f"block {claim_height} is not anchored yet, only those up to {anchored.height}; "
-            "run `gridpact anchor` first"
+            "run `gridpact ledger anchor` first"
         )
         raise InputError([Problem("--anchored", text)])
     height, anchor = later[0]
@@ -172,7 +172,7 @@ def _prove_over_block_anchor(
     anchors = ledger.anchors if ledger else []
     anchor = next((anchor for anchor in anchors if anchor.height >= claim_height), None)
     if anchor is None:
-        text = f"block {claim_height} is not anchored yet; run `gridpact anchor` first"
+        text = f"block {claim_height} is not anchored yet; run `gridpact ledger anchor` first"
         raise InputError([Problem("--anchored", text)])
     heights = range(claim_height + 1, anchor.height + 1)
     proof = prove_state(parent, block_anchor_key(chain, anchor.height, anchor.branch))
@@ -183,7 +183,7 @@ def _prove_over_block_anchor(
 def _require_chain(state: Mapping[str, Entry], chain: bytes, master: LedgerStore) -> SlaveChain:
     anchored = anchored_chain(state, chain)
     if anchored is None:
-        text = f"has no registered chain {chain.hex()}; `gridpact anchor` registers it"
+        text = f"has no registered chain {chain.hex()}; `gridpact ledger anchor` registers it"
         raise InputError([Problem(str(master.folder), text)])
     return anchored
 

@@ -31,7 +31,7 @@ from gridpact.node.storage.store import LedgerStore
 
 
 class DecisionFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The file that `prove --decision` writes, as JSON with bytes in base64."""
+    """The file that `ledger prove --decision` writes, as JSON with bytes in base64."""
 
     format: Literal["gridpact-decision"]
     version: Literal[1]

@@ -55,7 +55,9 @@ def prove_states(
             {name.encode(): entry.content() for name, entry in entries.items()}
         )
     if state_map.root != record.market_root:
-        raise StoreError(f"{store.folder}: the stored state is damaged; run `gridpact audit`")
+        raise StoreError(
+            f"{store.folder}: the stored state is damaged; run `gridpact ledger audit`"
+        )
     return [state_proof(record, _build_claim(store, entries, state_map, key)) for key in keys]
 
 
@@ -76,7 +78,7 @@ def _build_claim(
         and root.value.compute_root() == merkle_root(leaves)
         and leaves[row.index : row.index + 1] == [row.compute_leaf()]
     ):
-        text = f"the archive of {row.period} is damaged; run `gridpact audit`"
+        text = f"the archive of {row.period} is damaged; run `gridpact ledger audit`"
         raise StoreError(f"{store.folder}: {text}")
     path = encode(state_map.prove(archive_key(row.period).encode()))
     link = ArchivePath(row.period, root.encoded, row.index, inclusion_proof(leaves, row.index))

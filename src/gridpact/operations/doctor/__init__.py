@@ -1,1 +1,1 @@
-"""The checks of `gridpact doctor`, which only read a folder and ask its peers for their status."""
+"""The checks of `validator doctor`, which only read a folder and ask its peers for their status."""

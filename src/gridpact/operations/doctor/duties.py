@@ -24,7 +24,7 @@ def check_duties(folder: Path, *, is_running: bool) -> Iterator[Finding]:
         yield Finding("standby", "ok", f"The market can be run by {', '.join(runners)}.")
     elif len(seats.active) > 1 and not is_parent_chain(view.genesis):
         message = "There is no standby: the market stops if one node fails."
-        remedy = f"Appoint one with `gridpact proposal new FOLDER {STANDBY_OPTIONS}`."
+        remedy = f"Appoint one with `gridpact validator proposal new FOLDER {STANDBY_OPTIONS}`."
         yield Finding("standby", "warning", message, remedy)
     for item in read_overdue_work(folder)[:_OVERDUE_SHOWN] if is_running else ():
         remedy = f"Responsible: {item.responsible}; see `gridpact manual running-a-node`."

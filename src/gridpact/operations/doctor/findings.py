@@ -1,4 +1,4 @@
-"""The result of one check of `gridpact doctor`."""
+"""The result of one check of `gridpact validator doctor`."""
 
 from __future__ import annotations
 

@@ -87,7 +87,9 @@ def _rate_seat(name: str, seats: Seats) -> Finding:
     if any(seat.name == name for seat in seats.former):
         remedy = "To return, apply under a new name with `gridpact community candidate`."
         return Finding("seat", "error", f"{name} was removed from the network.", remedy)
-    remedy = "Ask a validator for `gridpact proposal new --admit`, and keep this one running."
+    remedy = (
+        "Ask a validator for `gridpact validator proposal new --admit`, and keep this one running."
+    )
     return Finding("seat", "warning", f"{name} has no seat on this folder's ledger.", remedy)
 
 
@@ -110,14 +112,17 @@ def _check_signer(folder: Path, expected: bytes, source: str) -> Finding:
         return Finding("signer", "error", str(error), _REPLACE)
     message = f"The signer has the key {info.public.hex()[:16]}"
     if expected != info.public and (find_key(folder / SIGNER, expected) or 0) > info.settings.key:
-        remedy = "Keep the validator running, or in a fixed set repeat `gridpact signer accept`."
+        remedy = (
+            "Keep the validator running, or in a fixed set repeat `gridpact validator signer "
+            "accept`."
+        )
         return Finding("signer", "warning", f"{message}, and a rotation is under way.", remedy)
     if expected not in (b"", info.public):
         message += f", but the key in {source} is {expected.hex()[:16]}."
         return Finding("signer", "error", message, _REPLACE)
     if info.behind is not None and info.allowed is None:
         message = "The signer stays silent, because the log is older than its last signature."
-        command = f"gridpact signer allow {shlex.quote(str(folder))}"
+        command = f"gridpact validator signer allow {shlex.quote(str(folder))}"
         return Finding("signer", "error", message, f"If no other copy runs, run `{command}`.")
     return Finding("signer", "ok", f"{message}, as in {source}." if expected else f"{message}.")
 
@@ -125,7 +130,10 @@ def _check_signer(folder: Path, expected: bytes, source: str) -> Finding:
 def _check_duty_key(
     folder: Path, validator: ValidatorFacts | None, ledger: LedgerFacts
 ) -> Iterator[Finding]:
-    remedy = "Restore it from a backup, or replace it with `gridpact proposal new --replace-key`."
+    remedy = (
+        "Restore it from a backup, or replace it with `gridpact validator proposal new "
+        "--replace-key`."
+    )
     try:
         key = public_key(folder / DUTY_KEY)
     except GridpactError as error:

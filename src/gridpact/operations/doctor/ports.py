@@ -39,8 +39,9 @@ _PROBLEMS = {
     Outcome.REFUSED: (
         "refuses the certificate of this validator",
         (
-            "Get this validator admitted with `gridpact proposal new --admit`, or on a chain "
-            "without proposals with `gridpact admit`. If it was, the peer must catch up."
+            "Get this validator admitted with `gridpact validator proposal new --admit`, or on a "
+            "chain without proposals with `gridpact validator admit`. If it was, the peer must "
+            "catch up."
         ),
     ),
     Outcome.REMOVED: (
@@ -158,7 +159,7 @@ def _rate_peer(
         return Finding("inbound", "error", message, remedy)
     elif result.received and result.received.status.is_silent:
         problem = "answers, but cannot vote"
-        remedy = "Ask its operator to run `gridpact doctor`, which gives the reason."
+        remedy = "Ask its operator to run `gridpact validator doctor`, which gives the reason."
     else:
         return Finding("peer", "ok", f"{subject} accepts this validator.")
     return Finding("peer", "error", f"{subject} {problem.format(detail=result.detail)}.", remedy)

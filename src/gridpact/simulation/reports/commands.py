@@ -49,7 +49,9 @@ def checking_commands(result: RunResult, program: str = PROGRAM) -> list[Command
     if result.ledger.path is None:
         return []
     ledger, root = shlex.quote(str(result.ledger.path)), result.ledger.record_hash
-    commands = [Command("Audit the whole ledger", (program, "audit", ledger, f"--root {root}"))]
+    commands = [
+        Command("Audit the whole ledger", (program, "ledger audit", ledger, f"--root {root}"))
+    ]
     if result.bills:
         participant = result.bills[0].participant_id
         day = max(bill.day for bill in result.bills if bill.participant_id == participant)
@@ -94,6 +96,6 @@ def _build_proof_commands(
     ledger, root = shlex.quote(str(result.ledger.path)), result.ledger.record_hash
     proof = shlex.quote(file)
     return (
-        Command(purposes[0], (program, "prove", ledger, claim, f"-o {proof}")),
+        Command(purposes[0], (program, "ledger prove", ledger, claim, f"-o {proof}")),
         Command(purposes[1], (program, "verify", proof, f"--root {root}")),
     )

@@ -1,4 +1,4 @@
-"""Every command has help with an example and clear errors; also tests `clear auction`."""
+"""Every command has help with an example and clear errors; also tests `market clear auction`."""
 
 from __future__ import annotations
 

@@ -133,7 +133,7 @@ def test_unusual_statements_are_held_and_are_no_readings(community):
     assert list_reasons(report) == {name: f"statement_{name}" for name in names}
     assert list_new_entries(community) == [(21547, "booked")]
     assert not list(describe_held_days(community.folder, DayRange(date.min, date.max)))
-    assert f"community pay {community.folder}" in community.run("status")
+    assert f"community bank import {community.folder}" in community.run("status")
 
 
 def test_an_unconfirmed_backup_books_nothing(community):

@@ -115,13 +115,13 @@ def test_a_payment_after_a_write_off_is_neither_refunded_nor_set_off(close_june)
     invoice, (june, july) = list_documents(office, BEN)[0], list_references(office, BEN)
     pay(office, BEN, 95)
     write_off(office, invoice)
-    assert describe_late_payment(office, june).parameters == {"command": "community pay --undo E2"}
+    assert describe_late_payment(office, june).parameters == {"command": "community bank undo E2"}
     book_entries(office, "2026-07-20", [(95, june, BEN_IBAN)], "AM04")
     write_off(office, invoice)
     assert sum_write_offs(office) == {june: 96}
     assert [list_write_off_labels(office, name) for name in (june, july)] == [["E2", "E4"], []]
     remedy = describe_late_payment(office, june)
-    assert remedy.parameters == {"command": "community pay --undo E2 --undo E4"}
+    assert remedy.parameters == {"command": "community bank undo E2 E4"}
     assert describe_late_payment(office, july) is None
     pay(office, BEN, 50, "2026-09-02")
     assert (list_open(office, BEN), unconfirmed_refunds(office)) == ([-50, 96], {june: 50})

@@ -1,4 +1,4 @@
-"""`community pay` books each transaction once, asks when in doubt, and keeps the books balanced."""
+"""`community bank` books each transaction once, asks when in doubt, and balances the books."""
 
 import json
 import shlex

@@ -1,4 +1,4 @@
-"""`clear blocks` on files: a day by hand, and everything that can be wrong with a file."""
+"""`market clear blocks` on files: a day by hand, and everything that can be wrong with a file."""
 
 from __future__ import annotations
 

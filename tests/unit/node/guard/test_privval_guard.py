@@ -50,7 +50,7 @@ def test_signer_obeys_the_guard(tmp_path: Path) -> None:
         asker.refused(Vote(PREVOTE_TYPE, 3), "quorum")
         (folder / ASKING).unlink()
         write_rollback(folder, Rollback(shown=Floor((7, 0, 2), 7)))
-        asker.refused(Vote(PREVOTE_TYPE, 99), "gridpact signer allow")
+        asker.refused(Vote(PREVOTE_TYPE, 99), "gridpact validator signer allow")
     assert read_report(folder).is_rolled_back
     assert allow(folder).reach[0] == 7
     assert not read_report(folder).is_rolled_back

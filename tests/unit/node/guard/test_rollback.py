@@ -44,7 +44,7 @@ async def roll_back(network: Network, folder: Path) -> None:
     restored, peer = network.running["val-3"], network.running["val-1"]
     await until(lambda: restored.report_signing().is_rolled_back)
     assert (restored.health().is_well, restored.health().voters) == (False, names)
-    assert f"gridpact signer allow {home}" in restored.health().reason
+    assert f"gridpact validator signer allow {home}" in restored.health().reason
     await until(lambda: peer.report_state().non_voters == ("val-3",))
     await until(lambda: not peer.health().has_quorum and not restored.health().has_quorum)
     assert "val-3 cannot vote" in peer.health().reason

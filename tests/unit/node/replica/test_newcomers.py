@@ -95,7 +95,7 @@ def test_engine_without_membership_changes_is_rejected(tmp_path: Path, genesis: 
 @pytest.mark.parametrize("data", [b"", b"{}", b'{"name": "x"}', b"\xff"])
 def test_invalid_member_file_is_rejected(tmp_path: Path, data: bytes) -> None:
     (tmp_path / "word.json").write_bytes(data)
-    with pytest.raises(InputError, match=r"not a newcomer's file: .*gridpact join"):
+    with pytest.raises(InputError, match=r"not a newcomer's file: .*gridpact validator join"):
         read_member(tmp_path / "word.json")
 
 

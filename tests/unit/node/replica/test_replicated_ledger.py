@@ -363,6 +363,6 @@ def test_state_that_does_not_match_its_root_is_rejected(
         database.execute("DELETE FROM state WHERE key = 'party/auditor'")
     database.close()
     store = LedgerStore.open(ledger.store.folder)
-    with pytest.raises(StoreError, match="run `gridpact audit"):
+    with pytest.raises(StoreError, match="run `gridpact ledger audit"):
         ReplicatedLedger(store, "raft")
     store.close()

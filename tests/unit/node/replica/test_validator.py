@@ -211,9 +211,9 @@ def test_validator_recovers_after_its_corrupt_log_is_moved_away(run: Run) -> Non
         log.write_bytes(data)
         with pytest.raises(StoreError, match=f"move {log} away, and nothing else") as refused:
             await network.start("val-3")
-        assert f"gridpact signer allow {home}" in str(refused.value)
+        assert f"gridpact validator signer allow {home}" in str(refused.value)
         log.rename(home / "raft.wal.damaged")
-        with pytest.raises(SignerRefusedError, match=f"gridpact signer allow {home}"):
+        with pytest.raises(SignerRefusedError, match=f"gridpact validator signer allow {home}"):
             await network.start("val-3")
         allow(home / SIGNER)
         await network.start("val-3")

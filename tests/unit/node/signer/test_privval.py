@@ -293,11 +293,11 @@ def test_a_restored_validator_is_silent_until_allowed(folder: Path) -> None:
     with Asker(folder) as asker:
         asker.gets(vote(9))
     with Asker(folder) as asker:
-        asker.refused(vote(7), "gridpact signer allow")
-        asker.refused(vote(99), "gridpact signer allow")
-        asker.refused(proposal(99), "gridpact signer allow")
+        asker.refused(vote(7), "gridpact validator signer allow")
+        asker.refused(vote(99), "gridpact validator signer allow")
+        asker.refused(proposal(99), "gridpact validator signer allow")
     with Asker(folder) as asker:  # also after it has caught up and starts again
-        asker.refused(vote(99), "gridpact signer allow")
+        asker.refused(vote(99), "gridpact validator signer allow")
     before = show(folder).position
     assert allow(folder).reach == (9, 0)
     assert show(folder).position == before
@@ -314,21 +314,21 @@ def test_permission_does_not_cover_an_older_restore(folder: Path) -> None:
     with Asker(folder) as asker:
         asker.gets(vote(9))
     with Asker(folder) as asker:
-        asker.refused(vote(7), "gridpact signer allow")
+        asker.refused(vote(7), "gridpact validator signer allow")
     allow(folder)
     with Asker(folder) as asker:
         asker.refused(vote(7), "comes before")
         asker.signer.end()
-        asker.refused(vote(6), "gridpact signer allow")
-        asker.refused(vote(99), "gridpact signer allow")
+        asker.refused(vote(6), "gridpact validator signer allow")
+        asker.refused(vote(99), "gridpact validator signer allow")
 
 
 def test_restore_check_is_repeated_on_a_new_connection(asker: Asker) -> None:
     asker.gets(vote(9))
     asker.refused(vote(2), "comes before")
     asker.signer.end()
-    asker.refused(vote(2), "gridpact signer allow")
-    asker.refused(vote(10), "gridpact signer allow")
+    asker.refused(vote(2), "gridpact validator signer allow")
+    asker.refused(vote(10), "gridpact validator signer allow")
 
 
 # Over the socket
@@ -386,7 +386,7 @@ def test_it_dials_answers_and_dials_again(folder: Path, tmp_path: Path) -> None:
         refusal = told(last).signed_vote_response
         assert refusal is not None
         assert refusal.error is not None
-        assert "gridpact signer allow" in refusal.error.description
+        assert "gridpact validator signer allow" in refusal.error.description
     ended.close()
     thread.join(HANG_S)
     assert not thread.is_alive()

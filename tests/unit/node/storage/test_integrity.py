@@ -87,7 +87,7 @@ def test_a_flipped_bit_in_a_row_is_named(
         db.execute(update, (changed, number))
     told = startup_error(folder)
     assert words.format(number) in told
-    assert f"gridpact audit {folder}" in told
+    assert f"gridpact ledger audit {folder}" in told
     assert f"move {folder} away" in told
 
 

@@ -1,4 +1,4 @@
-"""`gridpact doctor` on folders and peers in which each problem really exists."""
+"""`gridpact validator doctor` on folders and peers in which each problem really exists."""
 
 from __future__ import annotations
 

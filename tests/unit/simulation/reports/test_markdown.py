@@ -58,7 +58,7 @@ def test_empty_sections_are_omitted(trading_run: RunResult, empty_run: RunResult
         ):
             assert title not in text
     assert "| ann | 0.0050 |" in report_markdown(trading_run)
-    assert "gridpact prove" not in report_markdown(empty_run)
+    assert "gridpact ledger prove" not in report_markdown(empty_run)
 
 
 def test_long_tables_show_their_top(trading_run: RunResult) -> None:

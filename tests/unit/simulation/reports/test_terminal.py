@@ -164,8 +164,8 @@ def test_reports_shared_energy_and_the_fee_payer(trading_run: RunResult) -> None
 def test_commands_can_be_typed(trading_run: RunResult) -> None:
     text = render_table(trading_run, 200)
     root = trading_run.ledger.record_hash
-    assert f"gridpact audit 'out/a b/ledger' --root {root}\n" in text
-    assert "gridpact prove 'out/a b/ledger' --bill ann -o ann.proof\n" in text
+    assert f"gridpact ledger audit 'out/a b/ledger' --root {root}\n" in text
+    assert "gridpact ledger prove 'out/a b/ledger' --bill ann -o ann.proof\n" in text
     assert f"gridpact verify ann.proof --root {root}\n" in text
     assert "out/report.html" in text
 
@@ -188,8 +188,8 @@ def test_name_is_not_markup(trading_run: RunResult) -> None:
 def test_empty_run_has_no_percentages(empty_run: RunResult) -> None:
     text = render_table(empty_run, 80)
     assert text.count("n/a") == 3
-    assert "gridpact audit" in text
-    assert "gridpact prove" not in text
+    assert "gridpact ledger audit" in text
+    assert "gridpact ledger prove" not in text
 
 
 def test_grid_curtailment_and_corrections_have_their_lines(full_run: RunResult) -> None:

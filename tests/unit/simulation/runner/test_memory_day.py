@@ -74,5 +74,7 @@ def test_operations_that_need_a_ledger_are_rejected_with_a_remedy(tmp_path: Path
     for page in (out / "report.html", out / "report.md"):
         text = page.read_text(encoding="utf-8")
         assert "keeps no ledger" in text
-        assert "gridpact prove" not in text
-    assert "gridpact prove" not in (out / "members" / "home-1.html").read_text(encoding="utf-8")
+        assert "gridpact ledger prove" not in text
+    assert "gridpact ledger prove" not in (out / "members" / "home-1.html").read_text(
+        encoding="utf-8"
+    )

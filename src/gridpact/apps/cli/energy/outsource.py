@@ -1,4 +1,4 @@
-"""`outsource`: delegate carbon tracing to untrusted providers, arbitrated on a ledger."""
+"""`market outsource`: delegate carbon tracing to untrusted providers, arbitrated on a ledger."""
 
 from __future__ import annotations
 
@@ -82,8 +82,8 @@ def outsource(
 ) -> None:
     """Delegate carbon tracing to untrusted providers, with arbitration on a ledger [SUN23].
 
-    Example: `gridpact outsource flow.json --providers honest,zeros,honest --out out/traced`, then
-    `gridpact audit out/traced`
+    Example: `gridpact market outsource flow.json --providers honest,zeros,honest --out out/traced`,
+    then `gridpact ledger audit out/traced`
     """
     from gridpact.core.model.trace_jobs import TraceMode
     from gridpact.energy.carbon.io.flow_series import Intensities, parse_factor
@@ -248,11 +248,13 @@ def _print_job(result: dict[str, object]) -> None:
     loads, losses = result["load_t_per_h"], result["loss_t_per_h"]
     typer.echo(f"carbon of loads {loads:.6f} t/h, of losses {losses:.6f} t/h")
     folder = result["folder"]
-    typer.echo(f"check it with: gridpact audit {folder}")
-    typer.echo(f"prove it with: gridpact prove {folder} --state {result['job']} -o job.proof")
+    typer.echo(f"check it with: gridpact ledger audit {folder}")
+    typer.echo(
+        f"prove it with: gridpact ledger prove {folder} --state {result['job']} -o job.proof"
+    )
     chains = result["chains"]
     for chain in chains if isinstance(chains, list) else ():
-        typer.echo(f"and its chain with: gridpact audit {chain} --anchored {folder}")
+        typer.echo(f"and its chain with: gridpact ledger audit {chain} --anchored {folder}")
 
 
 def _format_cell(name: str, value: object) -> str:

@@ -41,8 +41,8 @@ def route(
 ) -> None:
     """Route one slot's trades over a network, and report undeliverable energy with the cause.
 
-    Example: `gridpact route csv:grid trades.csv` or `gridpact route csv:grid trades.csv --outage
-    line-3 --json`
+    Example: `gridpact market route csv:grid trades.csv` or
+    `gridpact market route csv:grid trades.csv --outage line-3 --json`
     """
     from gridpact.core.model.routes import RoutingMethod
     from gridpact.energy.grid import load_network

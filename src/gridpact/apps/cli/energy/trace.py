@@ -77,8 +77,8 @@ def trace(
 ) -> None:
     """Trace carbon emissions from sources to buses, loads and losses through power flows.
 
-    Example: `gridpact trace flow.json`, `gridpact trace year.jsonl --out out/carbon` or
-    `gridpact trace csv:grid --injections loads.csv --factor import=0.4`
+    Example: `gridpact market trace flow.json`, `gridpact market trace year.jsonl --out out/carbon`
+    or `gridpact market trace csv:grid --injections loads.csv --factor import=0.4`
     """
     from gridpact.energy.carbon.io.flow_series import Intensities, parse_factor
     from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity

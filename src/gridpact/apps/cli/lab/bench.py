@@ -56,7 +56,7 @@ def bench(
 
     Absolute figures depend on the machine; ratios to the baselines depend on it less.
 
-    Example: `gridpact bench clearing` or `gridpact bench day --days 30`
+    Example: `gridpact lab bench clearing` or `gridpact lab bench day --days 30`
     """
     problems = []
     if name is not None and name not in BENCHES:

@@ -1,4 +1,4 @@
-"""`chaos`: a network of validators under faults."""
+"""`lab chaos`: a network of validators under faults."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def chaos(
     If data is lost or wrong, the exit code is 1 and the folder with the ledgers, logs and client
     histories is kept.
 
-    Example: `gridpact chaos --engine raft --validators 3 --rounds 20`
+    Example: `gridpact lab chaos --engine raft --validators 3 --rounds 20`
     """
     import asyncio
 
@@ -135,7 +135,7 @@ def _print_report(report: FaultReport) -> None:
         typer.echo(f"kept: {kept}")
     if report.violations:
         typer.echo(
-            f"repeat it with: gridpact chaos --engine {report.engine} "
+            f"repeat it with: gridpact lab chaos --engine {report.engine} "
             f"--validators {report.validators} --seed {report.seed} --first ROUND --rounds 1, "
             "and the same --faults"
         )

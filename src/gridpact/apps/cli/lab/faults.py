@@ -1,4 +1,4 @@
-"""`fuzz` and `kill`: fuzz and crash-test the ledger and the replicas."""
+"""`lab fuzz` and `lab crash-test`: fuzz and crash-test the ledger and the replicas."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def fuzz(
     role, which must suspect the sender and keep its state. With --certificates, tampered clearing
     certificates must be rejected or proved harmless.
 
-    Example: `gridpact fuzz --count 5000`, `gridpact fuzz --frames --count 1000000`
+    Example: `gridpact lab fuzz --count 5000`, `gridpact lab fuzz --frames --count 1000000`
     """
     # Keep Hypothesis from writing its database into the source tree or working directory.
     notes = Path(tempfile.gettempdir(), "gridpact-hypothesis")
@@ -71,7 +71,7 @@ def kill(
 ) -> None:
     """Kill a ledger's process at random moments, and check that no acknowledged write is lost.
 
-    Example: `gridpact kill --rounds 20`
+    Example: `gridpact lab crash-test --rounds 20`
     """
     from gridpact.lab.faults.kill import kill_rounds
 

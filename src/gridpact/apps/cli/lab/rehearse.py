@@ -1,4 +1,4 @@
-"""`rehearse`: trading and billing on real validators, under faults or on a weak feeder."""
+"""`lab rehearse`: trading and billing on real validators, under faults or on a weak feeder."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def rehearse(
     The script `feeder` combines contracts, elections, grid limits, certificates and a parent chain
     on five validators. It needs pandapower. A violation gives exit code 1 and keeps the folder.
 
-    Example: `gridpact rehearse --days 2 --members 6 --speed 1000`
+    Example: `gridpact lab rehearse --days 2 --members 6 --speed 1000`
     """
     import asyncio
     import dataclasses

@@ -24,10 +24,10 @@ def replay(
 ) -> None:
     """Replay validators' recorded events, and check that they lead to the same state.
 
-    `gridpact devnet --trace` records them. With the traces of a whole network, all of the
+    `gridpact validator devnet --trace` records them. With the traces of a whole network, all of the
     simulator's invariants are checked too.
 
-    Example: `gridpact replay out/devnet`
+    Example: `gridpact lab replay out/devnet`
     """
     from gridpact.lab.simulator.replay import replay as play_again
     from gridpact.lab.simulator.replay import trace_files

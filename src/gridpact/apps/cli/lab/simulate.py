@@ -1,4 +1,4 @@
-"""`simulate`: the consensus fuzzer."""
+"""`lab consensus`: the consensus fuzzer."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ def simulate(
 ) -> None:
     """Test a consensus protocol under simulated faults, checking its invariants at every step.
 
-    Example: `gridpact simulate weighted-raft --seeds 0:500`
+    Example: `gridpact lab consensus weighted-raft --seeds 0:500`
     """
     if orders is not None:
         others = {"--seeds": seeds != ALL_SEEDS, "--faults": faults is not None}

@@ -59,7 +59,7 @@ def study(
 ) -> None:
     """Reproduce a paper's claims, and compare its figures with gridpact's.
 
-    Example: `gridpact study consensus --out out/consensus`
+    Example: `gridpact lab study consensus --out out/consensus`
     """
     if name not in STUDIES:
         raise InputError([Problem("study", f"{name!r} is not one of: {', '.join(STUDIES)}")])

@@ -75,8 +75,8 @@ def clear_bilateral(
 ) -> None:
     """Settle bilateral contracts against both parties' meter readings, with damages and fines.
 
-    Example: `gridpact clear bilateral contracts.csv --readings meters.csv --retail 0.75 --feed-in
-    0.40 --network-fee 0.04`
+    Example: `gridpact market clear bilateral contracts.csv --readings meters.csv --retail 0.75
+    --feed-in 0.40 --network-fee 0.04`
     """
     from gridpact.markets.bilateral.io.contracts import read_contracts
     from gridpact.markets.bilateral.io.lengths import aggregate_readings
@@ -183,7 +183,7 @@ def offers(
 ) -> None:
     """List the open offers to buy or sell energy by bilateral contract.
 
-    Example: `gridpact offers community/ledger --time-zone Europe/Vienna`
+    Example: `gridpact ledger offers community/ledger --time-zone Europe/Vienna`
     """
     from gridpact.markets.bilateral.offers import open_offers
 

@@ -1,4 +1,4 @@
-"""`clear blocks`: clear the slots of a day jointly, with all-or-nothing block orders."""
+"""`market clear blocks`: clear the slots of a day jointly, with all-or-nothing block orders."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def clear_blocks(
 ) -> None:
     """Clear all slots of an order file jointly, with all-or-nothing block orders.
 
-    Example: `gridpact clear blocks orders.csv -o traded.csv`
+    Example: `gridpact market clear blocks orders.csv -o traded.csv`
     """
     from gridpact.markets.blocks.io.orders import read_day, write_traded
     from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks

@@ -36,9 +36,9 @@ def _clear() -> None:
 
 
 def _build_help(name: str, market: Listing) -> str:
-    """Return the help text of the `gridpact clear` subcommand for one market."""
+    """Return the help text of the `gridpact market clear` subcommand for one market."""
     about = f"Each slot of the file is cleared separately. Source: {market.source}."
-    example = f"gridpact clear {name} orders.csv -o trades.csv"
+    example = f"gridpact market clear {name} orders.csv -o trades.csv"
     return f"{market.summary}.\n\n{about}\n\nExample: `{example}`"
 
 
@@ -152,7 +152,7 @@ def clear_microgrid(
     Prints each microgrid's cost alone and with cooperation and its transfer payment, and verifies
     the clearing certificate.
 
-    Example: `gridpact clear microgrid microgrids.json --json`
+    Example: `gridpact market clear microgrid microgrids.json --json`
     """
     from gridpact.apps.api import choose_scenario
     from gridpact.core.codec import encode

@@ -63,7 +63,8 @@ def clear_sharing(
 
     With `--against`, the exit code is 1 if there are differences.
 
-    Example: `gridpact clear sharing meters.csv --key static --terms terms.csv -o allocated.csv`
+    Example: `gridpact market clear sharing meters.csv --key static --terms terms.csv -o
+    allocated.csv`
     """
     from gridpact.markets.sharing.io.allocations import (
         allocate,

@@ -34,8 +34,8 @@ def candidate(
 ) -> None:
     """Create all keys of a validator, and the public file with which it applies for a seat.
 
-    The file goes to `community init --validator`, or later to `proposal new --admit`. The private
-    keys stay in the folder.
+    The file goes to `community init --validator`, or later to `validator proposal new --admit`. The
+    private keys stay in the folder.
 
     Example: `gridpact community candidate node --name werk --host 10.0.0.2 -o werk.candidate`
     """

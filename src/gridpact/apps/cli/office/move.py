@@ -105,7 +105,7 @@ def move(
     if is_moving(home):
         _continue(command, home, passphrase_file, dry_run=dry_run)
     elif replace_validators:
-        text = "applies only to an unfinished move; later, use `gridpact proposal new`"
+        text = "applies only to an unfinished move; later, use `gridpact validator proposal new`"
         raise InputError([Problem("--replace-validators", text)])
     else:
         _begin(command, open_office(home, command), copy, passphrase_file, dry_run=dry_run)

@@ -106,7 +106,8 @@ def deputy(folder: Home, passphrase_file: KeyPassphrase = None) -> None:
     nomination = takeover.format_nomination(folder)
     typer.echo(f"{folder / takeover.DEPUTY_KEY}: keep a copy of it and its passphrase elsewhere")
     typer.echo(
-        f"propose it: gridpact proposal new {shlex.quote(str(folder))} --deputy {nomination}"
+        f"propose it: gridpact validator proposal new {shlex.quote(str(folder))} --deputy "
+        f"{nomination}"
     )
 
 

@@ -71,7 +71,7 @@ class Runner:
 
             status = anchor_if_due(self.office.folder)
             if status and status.contact.error and not self._quiet:
-                retry = shlex.join(["gridpact", "anchor", str(self.office.folder)])
+                retry = shlex.join(["gridpact", "ledger", "anchor", str(self.office.folder)])
                 typer.echo(f"! not anchored: {status.contact.error}; `{retry}` retries", err=True)
 
     def plan(self, action: Action[Preview, Result]) -> Plan[Preview]:

@@ -101,11 +101,11 @@ def _describe_bank_files(office: Office) -> Iterator[str]:
     for name, findings in check_files(office).items():
         yield from (f"{name}: {finding}" for finding in findings)
         if any(finding.code != FILE_RESTORED for finding in findings):
-            withdraw = command_line("pay", office.folder, "--not-at-bank", name)
-            again = command_line("pay", office.folder)
+            withdraw = command_line("bank withdraw", office.folder, name)
+            again = command_line("bank sepa", office.folder)
             yield f"If {name} has not gone to the bank, run `{withdraw}` and then `{again}`."
     for due in list_missed_payments(office, clock.today(office)):
-        command = command_line("pay", office.folder, "--not-executed", due.item.documents[-1])
+        command = command_line("bank not-executed", office.folder, due.item.documents[-1])
         yield (
             f"{due.item.member.name}: the statements lack the payment of {due.sent}. "
             f"If the bank did not execute it, run `{command}`."

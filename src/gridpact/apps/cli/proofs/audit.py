@@ -1,4 +1,4 @@
-"""`audit` and `prove`: check a ledger and write proofs without trusting its operator."""
+"""`audit` and `ledger prove`: check a ledger and write proofs without trusting its operator."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ def audit(
     that money, escrow and energy balance at each phase change. The exit code is 1 if anything
     differs. With several validators it also names unusual bookings, which are no violations.
 
-    Example: `gridpact audit out/demo/ledger --scenario rural-day`
+    Example: `gridpact ledger audit out/demo/ledger --scenario rural-day`
     """
     from gridpact.ledger.kernel.check_code import digits_from
     from gridpact.node import audit_ledger
@@ -274,8 +274,8 @@ def prove(
 
     Choose exactly one of --bill, --carbon, --use, --state, --tx and --decision.
 
-    Example: `gridpact prove out/demo/ledger --bill h0-a-008 -o bill.proof` or
-    `gridpact prove out/demo/ledger --carbon h0-a-008 -o carbon.proof`
+    Example: `gridpact ledger prove out/demo/ledger --bill h0-a-008 -o bill.proof` or
+    `gridpact ledger prove out/demo/ledger --carbon h0-a-008 -o carbon.proof`
     """
     from gridpact.ledger.app.proof_values import with_genesis
     from gridpact.node import prove_bill, prove_state, prove_transaction

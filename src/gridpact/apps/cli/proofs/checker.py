@@ -17,7 +17,7 @@ def checker(
 
     The page gives the same result as `verify` for an invoice or a saved bill.
 
-    Example: `gridpact checker check.html`
+    Example: `gridpact ledger checker check.html`
     """
     from gridpact.apps.web.checker import checker_page
 

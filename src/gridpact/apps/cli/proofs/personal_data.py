@@ -1,4 +1,4 @@
-"""`export`, `forget`, `snapshot`, `restore`: personal data export and erasure, and snapshots."""
+"""`export`, `forget`, `snapshot`, `from-snapshot`: personal data and snapshots of a ledger."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def export(
     Keep the file private: it contains the salts and the secret that open the participant's
     commitments.
 
-    Example: `gridpact export h0-a-008 out/demo/ledger -o h0-a-008.json`
+    Example: `gridpact ledger export h0-a-008 out/demo/ledger -o h0-a-008.json`
     """
     from gridpact.node import export_participant
 
@@ -62,7 +62,7 @@ def forget(
     the scenario's seed, and on a stopped validator once a community has closed the account; there
     the seed is not used.
 
-    Example: `gridpact forget h0-a-008 out/demo/ledger --seed 7`
+    Example: `gridpact ledger forget h0-a-008 out/demo/ledger --seed 7`
     """
     from gridpact.core.model import LineKind
     from gridpact.node import forget_participant
@@ -103,11 +103,11 @@ def snapshot(
     ledger: LedgerArgument,
     output: Annotated[Path, typer.Option("-o", "--output", help="Snapshot file to write.")],
 ) -> None:
-    """Save a ledger's current state, from which `restore` starts a ledger without its history.
+    """Save a ledger's current state, from which `from-snapshot` starts a new ledger.
 
     The snapshot includes private data, so protect it like the ledger.
 
-    Example: `gridpact snapshot out/demo/ledger -o demo.snapshot`
+    Example: `gridpact ledger snapshot out/demo/ledger -o demo.snapshot`
     """
     from gridpact.ledger.kernel.blocks import record_hash
     from gridpact.node import snapshot_ledger
@@ -118,12 +118,12 @@ def snapshot(
     root = record_hash(record).hex()
     typer.echo(
         f"wrote {output}: block {record.height}, {len(data)} bytes\n"
-        f"restore it with: gridpact restore {output} FOLDER --root {root}"
+        f"restore it with: gridpact ledger from-snapshot {output} FOLDER --root {root}"
     )
 
 
 def restore(
-    snapshot: Annotated[Path, typer.Argument(help="File written by `snapshot`.")],
+    snapshot: Annotated[Path, typer.Argument(help="File written by `ledger snapshot`.")],
     folder: Annotated[
         Path, typer.Argument(help="Folder for the new ledger; it must be empty or not exist.")
     ],
@@ -139,7 +139,7 @@ def restore(
 
     Without --root, only the snapshot's internal consistency is checked.
 
-    Example: `gridpact restore demo.snapshot out/again --root 5f1c...`
+    Example: `gridpact ledger from-snapshot demo.snapshot out/again --root 5f1c...`
     """
     from gridpact.ledger.kernel.blocks import record_hash
     from gridpact.node import restore_ledger

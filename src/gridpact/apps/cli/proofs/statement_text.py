@@ -103,7 +103,7 @@ def credit_command(ledger: str, bill: str, output: str) -> str:
 
     participant, day = owner_of(bill), parse_last_part(bill)
     key = shlex.quote(credit_key(participant, day))
-    return f"gridpact prove {shlex.quote(ledger)} --state {key} -o {shlex.quote(output)}"
+    return f"gridpact ledger prove {shlex.quote(ledger)} --state {key} -o {shlex.quote(output)}"
 
 
 def _print_lines(statement: Statement, sign: int) -> None:

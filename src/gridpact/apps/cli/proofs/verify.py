@@ -23,9 +23,9 @@ def _make_root_optional(context: typer.Context, source: object) -> object:
 
 
 DECISION = b'"gridpact-decision"'
-"""Marker at the start of files written by `prove --decision`."""
+"""Marker at the start of files written by `ledger prove --decision`."""
 ANCHORED = b'"gridpact-anchored"'
-"""Marker at the start of files written by `prove --anchored`."""
+"""Marker at the start of files written by `ledger prove --anchored`."""
 STATEMENT = b'"gridpact-certificates"'
 """Marker at the start of a member's statement of certificates."""
 _ANCHOR_TEXT = """\
@@ -41,16 +41,16 @@ def verify(
     proof: Annotated[
         Path,
         typer.Argument(
-            help="Proof written by `prove`, or a community's invoice, credit note or "
+            help="Proof written by `ledger prove`, or a community's invoice, credit note or "
             "contract (PDF)."
         ),
     ],
     root: Annotated[
         str,
         typer.Option(
-            help="Block hash (64 hexadecimal digits) from a source that you trust. `prove` prints "
-            "it, and `audit` prints that of the last block. For a PDF, give the check code on "
-            "another member's document. Omit it with --parent or --validators."
+            help="Block hash (64 hexadecimal digits) from a source that you trust. `ledger prove` "
+            "prints it, and `ledger audit` prints that of the last block. For a PDF, give the "
+            "check code on another member's document. Omit it with --parent or --validators."
         ),
     ],
     validators: Annotated[
@@ -58,9 +58,9 @@ def verify(
         typer.Option(
             is_eager=True,
             callback=_make_root_optional,
-            help="For a proof from `prove --decision`: a folder with any validator's `node.json` "
-            "and `genesis.json`, from a source that you trust. On pbft, a `genesis.json` with "
-            "seats is enough.",
+            help="For a proof from `ledger prove --decision`: a folder with any validator's "
+            "`node.json` and `genesis.json`, from a source that you trust. On pbft, a "
+            "`genesis.json` with seats is enough.",
         ),
     ] = None,
     parent: Annotated[
@@ -91,7 +91,10 @@ def verify(
     from gridpact.ledger.kernel.proofs import ProofError
 
     if [bool(root), bool(parent), validators is not None].count(True) != 1:
-        text = "give either --root, --parent or, for a proof from `prove --decision`, --validators"
+        text = (
+            "give either --root, --parent or, for a proof from `ledger prove --decision`, "
+            "--validators"
+        )
         raise InputError([Problem("verify", text)])
     if community and not parent:
         raise InputError([Problem("--community", "is a name on a parent chain; add --parent")])

@@ -44,8 +44,8 @@ def allowances(
     With --member, it shows one participant's statements and current holdings. Add -o to write the
     latest statement as a proof that `verify` checks offline.
 
-    Example: `gridpact allowances out/village` or
-    `gridpact allowances out/village --member h0-a-008 -o allowances.proof`
+    Example: `gridpact ledger allowances out/village` or
+    `gridpact ledger allowances out/village --member h0-a-008 -o allowances.proof`
     """
     from gridpact.ledger.app.proof_values import with_genesis
     from gridpact.node import prove_state
@@ -107,7 +107,7 @@ def _last_statement(entries: list[tuple[str, Wire]]) -> str:
     closed = [key for key, _ in entries if key.startswith("allowance-statement/")]
     if not closed:
         text = (
-            "no cycle is closed, so there is no statement yet; `prove --state` proves "
+            "no cycle is closed, so there is no statement yet; `ledger prove --state` proves "
             "current holdings"
         )
         raise InputError([Problem("-o", text)])

@@ -1,4 +1,4 @@
-"""Matching scores by the hour, as `certificates show --hours` prints them."""
+"""Matching scores by the hour, as `ledger certificates show --hours` prints them."""
 
 from __future__ import annotations
 

@@ -65,7 +65,7 @@ def show(
 ) -> None:
     """Show certificate totals by zone and day, and each member's matched share of consumption.
 
-    Example: `gridpact certificates show out/green`
+    Example: `gridpact ledger certificates show out/green`
     """
     from gridpact.apps.cli.registries.certificate_hours import hours_table, scores_json
     from gridpact.core.model.certificates import DailyUse, Zone, ZoneDay
@@ -130,7 +130,7 @@ def devices(ledger: LedgerArgument, as_json: Json = False) -> None:
 
     This requires read access to the whole ledger.
 
-    Example: `gridpact certificates devices out/green`
+    Example: `gridpact ledger certificates devices out/green`
     """
     from gridpact.ledger.certificates.devices import devices_by_owner
 
@@ -166,7 +166,7 @@ def export(
 ) -> None:
     """Export a participant's held and retired certificates, with one row per device and slot.
 
-    Example: `gridpact certificates export h0-a-008 out/green -o h0-a-008.csv`
+    Example: `gridpact ledger certificates export h0-a-008 out/green -o h0-a-008.csv`
     """
     from gridpact.simulation.scenario.certificate_files import certificates_csv
 
@@ -191,7 +191,7 @@ def compare(
     Devices are matched by id, and periods by overlap. Unknown device ids are listed. The exit code
     is 1 if any energy is certified twice.
 
-    Example: `gridpact certificates compare out/green official.csv`
+    Example: `gridpact ledger certificates compare out/green official.csv`
     """
     from gridpact.ledger.certificates.keys import listed_key
 
@@ -241,7 +241,7 @@ def import_file(
     Certificates that members already bought or retired stay valid, and are deducted from the
     device's future certificates. Rows marked as internal claims change nothing.
 
-    Example: `gridpact certificates import out/green official.csv --seed 20160609`
+    Example: `gridpact ledger certificates import out/green official.csv --seed 20160609`
     """
     from gridpact.ledger.certificates.imports import official_energy
 

@@ -1,4 +1,4 @@
-"""`anchor`, `report-fork`: keep the hashes of a ledger's blocks on a parent chain."""
+"""`anchor`, `ledger report-fork`: keep the hashes of a ledger's blocks on a parent chain."""
 
 from __future__ import annotations
 
@@ -55,7 +55,8 @@ def anchor(
     if that fails. All options except `--json` are for simulations, whose first call registers the
     chain.
 
-    Example: `gridpact anchor sonnfeld`, `gridpact anchor out/demo --to out/parent --seed 1`
+    Example: `gridpact ledger anchor sonnfeld`,
+    `gridpact ledger anchor out/demo --to out/parent --seed 1`
     """
     if to is None:
         has_options = seed is not None or key or validators or deposit or party != "substation"
@@ -113,7 +114,7 @@ def anchor(
             f"chain {anchoring.chain.hex()}\n"
             f"parent record {record.hex()} (block {master_height})\n"
             "publish that hash: `gridpact verify --root` needs it for proofs that "
-            "`prove --anchored` writes now"
+            "`ledger prove --anchored` writes now"
         )
 
 
@@ -165,7 +166,7 @@ def report_fork(
 
     The parent chain then stops anchoring that chain, and its substation forfeits the deposit.
 
-    Example: `gridpact report-fork out/other --to out/parent --party operator --seed 1`
+    Example: `gridpact ledger report-fork out/other --to out/parent --party operator --seed 1`
     """
     from gridpact.simulation.outsourcing.parent_chain import Anchorer
     from gridpact.simulation.outsourcing.parent_chain import report_fork as report

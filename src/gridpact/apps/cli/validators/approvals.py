@@ -25,7 +25,7 @@ RequestId = Annotated[str, typer.Argument(help="The request as `list` names it, 
 def list_(folder: Folder, as_json: Json = False) -> None:
     """Show the requests for approval, and the manual bookings of the last 100 days.
 
-    Example: `gridpact approval list stadtwerk`
+    Example: `gridpact validator approval list stadtwerk`
     """
     from gridpact.community.views.approvals import summarize_bookings, summarize_requests
     from gridpact.core.text.amounts import money_with_code
@@ -64,7 +64,7 @@ def list_(folder: Folder, as_json: Json = False) -> None:
 def approve(folder: Folder, request: RequestId, key: Key = None, as_json: Json = False) -> None:
     """Allow the office one booking of this amount. Ask the office for its evidence first.
 
-    Example: `gridpact approval approve stadtwerk m2-1`
+    Example: `gridpact validator approval approve stadtwerk m2-1`
     """
     _answer(folder, request, key, approves=True, as_json=as_json)
 
@@ -73,7 +73,7 @@ def approve(folder: Folder, request: RequestId, key: Key = None, as_json: Json =
 def reject(folder: Folder, request: RequestId, key: Key = None, as_json: Json = False) -> None:
     """Reject a request, or take your approval back. In the office's folder, withdraw a request.
 
-    Example: `gridpact approval reject stadtwerk m2-1`
+    Example: `gridpact validator approval reject stadtwerk m2-1`
     """
     _answer(folder, request, key, approves=False, as_json=as_json)
 
@@ -82,7 +82,7 @@ def reject(folder: Folder, request: RequestId, key: Key = None, as_json: Json = 
 def book(command: typer.Context, folder: Folder, passphrase_file: Passphrase = None) -> None:
     """In the office's folder, put the approved payments on the ledger. `serve` does so by itself.
 
-    Example: `gridpact approval book sonnfeld`
+    Example: `gridpact validator approval book sonnfeld`
     """
     from gridpact.apps.cli.office.runner import Runner
     from gridpact.community.actions.payments import BookPayments

@@ -264,7 +264,7 @@ def _print_trace(communities: Communities, run: OutsourcedRun) -> None:
     master = communities.master.ledger().parent
     typer.echo(f"traced the slot of {start:%Y-%m-%d %H:%M} UTC over all chains")
     typer.echo(f"carbon of loads {run.load_t_per_h:.6f} t/h, of losses {run.loss_t_per_h:.6f} t/h")
-    typer.echo(f"prove it with: gridpact prove {master} --state {run.key} -o job.proof")
+    typer.echo(f"prove it with: gridpact ledger prove {master} --state {run.key} -o job.proof")
     for network in communities.slaves.values():
         ledger = network.ledger().parent
-        typer.echo(f"check a chain with: gridpact audit {ledger} --anchored {master}")
+        typer.echo(f"check a chain with: gridpact ledger audit {ledger} --anchored {master}")

@@ -1,4 +1,4 @@
-"""`devnet`: a network of validators on this machine, with a live table."""
+"""`validator devnet`: a network of validators on this machine, with a live table."""
 
 from __future__ import annotations
 
@@ -62,7 +62,8 @@ def devnet(
         bool, typer.Option("--replace", help="Delete an existing network in --out first.")
     ] = False,
     trace: Annotated[
-        bool, typer.Option("--trace", help="Record each validator's events for `gridpact replay`.")
+        bool,
+        typer.Option("--trace", help="Record each validator's events for `gridpact lab replay`."),
     ] = False,
     seconds: Annotated[
         float | None, typer.Option(help="Stop after this many seconds. Default: run until Ctrl-C.")
@@ -74,10 +75,10 @@ def devnet(
     """Run a test network of validators on this machine, with a live status table.
 
     Its keys are unprotected and its participants are simulated, so use it only for testing. An
-    existing network resumes with its original settings. To send it orders, run `gridpact load` in
-    another terminal.
+    existing network resumes with its original settings. To send it orders, run
+    `gridpact lab load-test` in another terminal.
 
-    Example: `gridpact devnet --validators 4 --engine weighted-raft`
+    Example: `gridpact validator devnet --validators 4 --engine weighted-raft`
     """
     from gridpact.lab.load import find_network, load_network
 

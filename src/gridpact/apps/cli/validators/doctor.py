@@ -1,4 +1,4 @@
-"""`doctor`: diagnose the folder of a community or a validator."""
+"""`validator doctor`: diagnose the folder of a community or a validator."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def doctor(
     Without `--acknowledge` it changes nothing. It contacts only the folder's peers. The exit code
     is 1 if it finds an error; warnings leave it at 0.
 
-    Example: `gridpact doctor sonnfeld`
+    Example: `gridpact validator doctor sonnfeld`
     """
     from gridpact.node.health.conditions import acknowledge_bookings
     from gridpact.operations.doctor.diagnosis import diagnose

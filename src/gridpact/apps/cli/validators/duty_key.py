@@ -21,13 +21,13 @@ Home = Annotated[Path, typer.Argument(help="Folder of a trading community or its
 def rotate(home: Home) -> None:
     """Replace the duty key with a new one, while the node keeps running.
 
-    Example: `gridpact duty-key rotate stadtwerk`
+    Example: `gridpact validator duty-key rotate stadtwerk`
     """
     from gridpact.node.duty_key import DUTY_KEY, has_duties
     from gridpact.operations.duty_key_rotation import rotate_duty_key
 
     if not has_duties(home):
-        text = f"has no {DUTY_KEY}; if it is lost, see `gridpact duty-key new {home}`"
+        text = f"has no {DUTY_KEY}; if it is lost, see `gridpact validator duty-key new {home}`"
         raise InputError([Problem(str(home), text)])
     typer.echo(f"The ledger has the new duty key {rotate_duty_key(home).hex()}.")
     typer.echo(f"It has replaced {home / DUTY_KEY}. Earlier backups have the old key.")
@@ -37,11 +37,11 @@ def rotate(home: Home) -> None:
 def new(home: Home) -> None:
     """Create a duty key in place of a lost or stolen one, for the other validators to approve.
 
-    Example: `gridpact duty-key new stadtwerk`
+    Example: `gridpact validator duty-key new stadtwerk`
     """
     from gridpact.operations.duty_key_rotation import prepare_duty_key
 
     party, public_key = prepare_duty_key(home)
     typer.echo("The node installs the new key by itself once the validators have approved it.")
     typer.echo("Confirm it with them by telephone, and ask one of them to run:")
-    typer.echo(f"gridpact proposal new FOLDER --replace-key {party}={public_key.hex()}")
+    typer.echo(f"gridpact validator proposal new FOLDER --replace-key {party}={public_key.hex()}")

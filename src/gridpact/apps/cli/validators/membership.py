@@ -23,7 +23,7 @@ def join(
         typer.Option(
             "--output",
             "-o",
-            help="Introduction file to write, which the other operators pass to `admit`.",
+            help="Introduction file to write, which the other operators pass to `validator admit`.",
         ),
     ],
     like: Annotated[
@@ -45,7 +45,7 @@ def join(
 
     Use --like to join a running network, or --genesis to found one with other validators.
 
-    Example: `gridpact join val-5 --like val-1 --name val-5 --port 7105 -o val-5.json`
+    Example: `gridpact validator join val-5 --like val-1 --name val-5 --port 7105 -o val-5.json`
     """
     from gridpact.node.membership.layout import GENESIS
     from gridpact.node.replica import make_founder, make_newcomer, write_member
@@ -66,7 +66,7 @@ def join(
         text = "give either --like to join a running network or --genesis to found one"
         raise InputError([Problem("join", text)])
     write_member(output, member)
-    typer.echo(f"each validator's operator now runs `gridpact admit FOLDER {output}`")
+    typer.echo(f"each validator's operator now runs `gridpact validator admit FOLDER {output}`")
     typer.echo(f"then start the new validator with `gridpact node {home}`")
 
 
@@ -74,13 +74,15 @@ def admit(
     home: Annotated[
         Path, typer.Argument(help="Folder of the existing validator, which may be running.")
     ],
-    newcomer: Annotated[Path, typer.Argument(help="Introduction file written by `gridpact join`.")],
+    newcomer: Annotated[
+        Path, typer.Argument(help="Introduction file written by `gridpact validator join`.")
+    ],
 ) -> None:
     """Add a peer to a validator of a network without seats, without a restart.
 
-    Other networks admit validators with `gridpact proposal new --admit`.
+    Other networks admit validators with `gridpact validator proposal new --admit`.
 
-    Example: `gridpact admit out/devnet/validator-1 val-5.json`
+    Example: `gridpact validator admit out/devnet/validator-1 val-5.json`
     """
     from gridpact.node import replica
     from gridpact.node.membership.layout import GENESIS

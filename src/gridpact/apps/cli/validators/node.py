@@ -1,4 +1,4 @@
-"""`node`, `signer` and `load`: run a validator, manage its keys, and load-test a network."""
+"""`node`, `signer` and `load-test`: run a validator, manage its keys, and load-test a network."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def alerts() -> None:
 
     `gridpact manual runbook` says what to do about each alert.
 
-    Example: `gridpact alerts > gridpact-alerts.yml`
+    Example: `gridpact validator alerts > gridpact-alerts.yml`
     """
     from importlib.resources import files
 
@@ -81,9 +81,9 @@ def alerts() -> None:
 
 
 def load(
-    network: Annotated[Path, typer.Argument(help="Folder of a network that `devnet` runs.")] = Path(
-        "out/devnet"
-    ),
+    network: Annotated[
+        Path, typer.Argument(help="Folder of a network that `validator devnet` runs.")
+    ] = Path("out/devnet"),
     orders: Annotated[int, typer.Option(min=1, help="Number of orders to submit.")] = 20_000,
     clients: Annotated[
         int, typer.Option(min=1, max=1_000, help="Number of concurrent clients.")
@@ -95,7 +95,7 @@ def load(
 ) -> None:
     """Load-test a running network with signed orders, and report throughput and commit latency.
 
-    Example: `gridpact load out/devnet --orders 50000`
+    Example: `gridpact lab load-test out/devnet --orders 50000`
     """
     from gridpact.lab.load import find_network, put_load, workload_of
 
@@ -145,7 +145,7 @@ async def _connect_with_timeout(
     try:
         return await asyncio.wait_for(connecting, CONNECT_TIMEOUT_S)
     except TimeoutError as error:
-        text = f"no validator answers; start them with `gridpact devnet --out {network}`"
+        text = f"no validator answers; start them with `gridpact validator devnet --out {network}`"
         raise InputError([Problem(str(network), text)]) from error
 
 
@@ -158,7 +158,7 @@ def allow(
     It first catches up with everything that it confirmed before, unless the others cannot commit
     without it. Do this only if no other copy of the validator is running.
 
-    Example: `gridpact signer allow out/devnet/validator-2`
+    Example: `gridpact validator signer allow out/devnet/validator-2`
     """
     from gridpact.node.signer import allow as allow_signer
     from gridpact.node.signer import show as show_signer
@@ -177,7 +177,7 @@ def show(
 ) -> None:
     """Show a validator's public key and the last position that it signed.
 
-    Example: `gridpact signer show out/devnet/validator-2`
+    Example: `gridpact validator signer show out/devnet/validator-2`
     """
     from gridpact.node.guard.report import read_report
     from gridpact.node.signer import show as show_signer
@@ -208,7 +208,7 @@ def passphrase(
     The validator reads it from GRIDPACT_PASSPHRASE or from a file; see `gridpact manual
     validators`.
 
-    Example: `gridpact signer passphrase out/devnet/validator-2`
+    Example: `gridpact validator signer passphrase out/devnet/validator-2`
     """
     from gridpact.node.signer import reseal
 
@@ -230,10 +230,10 @@ def rotate(
     """Replace a validator's signing key. It keeps its name, its seat and its roles.
 
     On pbft and cometbft, run it once while the validator is running. In a fixed validator set it
-    writes a statement, which every validator, this one last, passes to `gridpact signer accept`.
-    See `gridpact manual keys`.
+    writes a statement, which every validator, this one last, passes to
+    `gridpact validator signer accept`. See `gridpact manual keys`.
 
-    Example: `gridpact signer rotate stadtwerk`
+    Example: `gridpact validator signer rotate stadtwerk`
     """
     import msgspec
 
@@ -263,19 +263,21 @@ def rotate(
     rotation = endorse_successor(folder, settings.key - 1 if again else settings.key, secret)
     write_atomically(out, msgspec.json.encode(rotation) + b"\n")
     typer.echo(f"{out}: key {rotation.number} is {rotation.new_public.hex()}")
-    typer.echo(f"each validator, this one last, runs `gridpact signer accept FOLDER {out}`")
+    typer.echo(
+        f"each validator, this one last, runs `gridpact validator signer accept FOLDER {out}`"
+    )
 
 
 @signer.command()
 def accept(
     home: Annotated[Path, typer.Argument(help="Folder of a stopped validator.")],
     statement: Annotated[
-        Path, typer.Argument(help="Statement written by `gridpact signer rotate`.")
+        Path, typer.Argument(help="Statement written by `gridpact validator signer rotate`.")
     ],
 ) -> None:
     """Accept a validator's new key in a fixed validator set, effective from the next start.
 
-    Example: `gridpact signer accept out/devnet/validator-1 rotation.json`
+    Example: `gridpact validator signer accept out/devnet/validator-1 rotation.json`
     """
     import msgspec
 

@@ -34,7 +34,7 @@ def init(
 ) -> None:
     """Found a parent chain. Without fellow validators, this computer keeps it alone.
 
-    Example: `gridpact parent init region --local-validators 4`
+    Example: `gridpact ledger parent init region --local-validators 4`
     """
     from gridpact.community.actions.parent_chain import create_parent_chain
     from gridpact.community.views.market import Consortium, locate_local_validators
@@ -84,7 +84,7 @@ def request(
 
     A new request is needed after a restore, a takeover or a move.
 
-    Example: `gridpact parent request sonnfeld --name sonnfeld -o sonnfeld.request`
+    Example: `gridpact ledger parent request sonnfeld --name sonnfeld -o sonnfeld.request`
     """
     from gridpact.community.actions.anchoring import build_request
     from gridpact.community.views.proposals import write_request
@@ -92,7 +92,7 @@ def request(
     change = build_request(folder, name, discards=discard_anchors, replaces_key=new_key)
     write_request(output, change)
     typer.echo(f"{output}: send it to a validator of the parent chain")
-    typer.echo("it runs `gridpact proposal new FOLDER --admit-community FILE`")
+    typer.echo("it runs `gridpact validator proposal new FOLDER --admit-community FILE`")
     fingerprint = change.compute_fingerprint()
     typer.echo(f"fingerprint, which the validators compare before they approve: {fingerprint}")
 
@@ -104,7 +104,7 @@ def list_(
 ) -> None:
     """List a parent chain's communities, with their ledgers and latest anchors.
 
-    Example: `gridpact parent list region`
+    Example: `gridpact ledger parent list region`
     """
     from gridpact.apps.cli.proofs.audit import ledger_folder
     from gridpact.ledger.anchoring.communities import is_parent_chain
@@ -115,7 +115,9 @@ def list_(
     require_started(folder)
     with read_ledger(ledger_folder(folder)) as view:
         if not is_parent_chain(view.genesis):
-            raise InputError([Problem(str(folder), "is not a folder of `gridpact parent init`")])
+            raise InputError(
+                [Problem(str(folder), "is not a folder of `gridpact ledger parent init`")]
+            )
         ledgers = list(summarize_ledgers(view.store))
     if as_json:
         rows = [
@@ -133,7 +135,9 @@ def list_(
         print_json({"ledgers": rows})
         return
     if not ledgers:
-        typer.echo("no communities; `gridpact proposal new --admit-community FILE` admits one")
+        typer.echo(
+            "no communities; `gridpact validator proposal new --admit-community FILE` admits one"
+        )
     for row in ledgers:
         latest = row.latest
         facts = [f"block {latest.height} anchored on {latest.time}" if latest else "no anchor"]

@@ -71,7 +71,7 @@ def new(
     ] = False,
     admit_community: Annotated[
         list[Path] | None,
-        typer.Option(metavar="FILE", help="On a parent chain: a file of `parent request`."),
+        typer.Option(metavar="FILE", help="On a parent chain: a file of `ledger parent request`."),
     ] = None,
     expel: Annotated[
         Texts, typer.Option(metavar="NAME", help="On a parent chain: a community to expel.")
@@ -103,7 +103,7 @@ def new(
     It takes effect once more than two thirds of the validators have approved it. Repeat or combine
     options for changes that must happen together.
 
-    Example: `gridpact proposal new sonnfeld --term network_fee=4 --from 2027-04-01`
+    Example: `gridpact validator proposal new sonnfeld --term network_fee=4 --from 2027-04-01`
     """
     from gridpact.apps.cli.office.market_options import parse_assignments
     from gridpact.community.actions.voting import submit_proposal
@@ -145,7 +145,7 @@ def new(
 def list_(folder: Folder, as_json: Json = False) -> None:
     """Show the open and the recent proposals with their votes, and the office's policy.
 
-    Example: `gridpact proposal list sonnfeld`
+    Example: `gridpact validator proposal list sonnfeld`
     """
     from gridpact.community.views.proposals import summarize_policy, summarize_proposals
     from gridpact.node.candidacy import require_started
@@ -172,7 +172,7 @@ def list_(folder: Folder, as_json: Json = False) -> None:
 def approve(folder: Folder, number: Number, key: Key = None, as_json: Json = False) -> None:
     """Approve a proposal. Read it first with `list`.
 
-    Example: `gridpact proposal approve stadtwerk 1`
+    Example: `gridpact validator proposal approve stadtwerk 1`
     """
     from gridpact.community.actions.voting import cast_vote
 
@@ -184,7 +184,7 @@ def approve(folder: Folder, number: Number, key: Key = None, as_json: Json = Fal
 def reject(folder: Folder, number: Number, key: Key = None, as_json: Json = False) -> None:
     """Reject a proposal, take an approval back, or withdraw your own proposal.
 
-    Example: `gridpact proposal reject stadtwerk 1`
+    Example: `gridpact validator proposal reject stadtwerk 1`
     """
     from gridpact.community.actions.voting import cast_vote
 

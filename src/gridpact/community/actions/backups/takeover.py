@@ -228,8 +228,9 @@ def require_key_file(folder: Path) -> Path:
     """Return the result of `find_key_file`, or raise InputError."""
     if (path := find_key_file(folder)) is None:
         text = (
-            "does not have the office's key. The deputy first needs an enacted `gridpact proposal "
-            "new --hand-over`; the office itself adds --recover, and enters its recovery code"
+            "does not have the office's key. The deputy first needs an enacted `gridpact validator "
+            "proposal new --hand-over`; the office itself adds --recover, and enters its recovery "
+            "code"
         )
         raise _build_stop(folder, "office_not_handed_over", text)
     return path

@@ -56,7 +56,7 @@ def require_explained_totals(
     if problems:
         advice = Message(
             "No document was issued, because the totals cannot be proved. This is a fault in "
-            "gridpact. Check the ledger with `gridpact audit`, and report this message."
+            "gridpact. Check the ledger with `gridpact ledger audit`, and report this message."
         )
         raise build_stop("total_unexplained", [*problems, Problem(period, advice)])
 

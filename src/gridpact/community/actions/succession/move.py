@@ -188,7 +188,10 @@ def replace_validators(folder: Path, consortium: Consortium, options: Sequence[s
     with read_ledger(folder / LEDGER) as view:
         pending, genesis = view.get(IMPORT, PendingImport), view.genesis
     if not genesis.seats or pending is None or pending.imported:
-        text = "the import has already begun; finish the move, then use `gridpact proposal new`"
+        text = (
+            "the import has already begun; finish the move, then use `gridpact validator proposal "
+            "new`"
+        )
         if not genesis.seats:
             text = "does not apply, because this move has no validators; finish it, and move again"
         raise InputError([Problem("--replace-validators", text)])

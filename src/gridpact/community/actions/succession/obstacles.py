@@ -49,7 +49,7 @@ def explain_obstacles(office: Office, keys: Sequence[str]) -> Iterator[Problem]:
         if name == "party":
             text = (
                 "has roles that cannot be carried to the new ledger; revoke them with `gridpact "
-                "proposal`"
+                "validator proposal`"
             )
             yield from (Problem(owner_of(key), text) for key in own)
         elif name == "clearing":

@@ -112,7 +112,9 @@ def require_movable(office: Office) -> None:
     """Raise InputError unless the community is on the embedded engine, with nothing unfinished."""
     get_mode(office).require_movable()
     if runs_by_itself(office.folder / LEDGER):
-        text = "already runs on validators, and cannot move again; see `gridpact proposal`"
+        text = (
+            "already runs on validators, and cannot move again; see `gridpact validator proposal`"
+        )
         raise InputError([Problem(str(office.folder), text)])
     require_confirmed_restore(office)
     require_issued(office)

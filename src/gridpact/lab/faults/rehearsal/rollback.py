@@ -55,7 +55,7 @@ async def roll_back(consortium: Consortium, name: str, other: str) -> None:
     await consortium.wait_until(f"{name} notices its rollback", has_reacted)
     await consortium.wait_for_blocks(BLOCKS)
     if show(signer).position.height != height:
-        raise RehearsalError(f"rollback: {name} has signed before `signer allow`")
+        raise RehearsalError(f"rollback: {name} has signed before `validator signer allow`")
     consortium.log(f"{name} is rolled back, and stays silent")
     # A slower peer may show a still later vote, which silences the validator again.
     while read_report(signer).is_rolled_back:

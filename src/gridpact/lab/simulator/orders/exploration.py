@@ -49,7 +49,7 @@ class Orders:
 
     def replay(self, found: Found) -> str:
         """Return the shortest command that reproduces a violation."""
-        words = ["gridpact simulate", self.protocol, "--profile", self.profile.value]
+        words = ["gridpact lab consensus", self.protocol, "--profile", self.profile.value]
         return " ".join((*words, "--orders", str(found.depth)))
 
 

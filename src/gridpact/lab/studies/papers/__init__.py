@@ -1,1 +1,1 @@
-"""All claims of the five papers and the studies' verdicts on them: `gridpact study papers`."""
+"""All claims of the five papers and the studies' verdicts on them: `gridpact lab study papers`."""

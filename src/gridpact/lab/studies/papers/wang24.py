@@ -59,7 +59,7 @@ CLAIMS = (
         "4.1",
         "the market runs as a contract on a private Ethereum chain",
         "yes; neither gas nor time is given",
-        not_simulated("`gridpact study ethereum` simulates it in a separate environment"),
+        not_simulated("`gridpact lab study ethereum` simulates it in a separate environment"),
     ),
     PaperClaim(
         "3.2.2",
@@ -83,7 +83,7 @@ CLAIMS = (
         "yes",
         unknown(
             "the paper names a routing algorithm, but gives neither its steps nor a result",
-            "cheapest paths with spare capacity, as in `gridpact route`",
+            "cheapest paths with spare capacity, as in `gridpact market route`",
         ),
     ),
     PaperClaim(

@@ -152,7 +152,7 @@ def _table(result: RunResult, own: MemberContracts, digits: int) -> Html:
     )
     return joined(
         tag("div", table, class_="scroll", tabindex="0", role="region", aria_label="Contracts"),
-        rest_note(DEALS_SHOWN, len(own.deals), "gridpact export lists all of them"),
+        rest_note(DEALS_SHOWN, len(own.deals), "gridpact ledger export lists all of them"),
         tag("p", caption, class_="note"),
     )
 

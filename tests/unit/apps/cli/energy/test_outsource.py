@@ -1,4 +1,4 @@
-"""The `outsource` command, and the audit of its ledger."""
+"""The `market outsource` command, and the audit of its ledger."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `fuzz --certificates` command and its report."""
+"""The `lab fuzz --certificates` command and its report."""
 
 from __future__ import annotations
 

@@ -36,7 +36,7 @@ def test_a_flawed_one_says_how_to_see_it_again() -> None:
     assert result.exit_code == 1
     (finding,) = json.loads(result.stdout)["violations"]
     assert finding["property"] == "quorums meet"
-    assert finding["replay"] == "gridpact simulate weighted-raft --profile paper --seeds 8:9"
+    assert finding["replay"] == "gridpact lab consensus weighted-raft --profile paper --seeds 8:9"
     again = CliRunner().invoke(app, [*finding["shrunk"].split()[1:], "--json"])
     assert again.exit_code == 1
     (violation,) = json.loads(again.stdout)["violations"]

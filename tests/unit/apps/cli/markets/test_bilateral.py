@@ -1,4 +1,4 @@
-"""`clear bilateral` and `run --market bilateral`, as a user calls them."""
+"""`market clear bilateral` and `run --market bilateral`, as a user calls them."""
 
 from __future__ import annotations
 

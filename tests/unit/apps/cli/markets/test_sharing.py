@@ -1,4 +1,4 @@
-"""`gridpact clear sharing` as a person uses it."""
+"""`gridpact market clear sharing` as a person uses it."""
 
 from __future__ import annotations
 

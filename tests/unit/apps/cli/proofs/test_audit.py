@@ -1,4 +1,4 @@
-"""`audit`, `prove`, `verify` as a member and an auditor call them."""
+"""`audit`, `ledger prove`, `verify` as a member and an auditor call them."""
 
 from __future__ import annotations
 

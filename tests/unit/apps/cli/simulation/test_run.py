@@ -150,5 +150,10 @@ def test_a_file_in_the_way_is_named(finished_run: Run, tmp_path: Path) -> None:
 def test_the_summary_table_names_the_next_commands(finished_run: Run, tmp_path: Path) -> None:
     done = call("run", finished_run.scenario, "--out", "out", cwd=tmp_path)
     assert done.code == 0
-    for word in ("gridpact audit", "gridpact prove", "gridpact verify", "report.html"):
+    for word in (
+        "gridpact ledger audit",
+        "gridpact ledger prove",
+        "gridpact verify",
+        "report.html",
+    ):
         assert word in done.out

@@ -1,4 +1,4 @@
-"""`devnet --chains` validates its arguments before it removes anything."""
+"""`validator devnet --chains` validates its arguments before it removes anything."""
 
 from __future__ import annotations
 

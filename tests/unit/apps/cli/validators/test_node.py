@@ -127,7 +127,7 @@ def test_load_needs_a_network_that_runs(
 ) -> None:
     monkeypatch.setattr(network_commands, "CONNECT_TIMEOUT_S", 0.01)
     folder = next(iter(network.homes.values())).parent
-    assert "gridpact devnet" in call("load", folder).err
+    assert "gridpact validator devnet" in call("load", folder).err
     done = call("load", tmp_path, "--orders", 0)
     assert done.code == 2
     assert "--orders" in done.err

@@ -1,4 +1,4 @@
-"""`gridpact proposal` on a community's folder."""
+"""`gridpact validator proposal` on a community's folder."""
 
 import json
 import time

@@ -191,9 +191,9 @@ def test_a_restored_ledger_has_the_archive_and_its_audit_guards_it(
 
 def test_a_damaged_archive_is_neither_proved_nor_passed_on(folder):
     execute(folder / LEDGER, "DELETE FROM private_archive WHERE key = ?", SLOT)
-    with pytest.raises(StoreError, match="gridpact audit"):
+    with pytest.raises(StoreError, match="gridpact ledger audit"):
         prove(folder / LEDGER, BILL)
-    with pytest.raises(StoreError, match="gridpact audit"):
+    with pytest.raises(StoreError, match="gridpact ledger audit"):
         snapshot_ledger(folder / LEDGER)
 
 

@@ -230,9 +230,12 @@ def test_commands_prove_the_bill_and_its_correction(full_run: RunResult) -> None
     ]
     credit = "--state credit/ben/2016-06-09 -o ben-2016-06-09-corrected.proof"
     assert [element.text for element in page.all("pre")] == [
-        f"gridpact prove 'out/a b/ledger' {credit}",
+        f"gridpact ledger prove 'out/a b/ledger' {credit}",
         f"gridpact verify ben-2016-06-09-corrected.proof --root {root}",
-        "gridpact prove 'out/a b/ledger' --bill ben --day 2016-06-09 -o ben-2016-06-09.proof",
+        (
+            "gridpact ledger prove 'out/a b/ledger' --bill ben --day 2016-06-09 -o "
+            "ben-2016-06-09.proof"
+        ),
         f"gridpact verify ben-2016-06-09.proof --root {root}",
     ]
     assert len(page_of(full_run, "ann").all("pre")) == 2

@@ -213,8 +213,8 @@ def test_ledger_part_says_how_to_check(trading_run: RunResult) -> None:
     commands = [element.text for element in parse_report(trading_run).all("pre")]
     root = trading_run.ledger.record_hash
     assert commands == [
-        f"gridpact audit 'out/a b/ledger' --root {root}",
-        "gridpact prove 'out/a b/ledger' --bill ann -o ann.proof",
+        f"gridpact ledger audit 'out/a b/ledger' --root {root}",
+        "gridpact ledger prove 'out/a b/ledger' --bill ann -o ann.proof",
         f"gridpact verify ann.proof --root {root}",
     ]
 
