@@ -25,7 +25,7 @@ from gridpact.ledger.rules.keys import claim_key, party_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import LedgerStore
 from gridpact.node.client.submission import barrier, send, simulated_author
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 
 LEDGER, SEED = Path("out/green/ledger"), 20160609  # the seed is in run.json
 
@@ -35,7 +35,7 @@ def settle(party: str, kind: Kind, body: Wire, payload: Wire) -> int:
     with closing(LedgerStore.open(LEDGER, writable=False)) as store:
         entries = dict(store.entries())
     nonce = entries[party_key(party)].value.nonce + 1
-    written = Written(simulated_author(entries, party, SEED), kind, body, payload)
+    written = TransactionRequest(simulated_author(entries, party, SEED), kind, body, payload)
     move = barrier(entries, simulated_author(entries, "operator", SEED))
     verdict, _ = send(LEDGER, [written, move])
     with closing(LedgerStore.open(LEDGER, writable=False)) as store:

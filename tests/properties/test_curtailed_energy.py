@@ -16,7 +16,7 @@ from gridpact.core.model import Forecasting
 from gridpact.energy.grid import violations
 from gridpact.energy.grid.feed_in import SlotCheck
 from gridpact.energy.grid.limits import excess
-from gridpact.simulation.runner.grid_operator import Lines
+from gridpact.simulation.runner.grid_operator import GridOperator
 from gridpact.simulation.runner.market_agents import Trade
 from gridpact.simulation.study import ARRAYS, run_study, summarize_run
 
@@ -119,7 +119,7 @@ def test_runs_spill_only_for_feed_in_and_share_nothing_curtailed(seed, tmp_path)
 def test_each_seller_that_withholds_energy_relieves_a_violated_limit(seed, tmp_path):
     scenario = load(draw_street(tmp_path, seed))
     rng = np.random.default_rng(seed)
-    lines, slot = Lines(scenario.network, scenario.members), scenario.profiles.slots[0]
+    lines, slot = GridOperator(scenario.network, scenario.members), scenario.profiles.slots[0]
     rows = range(len(scenario.members))
 
     def solve(net_wh):

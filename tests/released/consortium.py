@@ -33,7 +33,7 @@ from gridpact.community.trading.market_days import list_unbilled_days
 from gridpact.core.model import Phase
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.seats import SEATS
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
@@ -56,7 +56,7 @@ def run_nodes(folder: Path, local_time: str, *homes: str) -> Iterator[Processes]
         paths = [folder / home for home in homes]
         for path in paths:
             nodes.start(path.name, offset_s, "node", path, module="tests.released.shifted")
-        nodes.wait_until(lambda: all(is_listening(door_path(path)) for path in paths))
+        nodes.wait_until(lambda: all(is_listening(rpc_socket_path(path)) for path in paths))
         yield nodes
         for path in paths:
             nodes.stop(path.name)

@@ -19,7 +19,7 @@ from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.ledger.rules.keys import party_key
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import unlock
 
@@ -47,7 +47,7 @@ def test_the_absent_catch_up_with_seats_and_erasure(tmp_path):
         homes["operator"] = office
         for name, home in homes.items():
             processes.start(name, "node", home)
-        processes.wait_until(lambda: is_listening(door_path(office)))
+        processes.wait_until(lambda: is_listening(rpc_socket_path(office)))
         assert "the move is finished" in run(*move)
         end_days(Office.open(office), unlock(office / KEY), date(2025, 12, 1))
         run("community", "backup", office, tmp_path / "backups")

@@ -29,7 +29,7 @@ from gridpact.node.candidacy import read_candidate
 from gridpact.node.cometbft.config import read_node_id, write_node_key
 from gridpact.node.cometbft.folders import open_rpc, read_settings, write_settings
 from gridpact.node.devnet import PROGRAM, Devnet
-from gridpact.node.rpc import RemoteEngine, door_path
+from gridpact.node.rpc import RemoteEngine, rpc_socket_path
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
 
@@ -51,7 +51,7 @@ def send(home, *transactions):
 
     async def submit():
         async with asyncio.timeout(HANG_S):
-            engine = await RemoteEngine.connect([door_path(home)])
+            engine = await RemoteEngine.connect([rpc_socket_path(home)])
             try:
                 for transaction in transactions:
                     assert await engine.submit(*transaction) == Verdict.ACCEPTED

@@ -13,7 +13,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import Office
 from gridpact.community.trading.market_days import list_unbilled_days
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 
 FIRST_DAY, LAST_DAY = date(2024, 10, 30), date(2024, 10, 31)
@@ -40,7 +40,7 @@ def test_a_released_community_bills_its_next_month_on_validators(tmp_path, monke
     with closing(Processes(tmp_path)) as processes:
         for home in (folder, *fellows):
             processes.start(home.name, "node", home)
-        processes.wait_until(lambda: is_listening(door_path(folder)))
+        processes.wait_until(lambda: is_listening(rpc_socket_path(folder)))
         assert "the move is finished" in run(parent, *move)
         processes.wait_until(lambda: LAST_DAY in list_unbilled_days(Office.open(folder)))
         assert clock.today(Office.open(folder)) > LAST_DAY

@@ -9,7 +9,7 @@ from tests.support.node_runs import wait_until
 from tests.support.tutorials import BLOCK, DOCS, follow, runner, shell
 
 from gridpact.core.model import SlotState
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
@@ -52,14 +52,14 @@ def test_first_steps_of_a_consortium(tmp_path):
         def run(command):
             command = re.sub(r"(?<=--port )710(\d)", lambda m: str(ports[int(m[1]) - 1]), command)
             if command.startswith("gridpact community members"):
-                wait_until(lambda: is_listening(door_path(tmp_path / "sonnfeld")))
+                wait_until(lambda: is_listening(rpc_socket_path(tmp_path / "sonnfeld")))
             if command.startswith("gridpact") and not command.endswith("&"):
                 return in_process(command)
             return in_shell(f"{command} || true" if command.startswith("grep") else command)
 
         follow("tutorials/first-consortium.md", tmp_path, run, repeated=("grep", "tail"))
         wait_until(lambda: "validator stopped" in (tmp_path / "town.log").read_text())
-        assert not any(is_listening(door_path(tmp_path / name)) for name in ("town", "bank"))
+        assert not any(is_listening(rpc_socket_path(tmp_path / name)) for name in ("town", "bank"))
         # One slot may have cleared before the town stopped, and reached this ledger only later.
         before = list_trading_slots()
         wait_until(lambda: len(list_trading_slots() - before) >= 3, pause_s=1)

@@ -19,10 +19,10 @@ from gridpact.consensus.state_machine import Propose
 from gridpact.lab.simulator import (
     KINDS,
     PROTOCOLS,
-    Outcome,
     Plan,
     Request,
     Trial,
+    TrialOutcome,
     plan_of,
     run_plan,
     shrink,
@@ -66,7 +66,7 @@ def test_regression_seed_passes(protocol: str, seed: int, what: str) -> None:
     assert outcome.rule == "", f"{what}: {outcome.words}"
 
 
-def failing_outcomes(mutant: BrokenTwin) -> Iterator[Outcome]:
+def failing_outcomes(mutant: BrokenTwin) -> Iterator[TrialOutcome]:
     for seed in range(mutant.seeds):
         outcome = run_plan(mutant.plan(seed), replica=mutant.replica)
         if outcome.rule:

@@ -12,8 +12,8 @@ from gridpact.ledger.governance.types import (
     Changes,
     Enact,
     KeyChange,
-    Outcome,
     Proposals,
+    ProposalStatus,
     Propose,
     RoleChange,
     TakeSeat,
@@ -61,7 +61,13 @@ GOVERNANCE_VALUES = (
     Proposals(
         [
             ChangeProposal(
-                1, "val-1", Propose(EVERYTHING, 5, 9, ""), ["val-1"], [], Outcome.OPEN, [TERMS]
+                1,
+                "val-1",
+                Propose(EVERYTHING, 5, 9, ""),
+                ["val-1"],
+                [],
+                ProposalStatus.OPEN,
+                [TERMS],
             )
         ]
     ),

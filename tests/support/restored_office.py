@@ -19,7 +19,7 @@ from gridpact.ledger.days.types import Charge, DocumentCount, Issued, IssuedDocu
 from gridpact.ledger.rules.keys import CLOCK, bill_key
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.signer.keyfile import unlock
 
@@ -70,7 +70,9 @@ def steal(folder, *transactions):
     if office.rules_version > 6:  # Only the office's key can still send them.
         author = Author(OFFICE, unlock(folder / KEY).sign)
     barrier = Kind.BARRIER, Barrier(office.value(CLOCK, Clock).phase + 1), None
-    verdicts = send(folder / LEDGER, [Written(author, *item) for item in (*transactions, barrier)])
+    verdicts = send(
+        folder / LEDGER, [TransactionRequest(author, *item) for item in (*transactions, barrier)]
+    )
     assert not any(verdicts), verdicts
 
 

@@ -21,7 +21,7 @@ from gridpact.ledger.kernel.envelope import countersign_digest
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.bilateral.terms import ContractBody, ContractTerms, SignedTerms, contract_id
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.signer.keyfile import SigningKey, unlock
 
 MILL = SUN[:-1] + "4"
@@ -75,7 +75,7 @@ def sign_contract(folder, number, hour, energy_wh):
     terms = ContractTerms(38, "m2", "m1", 150_000, [energy_wh])
     digest = countersign_digest(office.genesis_hash, contract_id(MARKET, start_s, terms))
     body, signed = ContractBody(MARKET, start_s, 0), SignedTerms(terms, ada.sign(digest))
-    written = Written(Author("m2", sun.sign), Kind.CONTRACT, body, signed)
+    written = TransactionRequest(Author("m2", sun.sign), Kind.CONTRACT, body, signed)
     assert send(folder / LEDGER, [written]) == [Verdict.ACCEPTED]
 
 

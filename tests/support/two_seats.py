@@ -9,7 +9,7 @@ from gridpact.community.office import LEDGER
 from gridpact.community.trading.validators import Consortium
 from gridpact.ledger.rules.genesis import GenesisParty
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import DUTY_KEY, DUTY_ROLES
 from gridpact.node.signer.keyfile import SigningKey, new_key, unlock_with
 
@@ -39,4 +39,7 @@ def act_as(folder, party):
 def sign_as(folder, party, *transactions):
     """Send (kind, body, payload) triples with a validator's duty key, and return the verdicts."""
     key = unlock_with(folder / (DUTY_KEY if party == "operator" else f"{party}.json"))
-    return send(folder / LEDGER, [Written(Author(party, key.sign), *item) for item in transactions])
+    return send(
+        folder / LEDGER,
+        [TransactionRequest(Author(party, key.sign), *item) for item in transactions],
+    )

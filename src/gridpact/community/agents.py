@@ -31,7 +31,7 @@ from gridpact.ledger.rules.standing_instructions import (
 from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.ledger.rules.timetable import list_plans
 from gridpact.ledger.rules.transactions import CancelOrder, Kind
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.engine.clock import CLOCK_TOLERANCE_S
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.agents.contract import load_agent
@@ -147,7 +147,7 @@ def replace_instructions(
 
 def _plan_cancellations(
     office: Office, person: Person, table: Mapping[str, Any], key: SigningKey
-) -> list[Written]:
+) -> list[TransactionRequest]:
     """Return the cancellations of the open orders that the agent would no longer place."""
     schema = load_agent(office.market.mechanism).instructions
     # Encoding rejects invalid instructions before anything is cancelled.
@@ -166,7 +166,7 @@ def _plan_cancellations(
     speed = office.genesis.rehearsal.speed if office.genesis.rehearsal else 1
     earliest_s = office.now_s() + CLOCK_TOLERANCE_S * speed
     return [
-        Written(author, Kind.CANCEL, CancelOrder(MARKET, start_s, order.nonce), None)
+        TransactionRequest(author, Kind.CANCEL, CancelOrder(MARKET, start_s, order.nonce), None)
         for plan in list_plans(view, office.market)
         for start_s in plan.list_waiting(Phase.CLOSED)
         if plan.compute_gate_s(start_s) > earliest_s
@@ -221,7 +221,7 @@ def send_instructions(
         InputError: instructions are invalid, or the ledger rejected them.
     """
     written = [
-        Written(
+        TransactionRequest(
             open_author(person, key),
             Kind.STANDING_INSTRUCTIONS,
             SetInstructions(),

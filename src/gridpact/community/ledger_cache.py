@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Verdict
     from gridpact.ledger.kernel import Entry
-    from gridpact.node.client.submitter import Written
+    from gridpact.node.client.submitter import TransactionRequest
     from gridpact.node.storage.store import LedgerStore
 
 _OFFICE_KINDS = frozenset(
@@ -112,7 +112,7 @@ class LedgerCache:
                 self._state = LedgerState(entries, old, block)
             return self._state
 
-    def write(self, ledger: Path, transactions: Sequence[Written]) -> list[Verdict]:
+    def write(self, ledger: Path, transactions: Sequence[TransactionRequest]) -> list[Verdict]:
         """Submit transactions as `send` does. The caller holds the lock of the community."""
         with self._use_resident() as resident:
             with self._lock:

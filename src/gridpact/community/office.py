@@ -47,7 +47,7 @@ from gridpact.markets.sharing.rules import (
     sharing_rules,
 )
 from gridpact.node.client.submission import NONCE_RACES, pace_attempts, send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import has_duties
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.signer.keyfile import SigningKey, public_key
@@ -98,7 +98,7 @@ def is_moving(folder: Path) -> bool:
     return any((folder / MOVE / name).exists() for name in MOVE_MARKS)
 
 
-def send_with_shared_keys(folder: Path, written: Sequence[Written]) -> None:
+def send_with_shared_keys(folder: Path, written: Sequence[TransactionRequest]) -> None:
     """Submit repeatable transactions whose keys a running node also signs with.
 
     Raises:
@@ -414,8 +414,8 @@ class Office:
     def _write(self, tasks: Sequence[Task], author: Author) -> None:
         party, clock = self.value(party_key(OFFICE), Party), self.value(CLOCK, Clock)
         nonce, phase = (party.nonce if party else 0), (clock.phase if clock else 0)
-        written = [Written(author, task.kind, task.body, task.payload) for task in tasks]
-        written.append(Written(author, Kind.BARRIER, Barrier(phase + 1), None))
+        written = [TransactionRequest(author, task.kind, task.body, task.payload) for task in tasks]
+        written.append(TransactionRequest(author, Kind.BARRIER, Barrier(phase + 1), None))
         height = self.entries.block[0]
         verdicts = self.cache.write(self.folder / LEDGER, written)
         with self.ledger() as store:

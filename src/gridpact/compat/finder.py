@@ -1,18 +1,24 @@
-"""An import hook that serves moved modules under their former paths.
+"""An import hook that serves moved modules and renamed objects under their former names.
 
 A former path yields the same module object as the current one, so classes are identical and
-patching either name affects both.
+patching either name affects both. A module with renamed objects gets a `__getattr__` when it is
+imported; no module is imported for the sake of an alias.
 """
 
 from __future__ import annotations
 
 import sys
 from importlib import import_module
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import find_spec
 from types import CodeType, ModuleType
+from typing import TYPE_CHECKING, Any
 
+from gridpact.compat.names import RENAMED
 from gridpact.compat.paths import MOVED
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
 
 _PREFIX = "gridpact."
 
@@ -52,6 +58,37 @@ def resolve_path(name: str) -> str:
     return _PREFIX + (_BY_CURRENT_PACKAGE.get(path) or _translate(path))
 
 
+_RENAMED_BY_MODULE = {resolve_path(_PREFIX + path): names for path, names in RENAMED.items()}
+
+
+def _serve_former_names(module: ModuleType, names: dict[str, str]) -> None:
+    """Give a module a `__getattr__` for former names, in front of any that it defines."""
+    fallback = vars(module).get("__getattr__")
+
+    def get_attribute(name: str) -> object:
+        if name in names:
+            return getattr(module, names[name])
+        if fallback:
+            return fallback(name)
+        raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
+
+    vars(module)["__getattr__"] = get_attribute
+
+
+class _RenamingLoader:
+    """Wrapper of a module's own loader that adds the module's former names."""
+
+    def __init__(self, loader: object) -> None:
+        self._loader: Any = loader
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self._loader, name)
+
+    def exec_module(self, module: ModuleType) -> None:
+        self._loader.exec_module(module)
+        _serve_former_names(module, _RENAMED_BY_MODULE[module.__name__])
+
+
 class _AliasLoader:
     """Loader that returns the module at its current path when the former path is imported."""
 
@@ -72,13 +109,16 @@ class _AliasLoader:
 
 
 class MovedModuleFinder:
-    """Finder for `sys.meta_path` that knows the former paths."""
+    """Finder for `sys.meta_path` that knows the former paths and names."""
 
     @classmethod
     def find_spec(
-        cls, name: str, _path: object = None, _target: object = None
+        cls, name: str, path: Sequence[str] | None = None, _target: object = None
     ) -> ModuleSpec | None:
-        """Return an alias for a former path, and leave all other names to the next finder."""
+        """Handle former paths and modules with former names; leave the rest to the next finder."""
+        if name in _RENAMED_BY_MODULE and (own := PathFinder.find_spec(name, path)):
+            own.loader = _RenamingLoader(own.loader)  # type: ignore[assignment]
+            return own
         current = resolve_path(name)
         if current == name or (spec := find_spec(current)) is None:
             return None

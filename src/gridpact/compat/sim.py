@@ -12,7 +12,8 @@ from gridpact.lab.simulator.campaign import Finding, Report, shrink, simulate
 from gridpact.lab.simulator.faults import KINDS, Action
 from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.network import slowest_us
-from gridpact.lab.simulator.trial import Outcome, Trial, run_plan
+from gridpact.lab.simulator.trial import Trial, run_plan
+from gridpact.lab.simulator.trial import TrialOutcome as Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

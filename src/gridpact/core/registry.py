@@ -58,7 +58,7 @@ class Listing(NamedTuple):
     """Ledger rules that every replica runs: a `gridpact.ledger.rules.interfaces.Mechanism`."""
     playing: str
     """Import path of the agents for simulated runs: a
-    `gridpact.simulation.runner.market_agents.Players`."""
+    `gridpact.simulation.runner.market_agents.MarketAgents`."""
     report: str
     """Market-specific part of reports: a `gridpact.simulation.reports.market.MarketReport`."""
     match: str = ""
@@ -102,7 +102,7 @@ class Listing(NamedTuple):
 
 _NO_ORDERS = Feature.ORDER_BOOK | Feature.GATES | Feature.TIES | Feature.LOCAL_PRICES
 
-_BOOK_PLAYERS = "gridpact.markets.order_book.agents.households:OrderBookPlayers"
+_BOOK_PLAYERS = "gridpact.markets.order_book.agents.households:OrderBookAgents"
 _BOOK_AGENT = "gridpact.markets.order_book.agents.member:AGENT"
 
 _BUILT_IN = {
@@ -178,7 +178,7 @@ _BUILT_IN = {
         leader_program="gridpact.markets.microgrid.agents.validator",
         solver_packages=("clarabel", "piqp", "scipy"),
         members_max="gridpact.markets.microgrid.io.community:compute_members_max",
-        playing="gridpact.markets.microgrid.agents.operators:MicrogridPlayers",
+        playing="gridpact.markets.microgrid.agents.operators:MicrogridAgents",
         report="gridpact.markets.microgrid.report.page:MicrogridReport",
         settings="gridpact.markets.microgrid.io.settings:MicrogridSettings",
         scenarios="gridpact.markets.microgrid.io.days:microgrid_scenario",
@@ -189,7 +189,7 @@ _BUILT_IN = {
         "Sharing: an allocation key divides the members' feed-in among their consumption",
         "[EGAT], [ENOGRID]",
         ledger="gridpact.markets.sharing.market:SHARING",
-        playing="gridpact.markets.sharing.agents.households:SharingPlayers",
+        playing="gridpact.markets.sharing.agents.households:SharingAgents",
         report="gridpact.markets.sharing.report.page:SharingReport",
         settings="gridpact.markets.sharing.io.settings:SharingSettings",
         history=False,
@@ -204,7 +204,7 @@ _BUILT_IN = {
         definition="gridpact.markets.bilateral.rules:bilateral_market",
         rules="gridpact.markets.bilateral.io.community:read_community_rules",
         agent="gridpact.markets.bilateral.agents.member:AGENT",
-        playing="gridpact.markets.bilateral.agents.households:BilateralPlayers",
+        playing="gridpact.markets.bilateral.agents.households:BilateralAgents",
         report="gridpact.markets.bilateral.report.page:BilateralReport",
         settings="gridpact.markets.bilateral.io.settings:BilateralSettings",
         lacks=_NO_ORDERS | Feature.PREFERENCES,
@@ -216,7 +216,7 @@ _BUILT_IN = {
         definition="gridpact.markets.requests.rules:request_market",
         rules="gridpact.markets.requests.io.community:read_community_rules",
         agent="gridpact.markets.requests.agents.member:AGENT",
-        playing="gridpact.markets.requests.agents.households:RequestPlayers",
+        playing="gridpact.markets.requests.agents.households:RequestAgents",
         report="gridpact.markets.requests.report.page:RequestReport",
         settings="gridpact.markets.requests.io.settings:RequestSettings",
         lacks=Feature.ORDER_BOOK | Feature.QUOTES | Feature.LOCAL_PRICES,
@@ -229,7 +229,7 @@ _BUILT_IN = {
         definition="gridpact.markets.blocks.terms:block_market",
         rules="gridpact.markets.blocks.io.community:read_community_rules",
         agent="gridpact.markets.blocks.agents.member:AGENT",
-        playing="gridpact.markets.blocks.agents.households:BlockPlayers",
+        playing="gridpact.markets.blocks.agents.households:BlockAgents",
         report="gridpact.markets.blocks.report.page:BlockReport",
         settings="gridpact.markets.blocks.io.settings:BlockSettings",
         solver="gridpact.markets.blocks.agents.solver_duty:propose_blocks",

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import CarbonPolicy
     from gridpact.node import EnginePort
     from gridpact.simulation.outsourcing.anchorers import Anchorers
-    from gridpact.simulation.runner.grid_operator import Lines
+    from gridpact.simulation.runner.grid_operator import GridOperator
 
 BUSBAR = "busbar"
 """Bus that connects the communities' transformers to the upstream grid."""
@@ -158,7 +158,7 @@ def _upstream_grid(names: Iterable[str], trader: DayTrader, slot: int) -> GridPa
     return GridPart(network, {grids[0].external_grid_id: rate * T_PER_MWH_PER_MG_PER_KWH})
 
 
-def _physics(trader: DayTrader) -> tuple[Lines, CarbonPolicy]:
+def _physics(trader: DayTrader) -> tuple[GridOperator, CarbonPolicy]:
     lines, carbon = trader.lines, trader.scenario.carbon
     if lines is None or carbon is None:
         raise InvariantError("a community lacks a network or carbon tracing")

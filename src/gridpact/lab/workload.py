@@ -59,7 +59,7 @@ from gridpact.ledger.rules.voting import ELECTED, ELECTED_MIN, FIXED
 from gridpact.node import EnginePort, SimulatedKeys, Wallet
 from gridpact.node.client.submitter import NEVER_S
 from gridpact.simulation.runner.genesis import simulated_genesis
-from gridpact.simulation.runner.registration import Joining, registration
+from gridpact.simulation.runner.registration import MemberRegistration, registration
 
 MARKET, SEALED_MARKET = "m", "sealed"
 """The open-order market where members trade, and a sealed-order market for studies."""
@@ -187,7 +187,7 @@ class Workload:
         modes = list(AccountMode)
         for number, member in enumerate(self.members):
             meter, mode = meter_of(member), modes[number % len(modes)]
-            joining = Joining(
+            joining = MemberRegistration(
                 participant_id=member,
                 mode=mode,
                 limit_nano=DEPOSIT_NANO if mode == AccountMode.CREDIT_LIMIT else 0,

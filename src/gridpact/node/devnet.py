@@ -22,7 +22,7 @@ from gridpact.node.engine.identity import COMETBFT, stored_engine
 from gridpact.node.health.conditions import Monitor
 from gridpact.node.health.metrics import Address, OverdueWork
 from gridpact.node.membership.settings import NODE
-from gridpact.node.rpc import NodeStatus, RemoteEngine, door_path
+from gridpact.node.rpc import NodeStatus, RemoteEngine, rpc_socket_path
 from gridpact.node.runtime.private_files import check_private_files
 from gridpact.node.storage.store import LedgerStore
 
@@ -70,7 +70,7 @@ async def request_status(home: Path, wait_s: float = 2.0) -> NodeStatus | None:
     """Return the status of a folder's validator, or None if it does not respond in time."""
     try:
         async with asyncio.timeout(wait_s):
-            engine = await RemoteEngine.connect([door_path(home)])
+            engine = await RemoteEngine.connect([rpc_socket_path(home)])
             try:
                 return await engine.status()
             finally:
@@ -135,7 +135,7 @@ class Devnet:
     @property
     def doors(self) -> list[Path]:
         """The RPC sockets of all validators, in order."""
-        return [door_path(home) for home in self.homes.values()]
+        return [rpc_socket_path(home) for home in self.homes.values()]
 
     def ledger(self, name: str = "") -> Path:
         """Return the ledger folder of a validator, by default the first."""
@@ -229,7 +229,7 @@ class Devnet:
         Raises:
             GridpactError: all have exited; the message quotes their last log lines.
         """
-        doors = [door_path(self.homes[name]) for name in names or self.homes]
+        doors = [rpc_socket_path(self.homes[name]) for name in names or self.homes]
         connecting = asyncio.create_task(RemoteEngine.connect(doors))
         try:
             while not (await asyncio.wait({connecting}, timeout=0.2))[0]:

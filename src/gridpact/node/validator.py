@@ -25,7 +25,7 @@ from gridpact.node.office_copy.exchange import CopyExchange, open_exchange
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.privacy.eraser import Eraser
-from gridpact.node.rpc import LocalApi, NodeStatus, door_path
+from gridpact.node.rpc import LocalApi, NodeStatus, rpc_socket_path
 from gridpact.node.rpc.messages import NodeState
 from gridpact.node.rpc.server import build_status
 
@@ -163,7 +163,7 @@ class Validator(ABC):
     async def _start_serving(
         self, home: Path, signer_folder: Path, metrics_host: str, metrics_port: int
     ) -> None:
-        await self._local_api.start(door_path(home))
+        await self._local_api.start(rpc_socket_path(home))
         self._copies = open_exchange(home, self._engine, self._get_peers, self._send_frame)
         workers = Eraser(self._name, self._engine, self.purge_log), self._copies, self._stall
         self._tasks = [asyncio.create_task(self._voting.run(signer_folder))]

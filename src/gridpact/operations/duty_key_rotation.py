@@ -18,7 +18,7 @@ from gridpact.node.client.submission import (
     send,
     wait_until_current,
 )
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import DUTY_KEY, create_next_key, install_key, open_duty_author
 from gridpact.node.membership.layout import LEDGER, SIGNER
 from gridpact.node.signer.folder import read_settings
@@ -72,9 +72,9 @@ def rotate_duty_key(folder: Path) -> bytes:
     public_key = create_next_key(folder, author.party)
     verdict = Verdict.NONCE_USED
     for _ in pace_attempts():  # The node uses the same nonces, or an earlier run changes the key.
-        written = [Written(author, Kind.ROTATE_KEY, RotateKey(public_key, 0), None)]
+        written = [TransactionRequest(author, Kind.ROTATE_KEY, RotateKey(public_key, 0), None)]
         if party.roles & Role.OPERATOR:  # Otherwise the node that runs the market sends it.
-            written.append(Written(author, Kind.BARRIER, Barrier(0), None))
+            written.append(TransactionRequest(author, Kind.BARRIER, Barrier(0), None))
         verdict = send(folder / LEDGER, written, COMMIT_S)[0]
         if verdict not in _RACES:
             break

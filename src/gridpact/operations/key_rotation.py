@@ -22,11 +22,11 @@ from gridpact.ledger.rules.seat_keys import (
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.candidacy import CANDIDATE, require_started
 from gridpact.node.client.submission import NONCE_RACES, pace_attempts, send, wait_until_current
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.membership.layout import GENESIS, LEDGER, SIGNER
 from gridpact.node.replica.folders import read_genesis
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.folder import list_keys, read_settings, unlock_successor
 from gridpact.node.signer.key_ring import find_key
@@ -59,7 +59,7 @@ def rotate_signing_key(home: Path, passphrase: bytes | None) -> bytes:
         StoreError: the network committed nothing in time.
     """
     require_started(home)
-    if not is_listening(door_path(home)):
+    if not is_listening(rpc_socket_path(home)):
         text = f"its validator must run while its key changes; start it: gridpact node {home}"
         raise InputError([Problem(str(home), text)])
     wait_until_current(home / LEDGER)
@@ -105,7 +105,10 @@ def submit_rotation(home: Path, author: Author, body: RotateSeatKey) -> None:
         InputError: the validator does not run, or the ledger rejects the rotation.
         StoreError: the network committed nothing in time.
     """
-    written, verdict = [Written(author, Kind.ROTATE_SEAT_KEY, body, None)], Verdict.NONCE_USED
+    written, verdict = (
+        [TransactionRequest(author, Kind.ROTATE_SEAT_KEY, body, None)],
+        Verdict.NONCE_USED,
+    )
     for _ in pace_attempts():  # the node's duties use the same nonces
         [verdict] = send(home / LEDGER, written, COMMIT_S)
         if verdict not in NONCE_RACES:

@@ -19,7 +19,7 @@ from gridpact.core.errors import GridpactError, InvariantError, StoreError
 from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node.client.submitter import Position, Submitter, Written
+from gridpact.node.client.submitter import Position, Submitter, TransactionRequest
 from gridpact.node.engine.port import EnginePort
 from gridpact.node.rpc import RemoteEngine
 from gridpact.operations.clocks import MarketClock, SteppedClock
@@ -278,7 +278,9 @@ class Loop:
 
     async def _send(self, party: str, batch: _Batch, position: Position) -> None:
         written = [
-            Written(task.author, request.kind, request.body, request.payload, request.expiry_s)
+            TransactionRequest(
+                task.author, request.kind, request.body, request.payload, request.expiry_s
+            )
             for task, request in batch
         ]
         try:

@@ -19,7 +19,7 @@ from gridpact.ledger.rules.transactions import Kind, MovePhase
 from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.membership.layout import LEDGER
-from gridpact.node.rpc.server import door_path, is_listening
+from gridpact.node.rpc.server import is_listening, rpc_socket_path
 from gridpact.operations.duty import Context, Job, Overdue, Request
 from gridpact.operations.erasures import list_unconfirmed_erasures
 from gridpact.operations.metering import list_missing_readings
@@ -86,7 +86,7 @@ def report_overdue_work(folder: Path) -> list[Overdue]:
     A stopped validator's ledger may be outdated, so its list only says to start the validator and
     repeats the node's last failures.
     """
-    if not runs_by_itself(folder / LEDGER) or is_listening(door_path(folder)):
+    if not runs_by_itself(folder / LEDGER) or is_listening(rpc_socket_path(folder)):
         return read_overdue_work(folder)
     with read_ledger(folder / LEDGER) as view:
         height = view.store.height()

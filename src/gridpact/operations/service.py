@@ -24,7 +24,7 @@ from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.port import EnginePort
 from gridpact.node.membership.layout import LEDGER
-from gridpact.node.rpc import LocalApi, RemoteEngine, door_path
+from gridpact.node.rpc import LocalApi, RemoteEngine, rpc_socket_path
 from gridpact.node.rpc.server import build_status, is_listening
 from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.clocks import MarketClock, RunningClock, SteppedClock
@@ -80,7 +80,9 @@ class NodeService:
         """Run the loop until cancelled, and start it again after a failure."""
         while True:
             # If another process runs this ledger, take over only when that one has ended.
-            if runs_by_itself(self.folder / LEDGER) or not is_listening(door_path(self.folder)):
+            if runs_by_itself(self.folder / LEDGER) or not is_listening(
+                rpc_socket_path(self.folder)
+            ):
                 try:
                     await self.run_until(None)
                 except Exception as error:  # noqa: BLE001 - an unattended node keeps trying
@@ -123,7 +125,7 @@ class NodeService:
             author = open_duty_author(self.folder, application.state.entries)
             server = LocalApi(engine, partial(build_status, engine, author.party))
             stack.push_async_callback(server.close)
-            await server.start(door_path(self.folder))
+            await server.start(rpc_socket_path(self.folder))
             clock: MarketClock = RunningClock(engine.read_time_s, _get_speed(genesis))
             if is_stepped(genesis):
                 clock = SteppedClock(engine.read_time_s(), engine.jump_to)
@@ -133,7 +135,7 @@ class NodeService:
 
     async def _run_beside_validator(self, until_s: int | None) -> None:
         # This waits for the validator, which creates the ledger at its first start.
-        engine = await RemoteEngine.connect([door_path(self.folder)])
+        engine = await RemoteEngine.connect([rpc_socket_path(self.folder)])
         try:
             # This read waits until a restarted replica has caught up. Before that, the duties would
             # repeat work that the others have done.

@@ -23,7 +23,7 @@ from gridpact.ledger.rules.keys import position_key, preference_key
 from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Submitter, Written
+from gridpact.node.client.submitter import Submitter, TransactionRequest
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.view import read_ledger
 
@@ -124,7 +124,9 @@ def test_no_order_outlasts_a_change_that_overtook_it(folder, monkeypatch, table,
     async def change_first(self, written, position=None):
         author = written[0].author
         if author.party == ADA and changes:
-            change = Written(author, Kind.STANDING_INSTRUCTIONS, SetInstructions(), changes.pop())
+            change = TransactionRequest(
+                author, Kind.STANDING_INSTRUCTIONS, SetInstructions(), changes.pop()
+            )
             await submit(self, [change])
         return await submit(self, written, position)
 
@@ -178,7 +180,10 @@ def test_an_agent_with_unreadable_instructions_blocks_nobody(folder):
     with read_ledger(folder / LEDGER) as view:
         ada = office_agents(folder, unlock(folder / KEY))(view)[0].author
     garbage = StoredInstructions(b"[")
-    send(folder / LEDGER, [Written(ada, Kind.STANDING_INSTRUCTIONS, SetInstructions(), garbage)])
+    send(
+        folder / LEDGER,
+        [TransactionRequest(ada, Kind.STANDING_INSTRUCTIONS, SetInstructions(), garbage)],
+    )
     (failure,) = trade(folder, at(1, -11))
     assert failure.what.startswith("agent of m1: ")
     assert list_orders(folder, ADA, at(1, 12)) == []

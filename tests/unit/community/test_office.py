@@ -58,7 +58,7 @@ from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import audit_ledger
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.signer.keyfile import unlock
 
 
@@ -521,7 +521,7 @@ def leave_waiting(office: Office, tasks: Sequence[Task]) -> None:
     author = Author(OFFICE, unlock(office.folder / KEY).sign)
     told = send(
         office.folder / LEDGER,
-        [Written(author, task.kind, task.body, task.payload) for task in tasks],
+        [TransactionRequest(author, task.kind, task.body, task.payload) for task in tasks],
     )
     assert set(told) <= {Verdict.ACCEPTED}
     office.read()

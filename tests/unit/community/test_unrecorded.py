@@ -66,7 +66,7 @@ from gridpact.ledger.rules.transactions import (
     RegisterParticipant,
 )
 from gridpact.node.client.submission import NONCE_RACES, NodeDownError
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.signer.keyfile import unlock
 
 MILLION = 10**15
@@ -214,7 +214,7 @@ def test_a_command_outlasts_a_node_that_keeps_taking_its_nonce(folder, monkeypat
     verdicts = iter([*NONCE_RACES * 10, Verdict.ACCEPTED, *NONCE_RACES * 20])
     monkeypatch.setattr("gridpact.community.office.send", lambda *_: [next(verdicts)])
     monkeypatch.setattr("gridpact.node.client.submission.time.sleep", lambda _: None)
-    written = [Written(Author("v1", bytes), Kind.DEPOSIT, Deposit("m1", 0), None)]
+    written = [TransactionRequest(Author("v1", bytes), Kind.DEPOSIT, Deposit("m1", 0), None)]
     send_with_shared_keys(folder, written)
     with pytest.raises(InputError) as error:
         send_with_shared_keys(folder, written)

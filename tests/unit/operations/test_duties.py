@@ -26,7 +26,7 @@ from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.timetable import Lapse, Schedule, lapse_key, schedule_key
 from gridpact.ledger.rules.transactions import Kind, MovePhase, SetDayTariff
 from gridpact.node.client.submission import open_embedded, send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.signer.keyfile import unlock_with
 from gridpact.operations import metering, roles
@@ -55,7 +55,9 @@ def report(folder, member, point, number, taken_wh, *, version=1, provisional=()
     points = [MarkedPoint(point, taken_wh, [], [], [], [], [], list(provisional))]
     body = ReportDay(MARKET, member, day(number).isoformat(), version)
     office = Author(OFFICE, unlock_with(folder / KEY).sign)
-    written = Written(office, Kind.MARKED_DAY_ENERGY, body, MarkedEnergy(version, points))
+    written = TransactionRequest(
+        office, Kind.MARKED_DAY_ENERGY, body, MarkedEnergy(version, points)
+    )
     assert send(folder / LEDGER, [written]) == [Verdict.ACCEPTED]
 
 
@@ -63,7 +65,7 @@ def test_days_return_to_midnight_after_one_that_was_priced_too_short(folder):
     author = open_duty_author(folder, Office.open(folder).entries)
     tariff = Office.open(folder).terms.terms[0].build_tariff(str(day(3)))
     body = SetDayTariff(MARKET, at(3), 21, HOUR_S, tariff, 0)
-    assert send(folder / LEDGER, [Written(author, Kind.DAY_TARIFF, body, None)]) == [
+    assert send(folder / LEDGER, [TransactionRequest(author, Kind.DAY_TARIFF, body, None)]) == [
         Verdict.ACCEPTED
     ]
     assert advance(folder, at(4, 12)) == []

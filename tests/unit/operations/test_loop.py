@@ -15,7 +15,7 @@ from gridpact.core.errors import InvariantError
 from gridpact.core.model import Phase, Role, Verdict
 from gridpact.ledger.rules.transactions import Barrier, GrantRole, Kind, MovePhase
 from gridpact.node.client.submission import open_embedded
-from gridpact.node.client.submitter import Author, Position, Submitter, Written
+from gridpact.node.client.submitter import Author, Position, Submitter, TransactionRequest
 from gridpact.node.signer.keyfile import unlock_with
 from gridpact.operations.clocks import RunningClock, SteppedClock
 from gridpact.operations.duty import Assignment, Job, Request, Wake
@@ -204,7 +204,7 @@ def test_idle_rounds_are_rare_but_a_clock_that_was_set_is_noticed(folder, fails,
 def test_the_submitter_repeats_a_barrier_but_nothing_planned_on_an_old_state(folder):
     author = office_author(folder)
     grant, barrier = (
-        Written(author, *item) for item in (GRANT[:3], (Kind.BARRIER, Barrier(0), None))
+        TransactionRequest(author, *item) for item in (GRANT[:3], (Kind.BARRIER, Barrier(0), None))
     )
 
     async def work(engine, read):

@@ -54,12 +54,12 @@ class _Values(msgspec.Struct, frozen=True):
     values: list[bytes | None]
 
 
-class _Outcome(msgspec.Struct, frozen=True):
+class _TransactionResult(msgspec.Struct, frozen=True):
     verdict: str
 
 
-class _Outcomes(msgspec.Struct, frozen=True):
-    outcomes: list[_Outcome]
+class _TransactionResults(msgspec.Struct, frozen=True):
+    outcomes: list[_TransactionResult]
 
 
 class Server:
@@ -107,10 +107,12 @@ class Server:
             {"envelope": b64encode(envelope).decode(), "payload": b64encode(payload).decode()}
             for envelope, payload in signed
         ]
-        outcomes: list[_Outcome] = []
+        outcomes: list[_TransactionResult] = []
         for start in range(0, len(transactions), MAX_BATCH):
             body = {"transactions": transactions[start : start + MAX_BATCH]}
-            response = await self.request("POST", "/api/ledger/transactions", body, _Outcomes)
+            response = await self.request(
+                "POST", "/api/ledger/transactions", body, _TransactionResults
+            )
             outcomes += response.outcomes
         try:
             verdicts = [Verdict[outcome.verdict.upper()] for outcome in outcomes]

@@ -19,7 +19,7 @@ from gridpact.core.model import Party
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.signer.keyfile import SigningKey
-from gridpact.node.transactions.signing import Author, Written, sign_transaction
+from gridpact.node.transactions.signing import Author, TransactionRequest, sign_transaction
 
 
 class Signer:
@@ -40,7 +40,7 @@ class Signer:
 
     def sign(self, nonce: int, kind: Kind, body: Wire, payload: Wire | None) -> tuple[bytes, bytes]:
         """Build and sign a transaction; return its envelope and its sealed payload."""
-        transaction = Written(Author(self.party, self.key.sign), kind, body, payload)
+        transaction = TransactionRequest(Author(self.party, self.key.sign), kind, body, payload)
         return sign_transaction(bytes.fromhex(self.market.genesis), transaction, nonce)
 
     async def last_nonce(self, server: Server) -> int:

@@ -15,7 +15,7 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from gridpact.core.errors import StoreError
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 
 POLL_S = 0.05
@@ -45,7 +45,7 @@ def run_village(speed: int, begin_hour: int, meanwhile: Callable[[], object]) ->
         if market.stdout is not None:
             market.stdout.readline()
         # Without a listening node, the history's first command would open the ledger itself.
-        while not is_listening(door_path(folder)):
+        while not is_listening(rpc_socket_path(folder)):
             if market.poll() is not None:
                 raise StoreError(
                     f"{folder}: the demo community could not be created; see the error above"

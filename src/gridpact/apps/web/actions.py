@@ -13,7 +13,7 @@ from gridpact.apps.web.submissions import name_author
 from gridpact.community.actions import execution
 from gridpact.community.actions.types import (
     Action,
-    Outcome,
+    ActionOutcome,
     Plan,
     Preview,
     Progress,
@@ -54,7 +54,7 @@ def perform(
     seen: str = "",
     progress: Progress = lambda *_: None,
     author: str = "",
-) -> Outcome[Result]:
+) -> ActionOutcome[Result]:
     """Plan and apply an action under the write lock.
 
     Args:
@@ -68,7 +68,7 @@ def perform(
 
 def apply_fresh_plan(
     request: WebRequest, action: Action[Preview, Result], plan: Plan[Preview], snapshot: Snapshot
-) -> Outcome[Result]:
+) -> ActionOutcome[Result]:
     """Apply a plan that was just made from a snapshot, or plan again if that is outdated."""
     community = get_context(request).community
     with community.jobs.open_locked() as office:
@@ -78,7 +78,7 @@ def apply_fresh_plan(
         return execution.apply_plan(action, plan, session, identify_request(request))
 
 
-def report(outcome: Outcome[Result], path: str = "") -> JobResult:
+def report(outcome: ActionOutcome[Result], path: str = "") -> JobResult:
     """Return the result of a job that shows an outcome's summary and findings."""
     return JobResult(outcome.summary, path=path, findings=outcome.findings)
 
@@ -88,7 +88,7 @@ def start(
     action: Action[Preview, Result],
     back: str,
     seen: str = "",
-    present: Callable[[Outcome[Result]], JobResult] = report,
+    present: Callable[[ActionOutcome[Result]], JobResult] = report,
 ) -> Redirect:
     """Queue an action, and redirect to its progress page."""
     get_context(request).community.jobs.require_key()

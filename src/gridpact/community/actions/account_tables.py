@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.views.books.accountant.table import (
     locate_table,
     parse_table,
@@ -38,7 +38,7 @@ class SaveAccountTable(Action[None, None]):
         parse_table(self.text, self.program)
         return Plan(None, digest=digest, needs_key=False)
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the table."""
         path = locate_table(session.office.folder, self.program)
         make_folder(path.parent)
@@ -46,4 +46,4 @@ class SaveAccountTable(Action[None, None]):
         text = Message(
             "The table of accounts for {program} is saved.", program=self.program.upper()
         )
-        return Outcome(None, text)
+        return ActionOutcome(None, text)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.office_key import unseal_duty_key
 from gridpact.community.actions.terms import needs_approval
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.actions.voting import enact_due_proposals, submit_proposal
 from gridpact.community.governance.allowance_terms import build_allowance_terms
 from gridpact.community.governance.drafts import ProposalDraft
@@ -42,7 +42,9 @@ class ChangeAllowances(Action[AllowanceTerms, ProposalSummary | None]):
         terms = build_allowance_terms(office.view, self.values)
         return Plan(terms, digest=compute_digest(terms), needs_key=not needs_approval(office))
 
-    def apply(self, session: Session, preview: AllowanceTerms) -> Outcome[ProposalSummary | None]:
+    def apply(
+        self, session: Session, preview: AllowanceTerms
+    ) -> ActionOutcome[ProposalSummary | None]:
         """Propose the terms. A single validator's proposal takes effect at once."""
         office = session.office
         if needs_approval(office):
@@ -51,7 +53,7 @@ class ChangeAllowances(Action[AllowanceTerms, ProposalSummary | None]):
                 "The validators must now approve proposal {number} on the Network page.",
                 number=proposal.number,
             )
-            return Outcome(proposal, text)
+            return ActionOutcome(proposal, text)
         office.upgrade_rules(session.key)
         unseal_duty_key(office.folder, session.key)
         # An interrupted command may have left its proposal open, which would block this one.
@@ -64,7 +66,7 @@ class ChangeAllowances(Action[AllowanceTerms, ProposalSummary | None]):
             office.read()
         day = date.fromisoformat(find_first_day(office.genesis, office.view))
         values = " ".join(f"{name}={text}" for name, text in self.values.items())
-        return Outcome(None, Message("From {day}: {note}", day=day, note=values))
+        return ActionOutcome(None, Message("From {day}: {note}", day=day, note=values))
 
 
 def propose_allowances(folder: Path, values: Mapping[str, str]) -> ProposalSummary:

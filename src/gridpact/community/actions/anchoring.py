@@ -42,7 +42,7 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.parent import TIMEOUT_S, ParentClient, ParentError
 from gridpact.node.duty_key import has_duties
 from gridpact.node.signer.keyfile import new_key, public_key, unlock_with
-from gridpact.node.transactions.signing import Author, Written, sign_transaction
+from gridpact.node.transactions.signing import Author, TransactionRequest, sign_transaction
 from gridpact.node.verification.anchor_history import AnchorHistory, open_ledgers
 
 POLL_S = 10.0
@@ -144,7 +144,7 @@ def _send_anchors(
     for chain, blocks in status.unanchored.items():
         for first in range(0, len(blocks), BLOCKS_AT_ONCE):
             body, nonce = AnchorHashes(chain, blocks[first : first + BLOCKS_AT_ONCE]), nonce + 1
-            written = Written(author, Kind.ANCHOR_HASHES, body, None)
+            written = TransactionRequest(author, Kind.ANCHOR_HASHES, body, None)
             client.submit(sign_transaction(history.parent, written, nonce)[0])
 
 

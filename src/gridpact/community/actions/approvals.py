@@ -13,7 +13,7 @@ from gridpact.ledger.limits.approvals import list_approvers
 from gridpact.ledger.limits.types import DecideApproval
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import wait_until_current
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.membership.layout import LEDGER
 from gridpact.operations.view import read_ledger
 
@@ -48,7 +48,7 @@ def answer_request(
         raise InputError([Problem(request_id, text)])
     body = DecideApproval(summary.member, summary.number, 1 if approves else 0)
     send_with_shared_keys(
-        folder, [Written(Author(validator, key.sign), Kind.DECIDE_APPROVAL, body, None)]
+        folder, [TransactionRequest(Author(validator, key.sign), Kind.DECIDE_APPROVAL, body, None)]
     )
     with read_ledger(folder / LEDGER) as view:
         return next((item for item in summarize_requests(view) if item.id == request_id), None)

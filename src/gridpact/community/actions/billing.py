@@ -16,8 +16,8 @@ from gridpact.community.actions.issuance.issue import plan_issue
 from gridpact.community.actions.issuance.period_facts import check_facts
 from gridpact.community.actions.types import (
     Action,
+    ActionOutcome,
     DirectAction,
-    Outcome,
     Plan,
     Session,
     compute_digest,
@@ -86,7 +86,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             findings += check_limit(billed, plan_issue(billed, self.period, bills))
         return Plan(bills, findings, hash_documents(documents))
 
-    def apply(self, session: Session, preview: list[ClosedBill]) -> Outcome[IssuedFiles]:
+    def apply(self, session: Session, preview: list[ClosedBill]) -> ActionOutcome[IssuedFiles]:
         """Issue the documents."""
         office = session.office
         before = {path.name for path in (office.folder / DOCUMENTS / self.period).glob("*.pdf")}
@@ -103,7 +103,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         lacks_copy = runs_by_itself(office.folder / LEDGER) and read_status(office.folder) is None
         texts = [advice] if lacks_copy else []
         findings = list_findings("backup_needed", Level.WARNING, texts)
-        return Outcome(IssuedFiles(paths, new), summary, findings)
+        return ActionOutcome(IssuedFiles(paths, new), summary, findings)
 
     def _check(self, office: Office, documents: list[Document]) -> Iterator[Finding]:
         settings, mode = office.settings, get_mode(office)
@@ -190,11 +190,11 @@ class CancelDocument(Action[None, Cancellation]):
         findings += check_limit(office, plan_cancellation(office, self.number))
         return Plan(None, findings, member=bill.member)
 
-    def apply(self, session: Session, preview: None) -> Outcome[Cancellation]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[Cancellation]:
         """Issue the cancellation."""
         path, period = cancel(session.office, self.number, session.key, session.today)
         summary = Message("{number} is cancelled by {other}.", number=self.number, other=path.stem)
-        return Outcome(Cancellation(path, period), summary)
+        return ActionOutcome(Cancellation(path, period), summary)
 
 
 @dataclass(frozen=True)
@@ -269,7 +269,7 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, MailFailure | None]]
 
     def apply(
         self, session: Session, preview: list[Letter]
-    ) -> Outcome[list[tuple[Letter, MailFailure | None]]]:
+    ) -> ActionOutcome[list[tuple[Letter, MailFailure | None]]]:
         """Send the letters."""
         results = []
         if preview:
@@ -280,7 +280,7 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, MailFailure | None]]
         findings = [failure.to_finding(letter.name) for letter, failure in results if failure]
         count = len(results) - len(findings)
         summary = Message("{count} e-mail sent.", "{count} e-mails sent.", count=count)
-        return Outcome(results, summary, findings, is_idle=not preview)
+        return ActionOutcome(results, summary, findings, is_idle=not preview)
 
 
 @dataclass(frozen=True)
@@ -295,7 +295,7 @@ class MarkDelivered(DirectAction[int]):
     def title(self) -> Message:
         return Message("Delivering the documents of {period} on paper", period=self.period)
 
-    def apply(self, session: Session, preview: None) -> Outcome[int]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[int]:
         """Record the delivery, and return the number of documents."""
         letters = by_hand(session.office, letters_of(session.office, self.period))
         hand_over(session.office, self.period, letters, session.now)
@@ -305,7 +305,7 @@ class MarkDelivered(DirectAction[int]):
             "{count} documents marked as delivered.",
             count=count,
         )
-        return Outcome(count, summary)
+        return ActionOutcome(count, summary)
 
 
 @dataclass(frozen=True)
@@ -318,7 +318,7 @@ class SaveDesign(DirectAction[None]):
     needs_key = False
     title = Message("Changing the logo and texts of documents")
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the design."""
         save_design(session.office.folder, self.design, self.logo)
-        return Outcome(None, Message("Saved. It applies to all new documents."))
+        return ActionOutcome(None, Message("Saved. It applies to all new documents."))

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from gridpact.node.signer.keyfile import SigningKey
 
 
-class Outcome(StrEnum):
+class BookingOutcome(StrEnum):
     """The result of booking one row of a bank statement."""
 
     BOOKED = "booked"
@@ -69,7 +69,7 @@ class Report:
     """The result of booking bank statements: row counts, changed entries and unmatched entries."""
 
     statements: tuple[Statement, ...]
-    counts: Counter[Outcome]
+    counts: Counter[BookingOutcome]
     """Number of rows by outcome; every row of the statements is counted once."""
     changes: tuple[tuple[Entry | None, Entry], ...]
     """The entries that this command decided, each with its earlier version if it had one."""
@@ -340,20 +340,22 @@ def _count_outcomes(
     entries: Mapping[int, Entry],
     statements: Sequence[Statement],
     row_ids: Sequence[int | None],
-) -> Counter[Outcome]:
-    counts = Counter(Outcome(row.kind) for statement in statements for row in statement.skipped)
+) -> Counter[BookingOutcome]:
+    counts = Counter(
+        BookingOutcome(row.kind) for statement in statements for row in statement.skipped
+    )
     decided = {key for key, entry in stored.items() if entry.state not in PENDING}
     for entry_id in row_ids:
         if entry_id is None or entry_id in decided:
-            counts[Outcome.KNOWN] += 1
+            counts[BookingOutcome.KNOWN] += 1
             continue
         decided.add(entry_id)  # so a later file of this command counts it as known
         outcomes = {
-            State.BOOKED: Outcome.BOOKED,
-            State.IGNORED: Outcome.IGNORED,
-            State.DUPLICATE: Outcome.KNOWN,
+            State.BOOKED: BookingOutcome.BOOKED,
+            State.IGNORED: BookingOutcome.IGNORED,
+            State.DUPLICATE: BookingOutcome.KNOWN,
         }
-        counts[outcomes.get(entries[entry_id].state, Outcome.UNMATCHED)] += 1
+        counts[outcomes.get(entries[entry_id].state, BookingOutcome.UNMATCHED)] += 1
     return counts
 
 

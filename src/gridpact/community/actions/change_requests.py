@@ -19,7 +19,7 @@ from gridpact.community.actions.registration.request_mail import (
 from gridpact.community.actions.registration.request_reader import read_request
 from gridpact.community.actions.registration.request_review import check_request, fill_fields
 from gridpact.community.actions.registration.update import apply_update
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.findings import Level, build_stop, list_findings
 from gridpact.community.member_types import Person
 from gridpact.community.membership.change_requests import (
@@ -94,7 +94,7 @@ class RequestChange(Action[Case, int]):
         )
         return Plan(Case(request, person), member=person.id, needs_key=False)
 
-    def apply(self, session: Session, preview: Case) -> Outcome[int]:
+    def apply(self, session: Session, preview: Case) -> ActionOutcome[int]:
         """Store the request, and then report it. The office sees whether that has failed."""
         (request, person), folder = preview, session.office.folder
         earlier = list_own_requests(folder, person.id)
@@ -106,7 +106,7 @@ class RequestChange(Action[Case, int]):
         )
         request = save_request(folder, request)
         report_request(session, request, person.member)
-        return Outcome(request.number, Message("The request was sent to the office."))
+        return ActionOutcome(request.number, Message("The request was sent to the office."))
 
     def _require_room(self, earlier: list[ChangeRequest], today: date) -> None:
         if any((item.kind, item.state) == (self.kind, "pending") for item in earlier):
@@ -135,10 +135,10 @@ class WithdrawChange(Action[Case, None]):
         _require_not_in_effect(case)
         return Plan(case, member=self.member_id, needs_key=False)
 
-    def apply(self, session: Session, preview: Case) -> Outcome[None]:
+    def apply(self, session: Session, preview: Case) -> ActionOutcome[None]:
         """Mark the request as withdrawn."""
         _decide(session, preview.request, "withdrawn")
-        return Outcome(None, Message("The request was withdrawn."))
+        return ActionOutcome(None, Message("The request was withdrawn."))
 
 
 @dataclass(frozen=True)
@@ -161,7 +161,7 @@ class ApproveChange(Action[Approval, Person]):
         content = self.number, compute_version(office, [person]), list(map(str, findings))
         return Plan(Approval(request, edit.preview), findings, compute_digest(content), person.id)
 
-    def apply(self, session: Session, preview: Approval) -> Outcome[Person]:
+    def apply(self, session: Session, preview: Approval) -> ActionOutcome[Person]:
         """Store the member, close the request, and report that."""
         request, (person, update) = preview
         # After a crash between these steps the request is pending, but in effect. It can then only
@@ -173,7 +173,7 @@ class ApproveChange(Action[Approval, Person]):
         reasons = list_findings("", Level.WARNING, (item.message_source for item in problems))
         texts = dict.fromkeys(join_messages(" ", failed, reason.message) for reason in reasons)
         findings = list_findings("approval_not_reported", Level.WARNING, texts)
-        return Outcome(person, Message("The request was approved."), findings)
+        return ActionOutcome(person, Message("The request was approved."), findings)
 
 
 @dataclass(frozen=True)
@@ -196,10 +196,10 @@ class RejectChange(Action[Case, None]):
             raise InputError([Problem("reason", Message("Fill in this field."))])
         return Plan(case, member=case.person.id, needs_key=False)
 
-    def apply(self, session: Session, preview: Case) -> Outcome[None]:
+    def apply(self, session: Session, preview: Case) -> ActionOutcome[None]:
         """Mark the request as rejected."""
         _decide(session, preview.request, "rejected", self.reason.strip())
-        return Outcome(None, Message("The request was rejected."))
+        return ActionOutcome(None, Message("The request was rejected."))
 
 
 @dataclass(frozen=True)
@@ -220,11 +220,11 @@ class ReportChange(Action[Case, None]):
             raise InputError([Problem("", Message("No e-mail is left to send."))])
         return Plan(case, member=case.person.id, needs_key=False)
 
-    def apply(self, session: Session, preview: Case) -> Outcome[None]:
+    def apply(self, session: Session, preview: Case) -> ActionOutcome[None]:
         """Send the e-mails."""
         if problems := report_request(session, preview.request, preview.person.member):
             raise InputError(problems)
-        return Outcome(None, Message("The e-mail was sent."))
+        return ActionOutcome(None, Message("The e-mail was sent."))
 
 
 def _find_pending(office: Office, number: int, member_id: str | None = None) -> Case:

@@ -7,7 +7,7 @@ from datetime import date, timedelta
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.invoicing.printable import is_printable
 from gridpact.community.mail_server import Mailer
@@ -87,7 +87,7 @@ class WriteCircular(Action[Mailing, Circular]):
         digest = compute_digest((subject, text, states))
         return Plan(Mailing(circular, people), findings, digest, needs_key=False)
 
-    def apply(self, session: Session, preview: Mailing) -> Outcome[Circular]:
+    def apply(self, session: Session, preview: Mailing) -> ActionOutcome[Circular]:
         """Store the letter with its recipients."""
         require_confirmed_restore(session.office)
         insert_circular(session.office.folder, preview.circular)
@@ -96,7 +96,7 @@ class WriteCircular(Action[Mailing, Circular]):
             "A letter to {count} members is recorded.",
             count=len(preview.people),
         )
-        return Outcome(preview.circular, summary)
+        return ActionOutcome(preview.circular, summary)
 
 
 def _check_text(field: str, text: str, length_max: int) -> list[Problem]:
@@ -129,7 +129,7 @@ class SendCircular(Action[Mailing, int]):
         ]
         return Plan(Mailing(circular, people), needs_key=False)
 
-    def apply(self, session: Session, preview: Mailing) -> Outcome[int]:
+    def apply(self, session: Session, preview: Mailing) -> ActionOutcome[int]:
         """Send each message separately, and record its state before and after."""
         office, (circular, people) = session.office, preview
         record = partial(update_delivery, office.folder, circular.number)
@@ -153,4 +153,4 @@ class SendCircular(Action[Mailing, int]):
                     session.progress(done, len(recipients))
         count = len(recipients) - len(findings)
         summary = Message("{count} e-mail was sent.", "{count} e-mails were sent.", count=count)
-        return Outcome(count, summary, findings, is_idle=not people)
+        return ActionOutcome(count, summary, findings, is_idle=not people)

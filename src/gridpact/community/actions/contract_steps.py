@@ -53,7 +53,7 @@ from gridpact.ledger.supply.types import (
     SupplyStep,
     SupplyTerms,
 )
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 
 if TYPE_CHECKING:
     from gridpact.community.member_types import Holding, Person
@@ -327,7 +327,9 @@ def _send(
         )
         _reject("member", text)
     office.finish(key)
-    written = Written(author or open_author(person, key), kind, SupplyStep(MARKET), payload)
+    written = TransactionRequest(
+        author or open_author(person, key), kind, SupplyStep(MARKET), payload
+    )
     send_with_shared_keys(office.folder, [written])
     office.read()
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.actions.types import DirectAction, Outcome, Session
+from gridpact.community.actions.types import ActionOutcome, DirectAction, Session
 from gridpact.community.contracts.notices import list_steps, send_notices
 from gridpact.community.findings import Level, list_findings
 from gridpact.community.membership.contract_parties import list_contracts
@@ -40,7 +40,7 @@ class SignContractStep(DirectAction[SignedStep]):
     name = "contract"
     title = Message("Signing a step on a contract")
 
-    def apply(self, session: Session, preview: None) -> Outcome[SignedStep]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[SignedStep]:
         """Sign the step, and send the e-mails."""
         office, password = session.office, session.read_mail_password()
         known = {contract.id: contract for contract in list_contracts(office)}
@@ -60,4 +60,4 @@ class SignContractStep(DirectAction[SignedStep]):
         if all(contract.id != after.id for contract in list_contracts(office)):
             summary = Message("Offer {contract} is withdrawn.", contract=after.id)
         findings = list_findings("party_not_notified", Level.WARNING, texts)
-        return Outcome(SignedStep(after, unreached), summary, findings)
+        return ActionOutcome(SignedStep(after, unreached), summary, findings)

@@ -11,7 +11,7 @@ from gridpact.community.findings import Finding, Level
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task
 from gridpact.community.periods.documents import KINDS
-from gridpact.community.periods.issue_log import list_unreplaced, plans
+from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.readings.staleness import simulate
 from gridpact.community.settings import get_status_on
 from gridpact.community.views.allowances import has_allowances
@@ -91,7 +91,7 @@ def corrections(
         return
     relevant = {None, *days}  # changes of terms have no day
     settled, _ = simulate(office, (t for t in tasks if getattr(t.body, "day", None) in relevant))
-    known = plans(office)
+    known = read_closed_bills(office)
     replacing = {
         (papers.member, papers.seller, period, old.kind): old.number
         for period in known

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from gridpact.community.actions.mailbox import find_password
 from gridpact.community.actions.succession.rehearsal import is_copy
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.demo_guard import require_real
 from gridpact.community.eda.answers import (
     BYTES_MAX,
@@ -147,7 +147,7 @@ class SendEdaRequest(Action[Draft, str]):
             return Message("{day} is in the past. Choose today or a later day.", day=day)
         return None
 
-    def apply(self, session: Session, preview: Draft) -> Outcome[str]:
+    def apply(self, session: Session, preview: Draft) -> ActionOutcome[str]:
         """Send the e-mail from the mailbox's account."""
         folder, mailbox = session.office.folder, session.office.settings.mailbox
         message_id = make_message_id(preview.eda.participant_id, session.now)
@@ -179,7 +179,7 @@ class SendEdaRequest(Action[Draft, str]):
         if preview.code == REGISTER:
             text = Message("Ask the member to consent in the grid operator's portal.")
             findings.append(Finding("eda_consent_needed", Level.NOTE, text))
-        return Outcome(message_id, Message("The mail server accepted the request."), findings)
+        return ActionOutcome(message_id, Message("The mail server accepted the request."), findings)
 
 
 def read_answers(office: Office, now_s: float, min_age_s: int) -> tuple[int, dict[str, Finding]]:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.types import Action, Outcome, Plan, Session
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.agents import SUSPENDED, may_sign_for, open_author
 from gridpact.community.member_types import Person
 from gridpact.community.membership.directory import find_person, read_people
@@ -17,7 +17,7 @@ from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.elections import Backing, BackValidator
 from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.ledger.rules.transactions import Ballot, CastBallot, Kind
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 
 if TYPE_CHECKING:
     from datetime import date
@@ -72,18 +72,20 @@ class CastVote(Action[Person, None]):
                 )
                 yield Problem(where, text)
 
-    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+    def apply(self, session: Session, preview: Person) -> ActionOutcome[None]:
         """Sign the choices with the member's key, and keep them out of the office's history."""
         author, written = open_author(preview, session.key), []
         if self.backed is not None:
             backing = Backing(self.backed)
-            written.append(Written(author, Kind.BACK_VALIDATOR, BackValidator(), backing))
+            written.append(
+                TransactionRequest(author, Kind.BACK_VALIDATOR, BackValidator(), backing)
+            )
         if self.ballot is not None:
             ballot = Ballot(sorted(set(self.ballot)))
-            written.append(Written(author, Kind.BALLOT, CastBallot(), ballot))
+            written.append(TransactionRequest(author, Kind.BALLOT, CastBallot(), ballot))
         send_with_shared_keys(session.office.folder, written)
         session.office.read()
-        return Outcome(None, Message("The vote is saved. It counts from the next count on."))
+        return ActionOutcome(None, Message("The vote is saved. It counts from the next count on."))
 
 
 def find_obstacle(office: Office, person: Person) -> Message | None:

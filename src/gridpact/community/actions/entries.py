@@ -10,7 +10,7 @@ from gridpact.community.actions.other_entries import (
     categorize_entry,
     reverse_entry,
 )
-from gridpact.community.actions.types import Action, DirectAction, Outcome, Plan, Session
+from gridpact.community.actions.types import Action, ActionOutcome, DirectAction, Plan, Session
 from gridpact.community.views.books.entries import Category
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain
@@ -45,10 +45,10 @@ class AddCashEntry(Action[None, str]):
             raise InputError([Problem("amount", Message("The amount must not be zero."))])
         return Plan(None, needs_key=False)
 
-    def apply(self, session: Session, preview: None) -> Outcome[str]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[str]:
         """Store the entry."""
         voucher = add_cash_entry(session.office, self.day, self.cents, self.text, self.category)
-        return Outcome(voucher, _describe_booking(voucher, self.category))
+        return ActionOutcome(voucher, _describe_booking(voucher, self.category))
 
 
 @dataclass(frozen=True)
@@ -61,10 +61,10 @@ class CategorizeEntry(DirectAction[None]):
     needs_key = False
     title = Message("Categorizing an entry")
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the category."""
         categorize_entry(session.office, self.voucher, self.category)
-        return Outcome(None, _describe_booking(self.voucher, self.category))
+        return ActionOutcome(None, _describe_booking(self.voucher, self.category))
 
 
 @dataclass(frozen=True)
@@ -76,10 +76,10 @@ class ReverseEntry(DirectAction[None]):
     needs_key = False
     title = Message("Undoing a booking")
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Post the opposite entry."""
         reverse_entry(session.office, self.voucher)
-        return Outcome(None, Message("Entry {entry} was undone.", entry=self.voucher))
+        return ActionOutcome(None, Message("Entry {entry} was undone.", entry=self.voucher))
 
 
 def _describe_booking(voucher: str, category: Category) -> Message:

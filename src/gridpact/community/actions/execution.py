@@ -36,7 +36,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
-    from gridpact.community.actions.types import Action, Outcome, Plan, Preview, Result, Session
+    from gridpact.community.actions.types import (
+        Action,
+        ActionOutcome,
+        Plan,
+        Preview,
+        Result,
+        Session,
+    )
     from gridpact.community.findings import Finding
 
 
@@ -140,7 +147,7 @@ def require_released(
 
 def apply_plan(
     action: Action[Preview, Result], plan: Plan[Preview], session: Session, request: Request
-) -> Outcome[Result]:
+) -> ActionOutcome[Result]:
     """Apply a plan that was made under the lock that the caller still holds."""
     folder = session.office.folder
     if plan.needs_key:
@@ -188,6 +195,6 @@ def apply_plan(
 
 def perform(
     action: Action[Preview, Result], session: Session, request: Request, seen: str = ""
-) -> Outcome[Result]:
+) -> ActionOutcome[Result]:
     """Plan an action and apply it; see `make_plan`."""
     return apply_plan(action, make_plan(action, session, seen), session, request)

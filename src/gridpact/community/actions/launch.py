@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from gridpact.community.actions.types import DirectAction, Outcome, Session
+from gridpact.community.actions.types import ActionOutcome, DirectAction, Session
 from gridpact.community.json_lists import write_list
 from gridpact.community.views.launch import (
     ADDRESS_TEST,
@@ -27,10 +27,10 @@ class SaveLegalDetails(DirectAction[None]):
     needs_key = False
     title = Message("Saving the legal notice")
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the details."""
         write_list(session.office.folder / LEGAL_DETAILS, [self.details])
-        return Outcome(None, Message("The legal notice and the privacy page are saved."))
+        return ActionOutcome(None, Message("The legal notice and the privacy page are saved."))
 
 
 @dataclass(frozen=True)
@@ -42,15 +42,15 @@ class SwitchLaunchReminder(DirectAction[None]):
     needs_key = False
     title = Message("The reminder to go live")
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Create or remove the marker file."""
         folder = session.office.folder
         if self.is_on:
             (folder / DISMISSED).unlink(missing_ok=True)
             sync_folder(folder)
-            return Outcome(None, Message("The to-do list reminds you again."))
+            return ActionOutcome(None, Message("The to-do list reminds you again."))
         write_atomically(folder / DISMISSED, b"", OWNER_ONLY)
-        return Outcome(None, Message("The to-do list no longer reminds you."))
+        return ActionOutcome(None, Message("The to-do list no longer reminds you."))
 
 
 def record_address_test(folder: Path, passed: AddressTest | None) -> None:

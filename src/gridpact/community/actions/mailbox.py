@@ -6,7 +6,7 @@ import os
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.types import DirectAction, Outcome, Session
+from gridpact.community.actions.types import ActionOutcome, DirectAction, Session
 from gridpact.community.demo_guard import require_real
 from gridpact.community.findings import Finding, Level
 from gridpact.community.mail_password import has_mail_password, read_mail_password
@@ -36,7 +36,7 @@ class FetchMail(DirectAction[FetchReport]):
     needs_key = False
     title = Message("Fetching e-mail")
 
-    def apply(self, session: Session, preview: None) -> Outcome[FetchReport]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[FetchReport]:
         """Fetch the messages that have arrived since the last time."""
         folder, mailbox = session.office.folder, session.office.settings.mailbox
         require_real(folder)
@@ -57,7 +57,7 @@ class FetchMail(DirectAction[FetchReport]):
             "{count} files were fetched from the mailbox.",
             count=len(report.files),
         )
-        return Outcome(report, summary, findings, is_idle=not report.files)
+        return ActionOutcome(report, summary, findings, is_idle=not report.files)
 
 
 def find_password(session: Session, password: str) -> str:

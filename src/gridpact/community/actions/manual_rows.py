@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.types import Action, Outcome, Plan, Session
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.manual_rows import ManualRow, delete_manual_rows, insert_manual_row
 from gridpact.community.membership.directory import person_named, read_people
@@ -97,11 +97,11 @@ class AddManualRow(Action[ManualRow, int]):
             raise InputError(problems)
         return Plan(row, member=member, needs_key=False)
 
-    def apply(self, session: Session, preview: ManualRow) -> Outcome[int]:
+    def apply(self, session: Session, preview: ManualRow) -> ActionOutcome[int]:
         """Store the row."""
         with write_database(session.office.folder) as db:
             number = insert_manual_row(db, preview)
-        return Outcome(
+        return ActionOutcome(
             number,
             Message("Row {number} will be on the member's next document.", number=str(number)),
         )
@@ -126,8 +126,8 @@ class WithdrawManualRow(Action[ManualRow, None]):
         )
         raise InputError([Problem(str(self.number), text)])
 
-    def apply(self, session: Session, preview: ManualRow) -> Outcome[None]:
+    def apply(self, session: Session, preview: ManualRow) -> ActionOutcome[None]:
         """Delete the row."""
         with write_database(session.office.folder) as db:
             delete_manual_rows(db, preview.member, preview.id)
-        return Outcome(None, Message("Row {number} is withdrawn.", number=str(preview.id)))
+        return ActionOutcome(None, Message("Row {number} is withdrawn.", number=str(preview.id)))

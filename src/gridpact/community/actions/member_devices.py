@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from gridpact.community.actions.types import Action, Outcome, Plan, Result, Session
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Result, Session
 from gridpact.community.agents import replace_instructions
 from gridpact.community.member_types import Person
 from gridpact.community.membership.directory import person_named, read_people
@@ -49,10 +49,10 @@ class ReplaceInstructions(_MemberAction[None]):
     name = "instruct"
     title = Message("Changing standing instructions")
 
-    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+    def apply(self, session: Session, preview: Person) -> ActionOutcome[None]:
         """Sign the instructions with the member's key."""
         replace_instructions(session.office, preview, self.instructions, session.key)
-        return Outcome(None, Message("The instructions were saved."))
+        return ActionOutcome(None, Message("The instructions were saved."))
 
 
 @dataclass(frozen=True)
@@ -63,10 +63,10 @@ class ReplaceMemberKey(_MemberAction[Person]):
     name = "member-key"
     title = Message("Replacing a member's key")
 
-    def apply(self, session: Session, preview: Person) -> Outcome[Person]:
+    def apply(self, session: Session, preview: Person) -> ActionOutcome[Person]:
         """Replace the key, or announce the new one."""
         person = replace_member_key(session.office, preview.id, self.public_key, session.key)
-        return Outcome(person, _describe_key(session.office, person))
+        return ActionOutcome(person, _describe_key(session.office, person))
 
 
 @dataclass(frozen=True)
@@ -76,11 +76,11 @@ class CompleteMemberKey(_MemberAction[None]):
     name = "complete-member-key"
     title = Message("Replacing a member's key")
 
-    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+    def apply(self, session: Session, preview: Person) -> ActionOutcome[None]:
         """Send the key again."""
         session.office.finish(session.key)
         session.office.write(key_changes(session.office, [preview]), session.key)
-        return Outcome(None, _describe_key(session.office, preview))
+        return ActionOutcome(None, _describe_key(session.office, preview))
 
 
 @dataclass(frozen=True)
@@ -90,11 +90,11 @@ class SuspendMemberKey(_MemberAction[None]):
     name = "suspend-member-key"
     title = Message("Suspending a member's key")
 
-    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+    def apply(self, session: Session, preview: Person) -> ActionOutcome[None]:
         """Send the suspension. No barrier may come first, or it would apply a thief's rotation."""
         task = plan_suspension(session.office, preview, is_lifted=False)
         session.office.write([task], session.key)
-        return Outcome(None, Message("The member's key is suspended."))
+        return ActionOutcome(None, Message("The member's key is suspended."))
 
 
 @dataclass(frozen=True)
@@ -104,11 +104,11 @@ class ResumeMemberKey(_MemberAction[None]):
     name = "resume-member-key"
     title = Message("Lifting the suspension of a member's key")
 
-    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+    def apply(self, session: Session, preview: Person) -> ActionOutcome[None]:
         """Lift the suspension."""
         task = plan_suspension(session.office, preview, is_lifted=True)
         session.office.write([task], session.key)
-        return Outcome(None, Message("The member's key is valid again."))
+        return ActionOutcome(None, Message("The member's key is valid again."))
 
 
 @dataclass(frozen=True)
@@ -120,12 +120,12 @@ class IssueMeterKey(_MemberAction[None]):
     name = "meter-key"
     title = Message("Issuing a meter's key")
 
-    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+    def apply(self, session: Session, preview: Person) -> ActionOutcome[None]:
         """Write the file, and register the key."""
         session.office.require_trading()
         session.office.finish(session.key)
         issue_device_key(session.office, preview, self.server, self.path, session.key)
-        return Outcome(None, Message("The meter has a new key."))
+        return ActionOutcome(None, Message("The meter has a new key."))
 
 
 @dataclass(frozen=True)
@@ -135,12 +135,12 @@ class RevokeMeterKey(_MemberAction[None]):
     name = "revoke-meter-key"
     title = Message("Revoking a meter's key")
 
-    def apply(self, session: Session, preview: Person) -> Outcome[None]:
+    def apply(self, session: Session, preview: Person) -> ActionOutcome[None]:
         """Register a key that nobody holds."""
         session.office.require_trading()
         session.office.finish(session.key)
         revoke_device_key(session.office, preview, session.key)
-        return Outcome(None, Message("The device can no longer report readings."))
+        return ActionOutcome(None, Message("The device can no longer report readings."))
 
 
 def _describe_key(office: Office, person: Person) -> Message:

@@ -16,8 +16,8 @@ from gridpact.community.actions.registration.editing import Edit, plan_edit
 from gridpact.community.actions.registration.update import Update, apply_update, update_of
 from gridpact.community.actions.types import (
     Action,
+    ActionOutcome,
     DirectAction,
-    Outcome,
     Plan,
     Session,
     compute_digest,
@@ -80,7 +80,7 @@ class ImportMembers(Action[Update, None]):
         keys = list_findings("key_change_continued", Level.NOTE, texts)
         return Plan(update, [*reverted, *_check_update(office, update), *keys], digest)
 
-    def apply(self, session: Session, preview: Update) -> Outcome[None]:
+    def apply(self, session: Session, preview: Update) -> ActionOutcome[None]:
         """Store the members."""
         apply_update(session.office, preview, session.key)
         summary = Message(
@@ -89,11 +89,11 @@ class ImportMembers(Action[Update, None]):
             changed=len(preview.changed),
         )
         if not (preview.joined or preview.changed):
-            return Outcome(None, summary)
+            return ActionOutcome(None, summary)
         mode = get_mode(session.office)
         level = session.office.settings.get_warning_level("supplier_duties")
         duties = list_findings("supplier_duties", level, mode.warn_about_duties())
-        return Outcome(None, summary, [*duties, *mode.check_prices()])
+        return ActionOutcome(None, summary, [*duties, *mode.check_prices()])
 
 
 @dataclass(frozen=True)
@@ -123,19 +123,19 @@ class EditMember(Action[Edit, Person]):
                 raise InputError([Problem("", text)])
         return Plan(edit, _check_update(office, edit.update), member=edit.person.id)
 
-    def apply(self, session: Session, preview: Edit) -> Outcome[Person]:
+    def apply(self, session: Session, preview: Edit) -> ActionOutcome[Person]:
         """Store the member."""
         office = session.office
         before = _read_fields(office, self.member_id)
         apply_update(office, preview.update, session.key)
         if not self.member_id:
-            return Outcome(preview.person, Message("The member was added."))
+            return ActionOutcome(preview.person, Message("The member was added."))
         after = _read_fields(office, self.member_id)
         # The fields of metering points are numbered, as in `price-0`.
         changed = {name.partition("-")[0] for name, _ in before.items() ^ after.items()}
         labels = [label for name, label in LABELS.items() if name in changed]
         summary = Message("Changed: {fields}.", fields=join_messages(", ", *labels))
-        return Outcome(preview.person, summary if labels else Message("Nothing has changed."))
+        return ActionOutcome(preview.person, summary if labels else Message("Nothing has changed."))
 
 
 @dataclass(frozen=True)
@@ -157,10 +157,10 @@ class ApproveApplication(Action[Edit, Person]):
         edit = plan_approval(office, application, self.fields)
         return Plan(edit, _check_update(office, edit.update), member=edit.person.id)
 
-    def apply(self, session: Session, preview: Edit) -> Outcome[Person]:
+    def apply(self, session: Session, preview: Edit) -> ActionOutcome[Person]:
         """Register the member."""
         approve_application(session.office, self.number, self.fields, session.key)
-        return Outcome(preview.person, Message("The application was approved."))
+        return ActionOutcome(preview.person, Message("The application was approved."))
 
 
 @dataclass(frozen=True)
@@ -175,10 +175,10 @@ class RejectApplication(DirectAction[None]):
     def title(self) -> Message:
         return Message("Rejecting application {number}", number=str(self.number))
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Delete the application."""
         reject_application(session.office, self.number)
-        return Outcome(None, Message("The application was rejected and deleted."))
+        return ActionOutcome(None, Message("The application was rejected and deleted."))
 
 
 @dataclass(frozen=True)
@@ -190,12 +190,12 @@ class SwitchApplicationForm(DirectAction[None]):
     needs_key = False
     title = Message("Switching the application form")
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the choice."""
         set_accepting(session.office.folder, is_on=self.is_on)
         if self.is_on:
-            return Outcome(None, Message("The application form is on."))
-        return Outcome(None, Message("The application form is off."))
+            return ActionOutcome(None, Message("The application form is on."))
+        return ActionOutcome(None, Message("The application form is off."))
 
 
 @dataclass(frozen=True)
@@ -212,7 +212,7 @@ class EraseMember(Action[Person, Erasure]):
         person = find_person(read_people(office.folder), self.member)
         return Plan(person, member=person.id)
 
-    def apply(self, session: Session, preview: Person) -> Outcome[Erasure]:
+    def apply(self, session: Session, preview: Person) -> ActionOutcome[Erasure]:
         """Erase the member."""
         erasure = forget(session.office, preview.id, session.key)
         progress = describe_erasures(session.office, preview.id)
@@ -234,7 +234,7 @@ class EraseMember(Action[Person, Erasure]):
             findings.append(Finding("documents_retained", Level.NOTE, text))
         summary = Message("The member was erased.")
         # The names of the remaining files may have the member's name or metering point.
-        return Outcome(erasure, summary, findings, private_codes=["erasure_progress"])
+        return ActionOutcome(erasure, summary, findings, private_codes=["erasure_progress"])
 
 
 def _read_fields(office: Office, member_id: str) -> Fields:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.types import Action, Outcome, Plan, Session
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.meter_names import save_meter_names
 from gridpact.community.membership.directory import person_named, read_people
@@ -41,11 +41,11 @@ class NameMeters(Action[str, None]):
             raise InputError(problems)
         return Plan(person.id, member=person.id, needs_key=False)
 
-    def apply(self, session: Session, preview: str) -> Outcome[None]:
+    def apply(self, session: Session, preview: str) -> ActionOutcome[None]:
         """Store the names."""
         with write_database(session.office.folder) as db:
             save_meter_names(db, preview, self.names)
-        return Outcome(None, Message("The names of the meters are saved."))
+        return ActionOutcome(None, Message("The names of the meters are saved."))
 
     def _list_problems(self, points: set[str]) -> Iterator[Problem]:
         used = set()

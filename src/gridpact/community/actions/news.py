@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.json_lists import write_list
 from gridpact.community.views.news import FILE, TEXT_MAX, NewsItem, list_news
 from gridpact.core.errors import InputError, Problem
@@ -38,13 +38,13 @@ class SaveNews(Action[list[NewsItem], NewsItem]):
         others = _list_others(office, self.id) if self.id else list_news(office.folder)
         return Plan(others, needs_key=False)
 
-    def apply(self, session: Session, preview: list[NewsItem]) -> Outcome[NewsItem]:
+    def apply(self, session: Session, preview: list[NewsItem]) -> ActionOutcome[NewsItem]:
         """Store the item."""
         # A counter would give a deleted item's id to a new one, which an old form could replace.
         new_id = compute_digest((session.now, self.day, self.text, preview))[:12]
         item = NewsItem(self.id or new_id, self.day, self.text.strip())
         write_list(session.office.folder / FILE, [item, *preview])
-        return Outcome(item, Message("The news item of {day} is saved.", day=self.day))
+        return ActionOutcome(item, Message("The news item of {day} is saved.", day=self.day))
 
 
 @dataclass(frozen=True)
@@ -59,10 +59,10 @@ class DeleteNews(Action[list[NewsItem], None]):
         """Return the items that remain."""
         return Plan(_list_others(office, self.id), needs_key=False)
 
-    def apply(self, session: Session, preview: list[NewsItem]) -> Outcome[None]:
+    def apply(self, session: Session, preview: list[NewsItem]) -> ActionOutcome[None]:
         """Store the remaining items."""
         write_list(session.office.folder / FILE, preview)
-        return Outcome(None, Message("The news item is deleted."))
+        return ActionOutcome(None, Message("The news item is deleted."))
 
 
 def _list_others(office: Office, item_id: str) -> list[NewsItem]:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.backups.takeover import replace_copy
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.views.office_copy import (
@@ -37,7 +37,7 @@ class ReleaseFiles(Action[list[Path], int]):
         paths = list_held_back(office.folder)
         return Plan(paths, digest=hash_files(paths), needs_key=False)
 
-    def apply(self, session: Session, preview: list[Path]) -> Outcome[int]:
+    def apply(self, session: Session, preview: list[Path]) -> ActionOutcome[int]:
         """Record the files, and return their number."""
         if preview:
             folder = session.office.folder
@@ -48,7 +48,7 @@ class ReleaseFiles(Action[list[Path], int]):
             "{count} files were released without a copy.",
             count=len(preview),
         )
-        return Outcome(len(preview), summary, is_idle=not preview)
+        return ActionOutcome(len(preview), summary, is_idle=not preview)
 
 
 def hash_files(paths: list[Path]) -> str:
@@ -73,7 +73,7 @@ class ReplaceCopy(Action[None, None]):
         warning = Message("Whatever only the partners' copy has will be lost for good.")
         return Plan(None, [Finding("copy_discarded", Level.CONFIRM, warning)])
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Make a copy that replaces any other."""
         replace_copy(session.office, session.key)
-        return Outcome(None, Message("The partners get this folder's records."))
+        return ActionOutcome(None, Message("The partners get this folder's records."))

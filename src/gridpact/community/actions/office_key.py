@@ -22,7 +22,7 @@ from gridpact.core.model import Party, Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.transactions import Barrier, Kind, RotateKey
 from gridpact.node.client.submission import send, wait_until_current
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import DUTY_KEYS, SEALED
 from gridpact.node.signer.keyfile import change_passphrase, new_key, public_key, unlock
 from gridpact.operations.view import read_ledger
@@ -119,7 +119,7 @@ def _settle_rotation(folder: Path, old: SigningKey) -> None:
 
     It may still wait for a block or a barrier. A new barrier applies it, or else uses its nonce.
     """
-    barrier = Written(Author(OFFICE, old.sign), Kind.BARRIER, Barrier(0), None)
+    barrier = TransactionRequest(Author(OFFICE, old.sign), Kind.BARRIER, Barrier(0), None)
     for _ in range(_BARRIER_ATTEMPTS):
         if _read_ledger_key(folder) != old.public:
             return

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.opening_balances import OPENING_BALANCE, post_opening_balance
 from gridpact.community.membership.directory import person_named, read_people
@@ -66,7 +66,7 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
 
     def apply(
         self, session: Session, preview: list[OpeningBalance]
-    ) -> Outcome[list[OpeningBalance]]:
+    ) -> ActionOutcome[list[OpeningBalance]]:
         """Post the differences."""
         office = session.office
         office.finish(session.key)
@@ -88,7 +88,7 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
             owed=owed,
             credits=credits_,
         )
-        return Outcome(preview, summary)
+        return ActionOutcome(preview, summary)
 
 
 def _sum_new_amounts(balances: list[OpeningBalance]) -> dict[str, int]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.bookings import list_unmatched
 from gridpact.community.actions.corrections import corrections
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.period_facts import FEES, PRICES, PeriodFacts, save_period_facts
 from gridpact.community.database.year_lock import read_locked_year, save_locked_year
@@ -89,7 +89,7 @@ class CorrectPeriod(Action[PeriodCorrection, list[Difference]]):
             PeriodCorrection(chosen, corrected, tasks), findings, digest, needs_key=bool(tasks)
         )
 
-    def apply(self, session: Session, preview: PeriodCorrection) -> Outcome[list[Difference]]:
+    def apply(self, session: Session, preview: PeriodCorrection) -> ActionOutcome[list[Difference]]:
         """Store the facts, and settle the days again."""
         office = session.office
         if preview.facts is not None:
@@ -102,7 +102,7 @@ class CorrectPeriod(Action[PeriodCorrection, list[Difference]]):
             period=self.period,
             facts=", ".join(self.facts),
         )
-        return Outcome(preview.differences, summary)
+        return ActionOutcome(preview.differences, summary)
 
     def _choose(self, office: Office, differences: list[Difference]) -> list[Difference]:
         known = [item.fact for item in differences]
@@ -229,13 +229,15 @@ class LockYear(Action[None, None]):
             findings.append(Finding("unmatched_entries", Level.CONFIRM, text))
         return Plan(None, findings, needs_key=False)
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the lock."""
         with write_database(session.office.folder) as db:
             save_locked_year(db, self.year if self.is_locked else self.year - 1)
         year = str(self.year)
         if self.is_locked:
-            return Outcome(
+            return ActionOutcome(
                 None, Message("The books are locked up to the end of {year}.", year=year)
             )
-        return Outcome(None, Message("The books are open from the start of {year}.", year=year))
+        return ActionOutcome(
+            None, Message("The books are open from the start of {year}.", year=year)
+        )

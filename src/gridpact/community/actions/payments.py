@@ -12,8 +12,8 @@ from gridpact.community.actions import bookings
 from gridpact.community.actions.bookings import Draft, Report
 from gridpact.community.actions.types import (
     Action,
+    ActionOutcome,
     DirectAction,
-    Outcome,
     Plan,
     Session,
     compute_digest,
@@ -90,13 +90,13 @@ class BookPayments(Action[Draft, Report]):
         decisions = [new for _, new in report.changes], [item.entry for item in report.unmatched]
         return Plan(draft, check_balances(office, draft.books.entries), compute_digest(decisions))
 
-    def apply(self, session: Session, preview: Draft) -> Outcome[Report]:
+    def apply(self, session: Session, preview: Draft) -> ActionOutcome[Report]:
         """Write the bookings."""
         report = preview.commit(session.key)
         if not self.files:
             labels = ", ".join(entry.label for _, entry in report.changes)
             summary = Message("Decided: {entries}.", entries=labels)
-            return Outcome(
+            return ActionOutcome(
                 report, summary if labels else Message("Nothing was changed."), report.findings
             )
         summary = Message(
@@ -106,7 +106,7 @@ class BookPayments(Action[Draft, Report]):
         )
         summary = summary if report.unmatched else Message("Bank statement imported.")
         # No finding of the plan, so that `--strict` accepts statements in any order.
-        return Outcome(report, summary, [*report.findings, *check_statements(session.office)])
+        return ActionOutcome(report, summary, [*report.findings, *check_statements(session.office)])
 
 
 @dataclass(frozen=True)
@@ -117,10 +117,12 @@ class UndoBookings(DirectAction[list[Entry]]):
     name = "undo"
     title = Message("Undoing a booking")
 
-    def apply(self, session: Session, preview: None) -> Outcome[list[Entry]]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[list[Entry]]:
         """Reverse the bookings."""
         undone = bookings.undo(session.office, self.entries, session.key, session.today)
-        return Outcome(undone, Message("Entry {entry} was undone.", entry=", ".join(self.entries)))
+        return ActionOutcome(
+            undone, Message("Entry {entry} was undone.", entry=", ".join(self.entries))
+        )
 
 
 @dataclass(frozen=True)
@@ -132,7 +134,7 @@ class UndoImport(DirectAction[int]):
     name = "undo-import"
     title = Message("Undoing the import of a bank statement")
 
-    def apply(self, session: Session, preview: None) -> Outcome[int]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[int]:
         """Remove the rows, and return their number."""
         count = undo_import(session.office, self.added, self.matched, session.key)
         summary = Message(
@@ -140,7 +142,7 @@ class UndoImport(DirectAction[int]):
             "The import was undone: {count} rows are no longer in the books.",
             count=count,
         )
-        return Outcome(count, summary if count else Message("The import was already undone."))
+        return ActionOutcome(count, summary if count else Message("The import was already undone."))
 
 
 @dataclass(frozen=True)
@@ -169,14 +171,16 @@ class RecordCashPayment(Action[list[OpenItem], Entry]):
         add_cash_payment(books, self.invoice, self.cents, self.day, self.text)
         return replace(plan, findings=check_balances(office, books.entries))
 
-    def apply(self, session: Session, preview: list[OpenItem]) -> Outcome[Entry]:
+    def apply(self, session: Session, preview: list[OpenItem]) -> ActionOutcome[Entry]:
         """Book the payment."""
         office = session.office
         entry = record_cash_payment(
             office, self.invoice, self.cents, self.day, self.text, session.key
         )
         amount = _to_money(office, self.cents)
-        return Outcome(entry, Message("A cash payment of {amount} was booked.", amount=amount))
+        return ActionOutcome(
+            entry, Message("A cash payment of {amount} was booked.", amount=amount)
+        )
 
 
 @dataclass(frozen=True)
@@ -210,12 +214,14 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
         findings += check_limit(office, plan_manual_bookings(office, cents, WRITTEN_OFF))
         return replace(_plan_items(office, self.invoices), findings=findings)
 
-    def apply(self, session: Session, preview: list[OpenItem]) -> Outcome[list[Entry]]:
+    def apply(self, session: Session, preview: list[OpenItem]) -> ActionOutcome[list[Entry]]:
         """Book the write-offs."""
         entries = bookings.write_off(session.office, self.invoices, session.key, session.today)
         amount = _to_money(session.office, sum(abs(entry.row.cents) for entry in entries))
         summary = Message("{amount} was written off.", amount=amount)
-        return Outcome(entries, summary if entries else Message("Nothing is open on this invoice."))
+        return ActionOutcome(
+            entries, summary if entries else Message("Nothing is open on this invoice.")
+        )
 
 
 @dataclass(frozen=True)
@@ -236,11 +242,11 @@ class ConfirmRefunds(Action[list[OpenItem], list[OpenItem]]):
         late = (describe_late_payment(office, item.reference) for item in plan.preview)
         return replace(plan, findings=list_findings("paid_after_write_off", Level.CONFIRM, late))
 
-    def apply(self, session: Session, preview: list[OpenItem]) -> Outcome[list[OpenItem]]:
+    def apply(self, session: Session, preview: list[OpenItem]) -> ActionOutcome[list[OpenItem]]:
         """Release the amounts."""
         items = bookings.confirm_refunds(session.office, self.invoices)
         amount = _to_money(session.office, -sum(item.open_cents for item in items))
-        return Outcome(items, Message("The next payout refunds {amount}.", amount=amount))
+        return ActionOutcome(items, Message("The next payout refunds {amount}.", amount=amount))
 
 
 class BankFiles(NamedTuple):
@@ -274,7 +280,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         ]
         return Plan(files, findings, compute_digest(files.batches), needs_key=False)
 
-    def apply(self, session: Session, preview: SepaFiles) -> Outcome[BankFiles]:
+    def apply(self, session: Session, preview: SepaFiles) -> ActionOutcome[BankFiles]:
         """Write the files."""
         is_held = is_copy_required(session.office.folder)
         written, left_out = prepare(session.office, session.now, is_held=is_held)
@@ -284,7 +290,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
             count=len(written),
         )
         others = (problem for problem in left_out if problem not in preview.left_out)
-        return Outcome(
+        return ActionOutcome(
             BankFiles(written, left_out),
             summary if written else Message("Nothing to collect or pay out"),
             list_left_out(others),
@@ -329,10 +335,10 @@ class WithdrawBankFile(DirectAction[Withdrawal]):
     needs_key = False
     title = Message("Withdrawing a SEPA file")
 
-    def apply(self, session: Session, preview: None) -> Outcome[Withdrawal]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[Withdrawal]:
         """Withdraw the file."""
         summary = Message("{file} was withdrawn. Do not send it to the bank.", file=self.file)
-        return Outcome(Withdrawal(*take_back(session.office, self.file)), summary)
+        return ActionOutcome(Withdrawal(*take_back(session.office, self.file)), summary)
 
 
 @dataclass(frozen=True)
@@ -351,14 +357,14 @@ class MarkDirectInvoice(Action[None, None]):
         """Return an empty plan."""
         return Plan(None, member=self.seller, needs_key=False)
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the mark."""
         if not self.is_paid:
             unmark_paid(session.office, self.seller, self.number, self.cents)
-            return Outcome(None, Message("{number} is open again.", number=self.number))
+            return ActionOutcome(None, Message("{number} is open again.", number=self.number))
         mark_paid(session.office, self.seller, self.number, self.cents, session.today)
         text = Message("{number} is marked as paid. The buyer sees that too.", number=self.number)
-        return Outcome(None, text)
+        return ActionOutcome(None, text)
 
 
 @dataclass(frozen=True)
@@ -371,10 +377,10 @@ class MarkForSellers(DirectAction[None]):
     needs_key = False
     title = Message("Marking the payment of a direct invoice")
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the marks."""
         mark_for_sellers(session.office, self.paid, self.unpaid, session.today)
-        return Outcome(
+        return ActionOutcome(
             None, Message("Changed: {fields}.", fields=", ".join((*self.paid, *self.unpaid)))
         )
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.types import Action, Outcome, Plan, Session
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.preferences import (
     Preferences,
@@ -41,7 +41,7 @@ class SavePreferences(Action[str, Preferences]):
             raise InputError([Problem("", Message("The member was erased."))])
         return Plan(person.id, member=person.id, needs_key=False)
 
-    def apply(self, session: Session, preview: str) -> Outcome[Preferences]:
+    def apply(self, session: Session, preview: str) -> ActionOutcome[Preferences]:
         """Store the choices."""
         old = read_preferences(session.office.folder, preview)
         consent, number = old.totals_consent, old.consent_restore
@@ -58,7 +58,7 @@ class SavePreferences(Action[str, Preferences]):
             consent_restore=number,
         )
         save_preferences(session.office.folder, preview, new)
-        return Outcome(new, Message("The choices are saved."))
+        return ActionOutcome(new, Message("The choices are saved."))
 
 
 def _choose(*, new: bool | None, old: bool) -> bool:

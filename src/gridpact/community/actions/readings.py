@@ -20,8 +20,8 @@ from gridpact.community.actions.imports.importer import (
 from gridpact.community.actions.imports.inbox import InboxReport, process_inbox
 from gridpact.community.actions.types import (
     Action,
+    ActionOutcome,
     DirectAction,
-    Outcome,
     Plan,
     Session,
     compute_digest,
@@ -64,7 +64,7 @@ class ImportReadings(Action[Import, list[Path]]):
         digest = compute_digest((plan.digests, plan.days, plan.changes))
         return Plan(plan, findings, digest, needs_key=bool(plan.tasks))
 
-    def apply(self, session: Session, preview: Import) -> Outcome[list[Path]]:
+    def apply(self, session: Session, preview: Import) -> ActionOutcome[list[Path]]:
         """Write the readings, and settle the days that are complete."""
         if preview.tasks:
             session.office.write(preview.tasks, session.key, session.progress)
@@ -73,7 +73,7 @@ class ImportReadings(Action[Import, list[Path]]):
             "Readings imported. {count} days are complete.",
             count=len(preview.settled),
         )
-        return Outcome(keep_findings(session.office, preview), summary)
+        return ActionOutcome(keep_findings(session.office, preview), summary)
 
 
 @dataclass(frozen=True)
@@ -100,7 +100,7 @@ class FillGaps(Action[GapFilling, None]):
         findings += list_findings("waiting_days", Level.NOTE, describe_waiting(plan.waiting))
         return Plan(plan, findings, compute_digest((plan.settled, plan.changes)))
 
-    def apply(self, session: Session, preview: GapFilling) -> Outcome[None]:
+    def apply(self, session: Session, preview: GapFilling) -> ActionOutcome[None]:
         """Write the estimates, and settle the days that they complete."""
         session.office.write(preview.tasks, session.key, session.progress)
         summary = Message(
@@ -108,7 +108,7 @@ class FillGaps(Action[GapFilling, None]):
             "Gaps filled. {count} days are complete.",
             count=len(preview.settled),
         )
-        return Outcome(None, summary)
+        return ActionOutcome(None, summary)
 
 
 @dataclass(frozen=True)
@@ -122,7 +122,7 @@ class ProcessInbox(DirectAction[InboxReport]):
     needs_key = False  # An empty inbox needs no passphrase.
     title = Message("Checking the inbox")
 
-    def apply(self, session: Session, preview: None) -> Outcome[InboxReport]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[InboxReport]:
         """Process the files."""
         answers, remarks = read_answers(session.office, self.now_s, self.min_age_s)
         report = process_inbox(
@@ -147,7 +147,7 @@ class ProcessInbox(DirectAction[InboxReport]):
             recorded = Message("EDA messages read: {number}.", number=answers)
             summary = join_messages(" ", summary, recorded)
         is_idle = not (report.imported or report.booked or answers)
-        return Outcome(report, summary, findings, is_idle=is_idle)
+        return ActionOutcome(report, summary, findings, is_idle=is_idle)
 
 
 @dataclass(frozen=True)
@@ -159,10 +159,10 @@ class RejectInboxFile(DirectAction[None]):
     needs_key = False
     title = Message("Rejecting a file of the inbox")
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Move the file."""
         reject_file(session.office.folder, self.file)
-        return Outcome(None, Message("The file was moved to inbox/rejected."))
+        return ActionOutcome(None, Message("The file was moved to inbox/rejected."))
 
 
 @dataclass(frozen=True)
@@ -174,7 +174,7 @@ class ForgetFormat(DirectAction[None]):
     needs_key = False
     title = Message("Deleting a file format")
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Delete the format."""
         forget_format(session.office.folder, self.format_name)
-        return Outcome(None, Message("The format was deleted. Imported readings are kept."))
+        return ActionOutcome(None, Message("The format was deleted. Imported readings are kept."))

@@ -10,8 +10,8 @@ from gridpact.community.actions.payments import OUTDATED
 from gridpact.community.actions.reminder_letters import issue_reminders, send_reminders
 from gridpact.community.actions.types import (
     Action,
+    ActionOutcome,
     DirectAction,
-    Outcome,
     Plan,
     Session,
     compute_digest,
@@ -124,7 +124,7 @@ class Remind(Action[Reminders, list[Reminder]]):
         preview = Reminders(records, letters, skipped)
         return Plan(preview, findings, compute_digest(letters), needs_key=False)
 
-    def apply(self, session: Session, preview: Reminders) -> Outcome[list[Reminder]]:
+    def apply(self, session: Session, preview: Reminders) -> ActionOutcome[list[Reminder]]:
         """Write the letters."""
         issue_reminders(session.office, preview.records, preview.letters)
         summary = Message(
@@ -132,7 +132,7 @@ class Remind(Action[Reminders, list[Reminder]]):
             "{count} reminders are ready to print.",
             count=len(preview.letters),
         )
-        return Outcome(preview.letters, summary, is_idle=not preview.letters)
+        return ActionOutcome(preview.letters, summary, is_idle=not preview.letters)
 
 
 @dataclass(frozen=True)
@@ -147,7 +147,7 @@ class SendReminders(DirectAction[list[tuple[Reminder, MailFailure | None]]]):
 
     def apply(
         self, session: Session, preview: None
-    ) -> Outcome[list[tuple[Reminder, MailFailure | None]]]:
+    ) -> ActionOutcome[list[tuple[Reminder, MailFailure | None]]]:
         """Send the letters."""
         office, password = session.office, session.read_mail_password()
         if is_copy_required(office.folder):
@@ -163,4 +163,4 @@ class SendReminders(DirectAction[list[tuple[Reminder, MailFailure | None]]]):
         ]
         count = len(results) - len(findings)
         summary = Message("{count} reminder was sent.", "{count} reminders were sent.", count=count)
-        return Outcome(results, summary, findings, is_idle=not results)
+        return ActionOutcome(results, summary, findings, is_idle=not results)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.types import Action, Outcome, Plan, Session
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.banking.returns import GERMAN_REASONS, KNOWN_REASONS
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.return_reasons import save_return_reason
@@ -50,9 +50,9 @@ class EnterReturnReason(Action[UnclearReturn, None]):
             raise InputError([Problem("reason", text)])
         return Plan(unclear._replace(answer=code), needs_key=False)
 
-    def apply(self, session: Session, preview: UnclearReturn) -> Outcome[None]:
+    def apply(self, session: Session, preview: UnclearReturn) -> ActionOutcome[None]:
         """Store the reason."""
         with write_database(session.office.folder) as db:
             save_return_reason(db, preview.entry.id, preview.answer)
         summary = Message("The reason of entry {entry} was saved.", entry=preview.entry.label)
-        return Outcome(None, summary)
+        return ActionOutcome(None, summary)

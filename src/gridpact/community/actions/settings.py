@@ -14,7 +14,7 @@ from gridpact.community.actions.settings_file import (
     read_settings_text,
     save_settings,
 )
-from gridpact.community.actions.types import Action, DirectAction, Outcome, Plan, Session
+from gridpact.community.actions.types import Action, ActionOutcome, DirectAction, Plan, Session
 from gridpact.community.findings import Finding, Level
 from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.mail_password import store_mail_password
@@ -48,7 +48,7 @@ class SaveSettings(Action[list[str], int]):
         old, new = (_flatten(msgspec.toml.decode(text)) for text in texts)
         return Plan([key for key in old | new if old.get(key) != new.get(key)])
 
-    def apply(self, session: Session, preview: list[str]) -> Outcome[int]:
+    def apply(self, session: Session, preview: list[str]) -> ActionOutcome[int]:
         """Store the settings, and settle the unbilled days that get another price."""
         office = session.office
         days = save_settings(office, self.settings, session.key, session.progress)
@@ -63,7 +63,7 @@ class SaveSettings(Action[list[str], int]):
         findings = get_mode(office).check_prices() if has_new_vat else []
         if any(key.startswith(("fees.", "prices.fee_per_month")) for key in keys):
             findings = [*findings, *check_fees(office)]
-        return Outcome(days, summary if keys else Message("Nothing has changed."), findings)
+        return ActionOutcome(days, summary if keys else Message("Nothing has changed."), findings)
 
 
 def _flatten(table: dict[str, object], prefix: str = "") -> dict[str, object]:
@@ -84,7 +84,7 @@ class ConfirmRestore(DirectAction[None]):
     needs_key = False
     title = Message("Confirming a restore")
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Remove the guard, and skip the numbers that were issued after the backup."""
         office, findings = session.office, []
         is_unconfirmed = (office.folder / restore.MARK).exists()
@@ -132,7 +132,7 @@ class ConfirmRestore(DirectAction[None]):
                 "The restore is confirmed, and numbers continue after {number}.",
                 number=self.last_number,
             )
-        return Outcome(None, summary, findings)
+        return ActionOutcome(None, summary, findings)
 
 
 @dataclass(frozen=True)
@@ -143,7 +143,7 @@ class ReviewRestore(DirectAction[None]):
     needs_key = False
     title = Message("Checking a restore")
 
-    def apply(self, session: Session, preview: None) -> Outcome[None]:
+    def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Record the statement."""
         folder = session.office.folder
         if not restore.read_restore(folder).is_confirmed:
@@ -153,4 +153,4 @@ class ReviewRestore(DirectAction[None]):
             )
             raise InputError([Problem("", text)])
         restore.mark_as_reviewed(folder)
-        return Outcome(None, Message("The restore is marked as checked."))
+        return ActionOutcome(None, Message("The restore is marked as checked."))

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.types import Action, Outcome, Plan, Session
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.supplier_prices import SupplierPrices, save_supplier_prices
 from gridpact.community.membership.directory import person_named, read_people
@@ -59,9 +59,9 @@ class SetSupplierPrices(Action[str, None]):
             raise InputError(problems)
         return Plan(member, member=member, needs_key=False)
 
-    def apply(self, session: Session, preview: str) -> Outcome[None]:
+    def apply(self, session: Session, preview: str) -> ActionOutcome[None]:
         """Store the prices."""
         prices = SupplierPrices(self.retail_micro_per_kwh, self.feed_in_micro_per_kwh)
         with write_database(session.office.folder) as db:
             save_supplier_prices(db, preview, prices)
-        return Outcome(None, Message("The comparison prices are saved."))
+        return ActionOutcome(None, Message("The comparison prices are saved."))

@@ -7,7 +7,7 @@ from datetime import date, datetime, time
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.office_key import unseal_duty_key
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.actions.voting import enact_due_proposals, submit_proposal
 from gridpact.community.findings import Level, list_findings
 from gridpact.community.governance.drafts import ProposalDraft
@@ -69,7 +69,7 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
         self,
         session: Session,
         preview: list[MarketTerms],
-    ) -> Outcome[ProposalSummary | None]:
+    ) -> ActionOutcome[ProposalSummary | None]:
         """Send the change in one transaction, so that a crash applies all of it or nothing."""
         office = session.office
         if needs_approval(office):
@@ -78,7 +78,7 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
                 "The validators must now approve proposal {number} on the Network page.",
                 number=proposal.number,
             )
-            return Outcome(proposal, text)
+            return ActionOutcome(proposal, text)
         _finish_interrupted_change(office, session.key)
         first, *later = self._revise(office)  # The interrupted change may have altered the plan.
         if not later:
@@ -92,7 +92,7 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
             office.read()
         values = " ".join(f"{name}={text}" for name, text in self.values.items())
         day = date.fromisoformat(first.first_day)
-        return Outcome(None, Message("From {day}: {note}", day=day, note=values))
+        return ActionOutcome(None, Message("From {day}: {note}", day=day, note=values))
 
     def _revise(self, office: Office) -> list[MarketTerms]:
         view, limit = office.view, office.settings.general_profile

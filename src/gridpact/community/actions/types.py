@@ -41,7 +41,7 @@ class Plan(Generic[Preview]):
 
 
 @dataclass(frozen=True)
-class Outcome(Generic[Result]):
+class ActionOutcome(Generic[Result]):
     """The result of an applied plan."""
 
     result: Result
@@ -98,7 +98,7 @@ class Action(ABC, Generic[Preview, Result]):
         """Check the request without writing anything; raise InputError if it is not possible."""
 
     @abstractmethod
-    def apply(self, session: Session, preview: Preview) -> Outcome[Result]:
+    def apply(self, session: Session, preview: Preview) -> ActionOutcome[Result]:
         """Make the changes of a plan that was made under the same lock."""
 
 

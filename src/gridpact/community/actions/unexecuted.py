@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.payments import OUTDATED, check_unmatched_entries
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.batches import insert_unexecuted
 from gridpact.community.database.connection import write_database
 from gridpact.community.findings import Finding, Level
@@ -63,7 +63,7 @@ class MarkNotExecuted(Action[SentPayment, list[tuple[str, str]]]):
         digest = compute_digest([batch.id, reference, [finding.code for finding in findings]])
         return Plan(payment, findings, digest, read_owners(office)[reference])
 
-    def apply(self, session: Session, preview: SentPayment) -> Outcome[list[tuple[str, str]]]:
+    def apply(self, session: Session, preview: SentPayment) -> ActionOutcome[list[tuple[str, str]]]:
         """Store the mark, and book the batch's total if that is unmatched so far."""
         office, (batch, item) = session.office, preview
         with write_database(office.folder) as db:
@@ -81,4 +81,4 @@ class MarkNotExecuted(Action[SentPayment, list[tuple[str, str]]]):
             "next SEPA file.",
             day=batch.day,
         )
-        return Outcome(list(find_outdated(office, [replace(batch, items=(item,))])), summary)
+        return ActionOutcome(list(find_outdated(office, [replace(batch, items=(item,))])), summary)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.issuance.recovery import Recovery
-from gridpact.community.actions.types import Action, Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.decisions import insert_reversed
 from gridpact.community.database.ledger_bills import LedgerBills
@@ -104,7 +104,7 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
 
     def apply(
         self, session: Session, preview: tuple[list[ReceivedPdf], list[UnrecordedEntry]]
-    ) -> Outcome[list[str]]:
+    ) -> ActionOutcome[list[str]]:
         """Store the documents, and write their PDFs."""
         office, (pdfs, accepted) = session.office, preview
         begin_tracking(office)
@@ -123,7 +123,7 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
                 "again. Book the bank's statements before you write SEPA files."
             )
             findings.append(Finding("documents_recovered", Level.NOTE, text))
-        return Outcome(recovery.numbers, summary, findings)
+        return ActionOutcome(recovery.numbers, summary, findings)
 
     def _explain_rest(
         self, office: Office, pdfs: Sequence[ReceivedPdf], accepted: Collection[BillKey]
@@ -190,7 +190,7 @@ class ReverseEntries(Action[list[UnrecordedEntry], int]):
             findings.append(Finding("billed_again", Level.WARNING, text))
         return Plan(entries, findings, compute_digest(entries))
 
-    def apply(self, session: Session, preview: list[UnrecordedEntry]) -> Outcome[int]:
+    def apply(self, session: Session, preview: list[UnrecordedEntry]) -> ActionOutcome[int]:
         """Record the decision, and take the amounts back on the ledger."""
         office, key = session.office, session.key
         begin_tracking(office)
@@ -210,7 +210,7 @@ class ReverseEntries(Action[list[UnrecordedEntry], int]):
         reverse_foreign_bookings(office, {e.member for e in preview if e.kind == "booking"}, key)
         count = len(preview)
         summary = Message("{count} entry reversed.", "{count} entries reversed.", count=count)
-        return Outcome(count, summary, list(check_records(office)))
+        return ActionOutcome(count, summary, list(check_records(office)))
 
 
 def _plan_reversals(office: Office) -> Iterator[Task]:

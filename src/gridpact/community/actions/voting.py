@@ -21,7 +21,7 @@ from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import NONCE_RACES, pace_attempts, send, wait_until_current
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import has_duties, open_duty_author
 from gridpact.node.membership.layout import LEDGER
 from gridpact.operations.duty import Context, Request
@@ -134,7 +134,7 @@ def _submit(folder: Path, author: Author, kind: Kind, body: Wire) -> Verdict:
     """Send a transaction, and retry if the node's duties, which share the key, used its nonce."""
     verdict = Verdict.NONCE_USED
     for _ in pace_attempts():
-        [verdict] = send(folder / LEDGER, [Written(author, kind, body, None)], COMMIT_S)
+        [verdict] = send(folder / LEDGER, [TransactionRequest(author, kind, body, None)], COMMIT_S)
         if verdict not in NONCE_RACES:
             break
     return verdict
@@ -181,4 +181,4 @@ def approve_key(home: Path, member_id: str, public_key: bytes) -> None:
         )
         raise InputError([Problem(member_id, text)])
     approval = RequestKey(MARKET, member_id, public_key, 0)
-    send_with_shared_keys(home, [Written(author, Kind.REQUEST_KEY, approval, None)])
+    send_with_shared_keys(home, [TransactionRequest(author, Kind.REQUEST_KEY, approval, None)])

@@ -23,7 +23,7 @@ from gridpact.ledger.governance.communities import find_community_proposal
 from gridpact.ledger.governance.types import (
     ChangeProposal,
     Changes,
-    Outcome,
+    ProposalStatus,
     list_proposals,
     list_replaced_terms,
 )
@@ -42,12 +42,12 @@ if TYPE_CHECKING:
 State = Literal[
     "open", "approved", "blocked", "expired", "enacted", "rejected", "withdrawn", "superseded"
 ]
-_STATES: dict[Outcome, State] = {
-    Outcome.OPEN: "expired",
-    Outcome.ENACTED: "enacted",
-    Outcome.REJECTED: "rejected",
-    Outcome.WITHDRAWN: "withdrawn",
-    Outcome.SUPERSEDED: "superseded",
+_STATES: dict[ProposalStatus, State] = {
+    ProposalStatus.OPEN: "expired",
+    ProposalStatus.ENACTED: "enacted",
+    ProposalStatus.REJECTED: "rejected",
+    ProposalStatus.WITHDRAWN: "withdrawn",
+    ProposalStatus.SUPERSEDED: "superseded",
 }
 """The state of a proposal that is no longer open."""
 _ROLE_NAMES = {value: name for name, value in ROLES.items()}

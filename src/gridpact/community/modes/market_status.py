@@ -17,7 +17,7 @@ from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.node.client.submission import read_peer_status, runs_by_itself
 from gridpact.node.engine.clock import is_stepped
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.operations.duty import Overdue
 from gridpact.operations.overdue import report_overdue_work
@@ -43,7 +43,7 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
     elif schedule.days:
         first, last = schedule.days[0].day, schedule.days[-1].day
         yield f"not final yet: {first}" + (f" to {last}" if last != first else "")
-    if not is_listening(door_path(office.folder)):
+    if not is_listening(rpc_socket_path(office.folder)):
         command = node_command(office.folder, office.genesis)
         if is_stepped(office.genesis):
             yield f"the clock is stepped; advance it with `{command}`"

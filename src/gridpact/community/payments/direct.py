@@ -12,7 +12,11 @@ from gridpact.community.database.sales import (
     select_direct_payments,
 )
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.periods.issue_log import issued_documents, list_unreplaced, plans
+from gridpact.community.periods.issue_log import (
+    issued_documents,
+    list_unreplaced,
+    read_closed_bills,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -48,7 +52,9 @@ class DirectItem(NamedTuple):
 def read_direct_items(office: Office) -> dict[str, DirectItem]:
     """Return the direct invoices by payment reference."""
     latest = {d.reference: d for _, _, d in issued_documents(office) if d.is_direct}
-    closed = plans(office) if any(document.cancels for document in latest.values()) else {}
+    closed = (
+        read_closed_bills(office) if any(document.cancels for document in latest.values()) else {}
+    )
     awaited = {old.reference for period in closed for _, old in list_unreplaced(closed, period)}
     with read_database(office.folder) as db:
         payments = select_direct_payments(db)

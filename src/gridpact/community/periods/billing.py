@@ -300,7 +300,7 @@ class Side:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class MemberPreview:
     """A member's result in a preview."""
 
     member: Member
@@ -359,9 +359,11 @@ class Billing:
         )
         self._rows = {point: row for row, point in enumerate(energies.points)}
 
-    def outcome(self, member: Member) -> Outcome:
+    def outcome(self, member: Member) -> MemberPreview:
         """Return a member's invoice, credit note and gain for a preview."""
-        return Outcome(member, self._side(member, "invoice"), self._side(member, "self_billed"))
+        return MemberPreview(
+            member, self._side(member, "invoice"), self._side(member, "self_billed")
+        )
 
     def _side(self, member: Member, kind: Kind) -> Side:
         """Bill either a member's consumption or its feed-in."""

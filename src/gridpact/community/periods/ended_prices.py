@@ -12,7 +12,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.terms import split_by_price
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.documents import KINDS
-from gridpact.community.periods.issue_log import plans
+from gridpact.community.periods.issue_log import read_closed_bills
 from gridpact.community.readings.day_prices import DayPrices, PriceRule, get_settled_prices
 from gridpact.core.model import LineKind
 from gridpact.core.text.translation import DayRange, Message, Money, join_messages, verbatim
@@ -104,7 +104,7 @@ def list_missed_amounts(
     for row in read_manual_rows(office.folder):
         if row.period == period:
             entered[row.member, row.kind] += row.cents
-    closed, amounts = plans(office), []
+    closed, amounts = read_closed_bills(office), []
     later = [name for name in closed if office.settings.days_of(name)[1] >= min(changes)]
     with office.ledger() as store:
         index = BillLines(store, office, closed)

@@ -15,7 +15,7 @@ from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.membership.directory import read_people
 from gridpact.community.periods.agreed_fees import get_billed_fees
 from gridpact.community.periods.fee_rows import infer_schedule, list_fee_differences
-from gridpact.community.periods.issue_log import list_unreplaced, plans
+from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.periods.series import BilledLine, Series, classify_vat
 from gridpact.community.settings import get_status_on
 from gridpact.core.errors import InputError
@@ -41,7 +41,7 @@ class BillingFacts:
 
     def __init__(self, office: Office, fee_label: Message, first_day: date) -> None:
         self.office, self._fee_label, self._first_day = office, fee_label, first_day
-        self.closed = plans(office)
+        self.closed = read_closed_bills(office)
         self.stored = read_period_facts(office.folder)
         self.changed: dict[str, PeriodFacts] = {}
         """Facts that replace the stored ones in a plan, or are inferred because none are stored."""

@@ -41,7 +41,7 @@ def read_bills(office: Office, period: str) -> list[ClosedBill]:
         return select_bills(db, period).get(period, [])
 
 
-def plans(office: Office) -> dict[str, list[ClosedBill]]:
+def read_closed_bills(office: Office) -> dict[str, list[ClosedBill]]:
     """Return all closed bills by period, even those that are not on the ledger yet.
 
     They lack their proofs, which `read_bills` and `read_member_bills` have.
@@ -68,7 +68,8 @@ class MemberDocument(NamedTuple):
 def issued_documents(office: Office) -> list[MemberDocument]:
     """Return all documents, ordered by period, each with its member's permanent number.
 
-    Version 0.1 printed row numbers, which changed with the table; `plans` has the printed ones.
+    Version 0.1 printed row numbers, which changed with the table; the closed bills have
+    the printed ones.
     """
     closed = _read_all_bills(office.folder)
     numbers = read_member_numbers(office.folder)
@@ -118,7 +119,7 @@ def require_issued(office: Office, period: str = "") -> bool:
     Raises:
         InputError: those of another period are not.
     """
-    for name, bills in plans(office).items():
+    for name, bills in read_closed_bills(office).items():
         if not is_on_ledger(office, name, bills):
             if name == period:
                 return False

@@ -39,7 +39,7 @@ from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.membership.layout import GENESIS, LINK_KEY, SIGNER
 from gridpact.node.membership.settings import NODE
 from gridpact.node.replica.folders import RETIRED
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey, new_key
@@ -120,7 +120,7 @@ def _retire_validator(home: Path, name: str) -> None:
         raise InputError(
             [Problem("--name", f"an earlier validator was called {name!r}; choose a new name")]
         )
-    if is_listening(door_path(home)):
+    if is_listening(rpc_socket_path(home)):
         raise InputError([Problem(str(home), "a node is running in this folder; stop it first")])
     retired = home / RETIRED.format(name=old.name)
     retired.mkdir(mode=0o700, exist_ok=True)

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "EndedPrices",
-    "WaitingRow",
+    "PendingCorrection",
     "compare_ended_prices",
     "list_differences",
     "list_periods_with_ended_prices",
@@ -39,7 +39,7 @@ __all__ = [
 ]
 
 
-class WaitingRow(NamedTuple):
+class PendingCorrection(NamedTuple):
     """A row for a member's next invoice or credit note. Energy waits on the ledger instead."""
 
     member: str
@@ -114,11 +114,11 @@ def iterate_adjustments(facts: BillingFacts, party: str = "") -> Iterator[tuple[
             yield from ((series, row) for row in rows.list_adjustments(series))
 
 
-def list_waiting_rows(office: Office, party: str = "") -> list[WaitingRow]:
+def list_waiting_rows(office: Office, party: str = "") -> list[PendingCorrection]:
     """Return the rows of `iterate_adjustments` with their members' names."""
     facts = get_mode(office).read_facts()
     return [
-        WaitingRow(
+        PendingCorrection(
             *(series.member, facts.people[series.member].member.name, series.kind, series.issuer),
             *(row.what, adjustment.period, round_to_cents([row.amount_nano])[0]),
             int(adjustment.key) if adjustment.kind == "manual" else None,

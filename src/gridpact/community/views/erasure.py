@@ -9,7 +9,7 @@ from gridpact.community.member_types import Person
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Office
-from gridpact.community.periods.issue_log import list_unreplaced, plans
+from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.readings.copies import list_remaining
 from gridpact.community.views.allowances import list_allowance_obstacles
 from gridpact.community.views.corrections import list_waiting_rows
@@ -99,7 +99,7 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
             end=last_day + timedelta(days=office.settings.correction_days + 1),
         )
     yield from list_allowance_obstacles(view, person.id)
-    closed = plans(office)
+    closed = read_closed_bills(office)
     for period in closed:
         for bill, document in list_unreplaced(closed, period):
             if person.id in (bill.member, parse_seller(bill.bill)):

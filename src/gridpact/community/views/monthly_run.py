@@ -9,7 +9,7 @@ from gridpact.community.findings import Finding, Level
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import dues
-from gridpact.community.periods.issue_log import plans
+from gridpact.community.periods.issue_log import read_closed_bills
 from gridpact.community.periods.run_log import Run, read_runs
 from gridpact.community.readings.inbox import list_held
 from gridpact.community.restore import MARK, is_restored, require_confirmed_restore
@@ -65,7 +65,7 @@ def list_open_periods(snapshot: Snapshot, today: date) -> dict[str, State]:
     """
     periods = {}
     for name in list_period_names(snapshot, today) if snapshot.members else ():
-        if name in snapshot.plans:
+        if name in snapshot.closed_bills:
             break
         state = find_state(snapshot, name, (), today)
         is_empty = state is State.READY and not _has_days(snapshot.office, name)
@@ -81,7 +81,7 @@ def find_current_period(snapshot: Snapshot, today: date) -> str | None:
     candidates = (
         *(run.period for run in runs if "issue" in run.pending),
         *(name for name, state in states.items() if state is State.READY),
-        *sorted(snapshot.plans, key=snapshot.office.settings.days_of, reverse=True),
+        *sorted(snapshot.closed_bills, key=snapshot.office.settings.days_of, reverse=True),
         *states,
     )
     return next(iter(candidates), None)
@@ -126,7 +126,7 @@ def check_balance(office: Office, period: str, bills: Sequence[ClosedBill]) -> l
         "and the VAT, and that the bank account can cover it.",
         amount=Money(cents * NANO_PER_CENT, settings.currency),
     )
-    is_usual = _sum_deficit(plans(office).get(previous, ())) > 0
+    is_usual = _sum_deficit(read_closed_bills(office).get(previous, ())) > 0
     return [Finding(NEGATIVE_BALANCE, Level.NOTE if is_usual else Level.WARNING, text)]
 
 

@@ -104,7 +104,7 @@ def _store_new_periods(snapshot: Snapshot, history: History) -> None:
         # After a change of the periods' length, another period may have the same days.
         if any(old.first_day <= last_day and first_day <= old.last_day for old in stored):
             continue
-        if any(bill.member in erased for bill in snapshot.plans.get(name, ())):
+        if any(bill.member in erased for bill in snapshot.closed_bills.get(name, ())):
             continue  # The totals would lack exactly that member.
         days = days_between(first_day, last_day)
         tables = (tabulate_slots(history.read_members_slots(day)) for day in days)

@@ -61,7 +61,7 @@ def list_period_names(snapshot: Snapshot, today: date) -> Iterator[str]:
     """Yield the periods from today's back to the first one with readings or documents."""
     office, settings = snapshot.office, snapshot.office.settings
     if (start := get_mode(office).get_first_day()) == date.min:
-        closed = (settings.days_of(name)[0] for name in snapshot.plans)
+        closed = (settings.days_of(name)[0] for name in snapshot.closed_bills)
         start = min([*days_with_readings(office)[:1], *closed], default=date.max)
     day = today
     while day >= start:

@@ -13,7 +13,7 @@ from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_profile
 from gridpact.community.member_types import key_of
 from gridpact.community.membership.table import read_members
-from gridpact.community.periods.billing import Billing, Outcome, Prices
+from gridpact.community.periods.billing import Billing, MemberPreview, Prices
 from gridpact.community.readings.amounts import Comparison, compare_amounts, sum_readings
 from gridpact.community.readings.directions import describe_absent
 from gridpact.community.readings.meter_files import read_member_readings
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 class Preview:
     """The invoices and credit notes that all members would get, with warnings about the input."""
 
-    outcomes: list[Outcome]
+    outcomes: list[MemberPreview]
     community: str
     days: Sequence[date]
     translator: Translator

@@ -31,7 +31,7 @@ from gridpact.community.payments.balances import FOLDER, booked_until, dues, ent
 from gridpact.community.payments.direct import DirectItem, read_direct_items
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
-from gridpact.community.periods.issue_log import DOCUMENTS, plans, read_member_bills
+from gridpact.community.periods.issue_log import DOCUMENTS, read_closed_bills, read_member_bills
 from gridpact.community.readings.amounts import sum_ledger
 from gridpact.community.views.energy.retained_sales import read_retained_sales
 from gridpact.community.views.energy.totals import OfficeTerms
@@ -91,9 +91,9 @@ class Snapshot:
         return MoneyView(self.office)
 
     @cached_property
-    def plans(self) -> dict[str, list[ClosedBill]]:
+    def closed_bills(self) -> dict[str, list[ClosedBill]]:
         """Bills recorded for issuing, by billing period."""
-        return plans(self.office)
+        return read_closed_bills(self.office)
 
     @cached_property
     def dues(self) -> list[Due]:
@@ -157,7 +157,7 @@ _OFFICE_PROPERTIES = (
     "members",
     "terms",
     "money",
-    "plans",
+    "closed_bills",
     "dues",
     "entries_by_reference",
     "booked_until",

@@ -50,7 +50,7 @@ from gridpact.ledger.rules.transactions import (
     SetDayTariff,
     SlotReading,
 )
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.launcher import hosted
 from gridpact.simulation.runner.outbox import Outbox
@@ -92,7 +92,7 @@ class _Fleet:
     names: list[str]
     outbox: Outbox
 
-    def opening(self) -> list[Written]:
+    def opening(self) -> list[TransactionRequest]:
         """Return the transactions that open the zone and register all devices."""
         zone = OpenZone(MARKET, ZONE, ISSUER, SCHEMES["granular"], 0)
         sent = [self.outbox.by_operator(Kind.OPEN_ZONE, zone)]

@@ -20,7 +20,7 @@ from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.lab.benches.community import write_members
 from gridpact.lab.benches.day import Figures
 from gridpact.node.devnet import LEDGER, LOG
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.storage.store import LedgerStore
 
@@ -62,7 +62,7 @@ def measure_idle(engine: str, minutes: int) -> Figures:
         _run("init", office, "--name", "Idle", "--unsealed", "--time-zone", "UTC", *options)
         homes = [office, *sorted(locate_local_validators(office).glob("validator-*"))]
         nodes = {home: _start_node(home, stack) for home in homes}
-        while not all(is_listening(door_path(home)) for home in homes):
+        while not all(is_listening(rpc_socket_path(home)) for home in homes):
             _check_running(nodes)
             time.sleep(0.2)
         write_members(members, MEMBERS)

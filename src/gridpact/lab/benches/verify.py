@@ -22,7 +22,7 @@ from gridpact.markets.microgrid.exact import (
     verify,
 )
 from gridpact.markets.microgrid.solver import programme_of
-from gridpact.markets.microgrid.solver.model import alone
+from gridpact.markets.microgrid.solver.model import forbid_trade
 
 SIZES = (4, 20, 100)
 """Numbers of microgrids."""
@@ -55,7 +55,7 @@ def bench_verify(
         terms, bids = random_bids(size, periods, seed=size)
         solution = solve_window(terms, bids)
         programme = programme_of(terms, bids)
-        separate = alone(programme)
+        separate = forbid_trade(programme)
         seconds = [
             (_time_verification(solution), piqp_seconds(programme), piqp_seconds(separate))
             for _ in range(REPEATS)

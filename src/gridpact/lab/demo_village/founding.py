@@ -45,7 +45,7 @@ from gridpact.ledger.rules.genesis import Rehearsal
 from gridpact.ledger.rules.transactions import PlaceOrder
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.engine.embedded import EmbeddedEngine
-from gridpact.node.rpc import LocalApi, door_path
+from gridpact.node.rpc import LocalApi, rpc_socket_path
 from gridpact.node.rpc.server import build_status
 from gridpact.node.signer.keyfile import unlock
 from gridpact.node.storage.store import LedgerStore
@@ -180,7 +180,7 @@ async def _start_trading(folder: Path, opening_s: int, begin_s: int) -> NodeServ
         # The office writes through this socket, or its blocks would carry the rehearsal's time.
         server = LocalApi(engine, partial(build_status, engine, operator.party))
         stack.push_async_callback(server.close)
-        await server.start(door_path(folder))
+        await server.start(rpc_socket_path(folder))
         await asyncio.to_thread(_admit_households, folder, key)
         duties = assign_duties(folder, genesis, operator)
         early_agents = [

@@ -5,7 +5,7 @@ from gridpact.lab.simulator.faults import KINDS
 from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.mutants import BROKEN
 from gridpact.lab.simulator.schedule import ONE_PROFILE, PROTOCOLS, Plan, plan_of
-from gridpact.lab.simulator.trial import Outcome, Trial, run_plan
+from gridpact.lab.simulator.trial import Trial, TrialOutcome, run_plan
 
 __all__ = [
     "BROKEN",
@@ -13,11 +13,11 @@ __all__ = [
     "ONE_PROFILE",
     "PROTOCOLS",
     "Finding",
-    "Outcome",
     "Plan",
     "Report",
     "Request",
     "Trial",
+    "TrialOutcome",
     "Violation",
     "plan_of",
     "run_plan",

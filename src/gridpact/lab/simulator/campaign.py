@@ -21,7 +21,7 @@ from gridpact.lab.simulator.schedule import (
 )
 from gridpact.lab.simulator.seats import SeatsTrial
 from gridpact.lab.simulator.subjects import MakeReplica
-from gridpact.lab.simulator.trial import LIVENESS, Outcome, Trial, run_plan
+from gridpact.lab.simulator.trial import LIVENESS, Trial, TrialOutcome, run_plan
 from gridpact.node.runtime.workers import worker_pool
 
 CHUNK = 10
@@ -54,7 +54,7 @@ class Request:
         plan = plan_of(self.protocol, self.profile, seed, self.kinds)
         return with_rollbacks(plan) if self.rollbacks else plan
 
-    def run(self, seed: int, replica: MakeReplica | None = None) -> Outcome:
+    def run(self, seed: int, replica: MakeReplica | None = None) -> TrialOutcome:
         """Simulate the protocol under the faults that a seed determines, and return the outcome."""
         plan = with_twins(self.plan(seed)) if self.twins else self.plan(seed)
         kinds = {CHAINS_NAME: LevelsTrial, SEATS_NAME: SeatsTrial, KEYS_NAME: SeatsTrial}
@@ -152,7 +152,7 @@ def shrink(request: Request, seed: int, rule: str, replica: MakeReplica | None =
     return shortest
 
 
-def _run_chunk(request: Request, seeds: Sequence[int]) -> list[Outcome]:
+def _run_chunk(request: Request, seeds: Sequence[int]) -> list[TrialOutcome]:
     """Run seeds in a process of the pool."""
     return [request.run(seed) for seed in seeds]
 
@@ -173,7 +173,7 @@ def simulate(
     started = perf_counter()
     report = Report(request, first, end)
     chunks = [range(at, min(at + CHUNK, end)) for at in range(first, end, CHUNK)]
-    outcomes: list[Outcome] = []
+    outcomes: list[TrialOutcome] = []
     if workers == 0 or len(chunks) == 1:
         for chunk in chunks:
             outcomes += _run_chunk(request, chunk)
@@ -200,7 +200,7 @@ def simulate(
     return report
 
 
-def _record_finding(report: Report, outcome: Outcome) -> None:
+def _record_finding(report: Report, outcome: TrialOutcome) -> None:
     request, plan = report.request, report.request.plan(outcome.seed)
     forks_late = traits_of(request.protocol, request.profile).forks_late
     if (request.twins and not plan.bears_liar) or (forks_late and plan.is_late):

@@ -22,7 +22,7 @@ LIVENESS = "liveness"
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class TrialOutcome:
     """The result of a run."""
 
     seed: int
@@ -95,7 +95,7 @@ class Trial:
     def _make(self, host: Host, random: Random) -> Replica:
         return self.subject.replica(host, random)
 
-    def run(self) -> Outcome:
+    def run(self) -> TrialOutcome:
         """Run to the end, or until the first violation."""
         rule = words = ""
         try:
@@ -105,7 +105,7 @@ class Trial:
         except Exception as error:  # noqa: BLE001 - whatever a replica raises is a finding
             rule, words = "never raises", f"{type(error).__name__}: {error}"
         world, watch = self.world, self.watch
-        return Outcome(
+        return TrialOutcome(
             self.plan.seed,
             rule,
             words,
@@ -189,7 +189,7 @@ def run_plan(
     stop_ms: int | None = None,
     replica: MakeReplica | None = None,
     kind: type[Trial] = Trial,
-) -> Outcome:
+) -> TrialOutcome:
     """Run a plan.
 
     Args:

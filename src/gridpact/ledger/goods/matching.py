@@ -77,7 +77,7 @@ class _Clearing(NamedTuple):
         return quantities
 
 
-class Outcome(NamedTuple):
+class BookOutcome(NamedTuple):
     """The result of matching one book."""
 
     verdict: Verdict
@@ -117,7 +117,7 @@ def match_books(claimed: Claimed, register: Register) -> None:
     draft.put(books_key(register.name), after)
 
 
-def match_book(claimed: Claimed, register: Register, good: str, tie: TieRule) -> Outcome:
+def match_book(claimed: Claimed, register: Register, good: str, tie: TieRule) -> BookOutcome:
     """Match a book, or empty it if the good is no longer tradable. Unfilled orders remain."""
     # The order book needs numpy, which `verify` must not load.
     from gridpact.ledger.orderbook.orders import ENERGY_TOTAL_MAX
@@ -126,16 +126,16 @@ def match_book(claimed: Claimed, register: Register, good: str, tie: TieRule) ->
     unit_nano = register.unit_nano(rules, draft, good)
     if isinstance(unit_nano, Verdict):
         empty_book(rules, draft, register, good)
-        return Outcome(Verdict.ACCEPTED)
+        return BookOutcome(Verdict.ACCEPTED)
     book = _read_book(draft, register, good)
     if not all(book.values()):
-        return Outcome(Verdict.ACCEPTED)
+        return BookOutcome(Verdict.ACCEPTED)
     if any(sum(item.order.quantity for item in side) > ENERGY_TOTAL_MAX for side in book.values()):
-        return Outcome(Verdict.OVERFLOW)
+        return BookOutcome(Verdict.OVERFLOW)
     is_billed = rules_version(rules, draft) >= BOOKS_SINCE and bool(find_real_market(rules, draft))
     booking = find_booking_day(rules, draft) if is_billed else None
     if is_billed and booking is None:
-        return Outcome(Verdict.ACCEPTED, is_waiting=True)
+        return BookOutcome(Verdict.ACCEPTED, is_waiting=True)
     is_limited = is_billed or separates_duties(rules, draft)
     if is_limited:
         owners = {resting.owner for side in book.values() for resting in side}
@@ -147,7 +147,7 @@ def match_book(claimed: Claimed, register: Register, good: str, tie: TieRule) ->
         _settle(claimed, register, good, clearing, unit_nano)
         if is_limited:
             _record(claimed, register.name, clearing, unit_nano, booking)
-    return Outcome(Verdict.ACCEPTED, is_reduced)
+    return BookOutcome(Verdict.ACCEPTED, is_reduced)
 
 
 def _read_book(draft: Draft, register: Register, good: str) -> _Book:

@@ -34,8 +34,8 @@ from gridpact.ledger.governance.types import (
     ChangeProposal,
     Changes,
     Enact,
-    Outcome,
     Proposals,
+    ProposalStatus,
     Propose,
     TakeSeat,
     Vote,
@@ -180,7 +180,7 @@ def _add_proposal(call: Call, request: Propose) -> int:
     kept = [item for item in earlier if item.number not in dropped]
     replaced = list_replaced_terms(draft, request.changes)
     proposal = ChangeProposal(
-        number, call.sender, request, [call.sender], [], Outcome.OPEN, replaced
+        number, call.sender, request, [call.sender], [], ProposalStatus.OPEN, replaced
     )
     draft.put(PROPOSALS, Proposals([*kept, proposal]))
     return number
@@ -208,11 +208,11 @@ def vote(call: Call, body: Vote, _: None) -> Verdict:
     rejections = set(proposal.rejections) - {call.sender}
     (approvals if body.approves else rejections).add(call.sender)
     possible = [name for name in seats.list_active() if name not in rejections]
-    outcome = Outcome.OPEN
+    outcome = ProposalStatus.OPEN
     if proposal.proposer in rejections:
-        outcome = Outcome.WITHDRAWN
+        outcome = ProposalStatus.WITHDRAWN
     elif count_missing_approvals(seats, replace(proposal, approvals=possible)):
-        outcome = Outcome.REJECTED
+        outcome = ProposalStatus.REJECTED
     _store(
         call.draft,
         replace(
@@ -266,10 +266,10 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
         _store_seats(call, seats, change_seats(seats, changes))
     if changes.rules:
         draft.put(RULES, RulesInForce(changes.rules))
-    _store(draft, replace(proposal, outcome=Outcome.ENACTED))
+    _store(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
     for other in list_proposals(draft) if changes.terms else ():
         if other.is_open(call.time_s) and other.request.changes.terms:
-            _store(draft, replace(other, outcome=Outcome.SUPERSEDED))
+            _store(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
     return Verdict.ACCEPTED
 
 
@@ -280,12 +280,12 @@ def _enact_policy(call: Call, proposal: ChangeProposal, changes: PolicyChanges) 
     draft.put(POLICY, change_policy(get_policy(draft), changes))
     for terms in changes.allowances:
         store_allowance_terms(call.rules.genesis, draft, terms)
-    _store(draft, replace(proposal, outcome=Outcome.ENACTED))
+    _store(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
     # A table replaces all fees, so a rival that was drafted earlier would undo this one.
     rivals = {item.number for item in list_policy_proposals(draft) if item.changes.values.fees}
     for other in list_proposals(draft) if changes.values.fees else ():
         if other.is_open(call.time_s) and other.number in rivals:
-            _store(draft, replace(other, outcome=Outcome.SUPERSEDED))
+            _store(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
     return Verdict.ACCEPTED
 
 
@@ -294,12 +294,12 @@ def _enact_community(call: Call, proposal: ChangeProposal, change: CommunityChan
     if obstacle := find_community_obstacle(call.rules.genesis, draft, change):
         return obstacle.verdict
     enter_community(draft, change)
-    _store(draft, replace(proposal, outcome=Outcome.ENACTED))
+    _store(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
     # A rival that was drafted earlier would bring back an old key, or undo an expulsion.
     for other in list_proposals(draft):
         rival = find_community_proposal(draft, other.number)
         if rival and rival.changes.name == change.name and other.is_open(call.time_s):
-            _store(draft, replace(other, outcome=Outcome.SUPERSEDED))
+            _store(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
     return Verdict.ACCEPTED
 
 

@@ -97,7 +97,7 @@ class TakeSeat(Wire, frozen=True):
     """Number of the last barrier in the sender's own ledger."""
 
 
-class Outcome(IntEnum):
+class ProposalStatus(IntEnum):
     """The status of a proposal. One that expires keeps the status OPEN."""
 
     OPEN = 0
@@ -117,13 +117,13 @@ class ChangeProposal(Wire, frozen=True):
     approvals: list[Name]
     rejections: list[Name]
     """Validators that have rejected the proposal, sorted by name like `approvals`."""
-    outcome: Outcome
+    outcome: ProposalStatus
     replaced_terms: list[MarketTerms]
     """The terms that the proposal would replace, as they were when it was made."""
 
     def is_open(self, time_s: int) -> bool:
         """Return whether the proposal can still be approved or enacted."""
-        return self.outcome == Outcome.OPEN and time_s < self.request.expires_s
+        return self.outcome == ProposalStatus.OPEN and time_s < self.request.expires_s
 
 
 class Proposals(Wire, frozen=True):

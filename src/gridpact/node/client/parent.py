@@ -38,12 +38,12 @@ class HistoryResponse(msgspec.Struct, frozen=True):
     """Null if the parent chain has not admitted the ledger."""
 
 
-class _Outcome(msgspec.Struct, frozen=True):
+class _TransactionResult(msgspec.Struct, frozen=True):
     verdict: str
 
 
-class _Outcomes(msgspec.Struct, frozen=True):
-    outcomes: tuple[_Outcome]
+class _TransactionResults(msgspec.Struct, frozen=True):
+    outcomes: tuple[_TransactionResult]
 
 
 class ParentClient:
@@ -68,7 +68,7 @@ class ParentClient:
     def submit(self, envelope: bytes) -> None:
         """Submit a transaction, and wait until it is accepted and durable."""
         body = msgspec.json.encode({"transactions": [{"envelope": envelope}]})
-        [outcome] = self._request("/api/ledger/transactions", body, _Outcomes).outcomes
+        [outcome] = self._request("/api/ledger/transactions", body, _TransactionResults).outcomes
         verdict = Verdict.__members__.get(outcome.verdict.upper())
         if verdict != Verdict.ACCEPTED:
             reason = "an unknown reason" if verdict is None else verdict.name

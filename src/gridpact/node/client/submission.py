@@ -18,13 +18,13 @@ from gridpact.core.model import Party, Phase, Verdict
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, MovePhase
-from gridpact.node.client.submitter import Author, Submitter, Written
+from gridpact.node.client.submitter import Author, Submitter, TransactionRequest
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.engine.local import ResidentState
 from gridpact.node.membership.layout import LEDGER
 from gridpact.node.privacy.erasure import Forgotten, final_slot, remove_closed
-from gridpact.node.rpc import RemoteEngine, door_path
+from gridpact.node.rpc import RemoteEngine, rpc_socket_path
 from gridpact.node.rpc.messages import PeerStatus
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.loops import starts_a_loop
@@ -95,7 +95,7 @@ def runs_by_itself(ledger: Path) -> bool:
 @starts_a_loop
 def send(
     ledger: Path,
-    written: Sequence[Written],
+    written: Sequence[TransactionRequest],
     timeout_s: float = inf,
     resident: ResidentState | None = None,
 ) -> list[Verdict]:
@@ -120,7 +120,7 @@ def send(
             # A validator's peers may still commit the transactions, but an embedded node has none.
             must_listen = is_remote and not runs_by_itself(ledger)
             while not (await asyncio.wait({sending}, timeout=PROBE_S))[0]:
-                if must_listen and not is_listening(door_path(ledger.parent)):
+                if must_listen and not is_listening(rpc_socket_path(ledger.parent)):
                     raise StoreError(f"{ledger.parent}: its node has stopped; repeat the command")
                 if time.monotonic() > deadline:
                     raise StoreError(
@@ -154,11 +154,11 @@ def pace_attempts() -> Iterator[int]:
 @starts_a_loop
 def erase_closed(ledger: Path, participant: str) -> Forgotten:
     """Erase a closed account's data from an embedded ledger, through its node if that runs."""
-    if not is_listening(door_path(ledger.parent)):
+    if not is_listening(rpc_socket_path(ledger.parent)):
         return remove_closed(ledger, participant)
 
     async def ask() -> Forgotten:
-        engine = await RemoteEngine.connect([door_path(ledger.parent)])
+        engine = await RemoteEngine.connect([rpc_socket_path(ledger.parent)])
         try:
             return await engine.erase(participant)
         finally:
@@ -177,7 +177,7 @@ def read_peer_status(home: Path) -> PeerStatus | None:
     """Return a running node's view of its network, or None if it does not answer."""
 
     async def ask() -> PeerStatus:
-        engine = await RemoteEngine.connect([door_path(home)])
+        engine = await RemoteEngine.connect([rpc_socket_path(home)])
         try:
             return await engine.read_peers()
         finally:
@@ -198,13 +198,13 @@ def wait_until_current(ledger: Path) -> bool:
     """
 
     async def read() -> None:
-        engine = await RemoteEngine.connect([door_path(ledger.parent)])
+        engine = await RemoteEngine.connect([rpc_socket_path(ledger.parent)])
         try:
             await engine.values([])  # A validator's reads are linearizable.
         finally:
             await engine.close()
 
-    if runs_by_itself(ledger) and is_listening(door_path(ledger.parent)):
+    if runs_by_itself(ledger) and is_listening(rpc_socket_path(ledger.parent)):
         try:
             asyncio.run(asyncio.wait_for(read(), STATUS_S))
         except TimeoutError:
@@ -216,13 +216,13 @@ def has_node(ledger: Path) -> bool:
     """Return whether a node writes a ledger, so that other programs submit through its socket."""
     # A node's socket serves only the ledger of its folder, not a copy beside it.
     return runs_by_itself(ledger) or (
-        ledger.name == LEDGER and is_listening(door_path(ledger.parent))
+        ledger.name == LEDGER and is_listening(rpc_socket_path(ledger.parent))
     )
 
 
 async def _connect(home: Path) -> RemoteEngine:
     try:
-        return await asyncio.wait_for(RemoteEngine.connect([door_path(home)]), ANSWER_S)
+        return await asyncio.wait_for(RemoteEngine.connect([rpc_socket_path(home)]), ANSWER_S)
     except TimeoutError as error:
         text = f"its validator does not answer; start it: gridpact node {home}"
         raise NodeDownError([Problem(str(home), text)]) from error
@@ -242,8 +242,8 @@ async def open_embedded(ledger: Path, resident: ResidentState | None = None) -> 
     return await EmbeddedEngine.start(store, resident=resident)
 
 
-def barrier(entries: Mapping[str, Entry], operator: Author) -> Written:
+def barrier(entries: Mapping[str, Entry], operator: Author) -> TransactionRequest:
     """Return the barrier that executes all deferred transactions on an idle ledger."""
     market, start_s = final_slot(entries)
     body = MovePhase(market, 0, Phase.FINAL, start_s, 1, 0)
-    return Written(operator, Kind.PHASE, body, None)
+    return TransactionRequest(operator, Kind.PHASE, body, None)

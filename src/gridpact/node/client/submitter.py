@@ -22,15 +22,15 @@ from gridpact.node.transactions.signing import (
     NEVER_S,
     Author,
     Position,
-    Written,
+    TransactionRequest,
     number_transactions,
     sign_transaction,
 )
 
-__all__ = ["NEVER_S", "Author", "Outcome", "Position", "Submitter", "Written"]
+__all__ = ["NEVER_S", "Author", "Position", "SubmissionOutcome", "Submitter", "TransactionRequest"]
 
 
-class Outcome(NamedTuple):
+class SubmissionOutcome(NamedTuple):
     """The result of a submitted transaction."""
 
     verdict: Verdict
@@ -38,7 +38,9 @@ class Outcome(NamedTuple):
 
 
 def _fill_nonce_gaps(
-    genesis_hash: bytes, numbered: Sequence[tuple[Written, int]], admissions: Sequence[Verdict]
+    genesis_hash: bytes,
+    numbered: Sequence[tuple[TransactionRequest, int]],
+    admissions: Sequence[Verdict],
 ) -> Iterator[tuple[bytes, bytes]]:
     """Yield a no-op transaction for each nonce that a rejection has left unused.
 
@@ -50,7 +52,7 @@ def _fill_nonce_gaps(
         is_unused = verdict not in {Verdict.ACCEPTED, Verdict.NONCE_USED}
         if is_unused and nonce < last.get(item.author.party, 0):
             # No barrier has the number 0, so this one is rejected at execution.
-            filler = Written(item.author, Kind.BARRIER, Barrier(0), None)
+            filler = TransactionRequest(item.author, Kind.BARRIER, Barrier(0), None)
             yield sign_transaction(genesis_hash, filler, nonce)
 
 
@@ -61,8 +63,8 @@ class Submitter:
         self._engine = engine
 
     async def submit(
-        self, written: Sequence[Written], position: Position | None = None
-    ) -> list[Outcome]:
+        self, written: Sequence[TransactionRequest], position: Position | None = None
+    ) -> list[SubmissionOutcome]:
         """Submit transactions in order, and wait until each is durable or rejected.
 
         A phase or barrier with the number 0 gets the next number. A barrier that loses its number
@@ -85,7 +87,7 @@ class Submitter:
                 )
         return outcomes
 
-    async def _read_position(self, written: Sequence[Written]) -> Position:
+    async def _read_position(self, written: Sequence[TransactionRequest]) -> Position:
         names = sorted({transaction.author.party for transaction in written})
         clock, *parties = await self._engine.values([CLOCK, *map(party_key, names)])
         nonces = {
@@ -96,14 +98,17 @@ class Submitter:
         return Position(cast("Clock", clock).phase, nonces)
 
     async def _submit_once(
-        self, written: Sequence[Written], position: Position | None = None
-    ) -> list[Outcome]:
+        self, written: Sequence[TransactionRequest], position: Position | None = None
+    ) -> list[SubmissionOutcome]:
         numbered = number_transactions(written, position or await self._read_position(written))
         # Signing is lazy, so the engine verifies earlier signatures while later ones are made.
         chain = self._engine.genesis_hash
         signed = (sign_transaction(chain, *item) for item in numbered)
         verdicts = await self.transmit(signed, partial(_fill_nonce_gaps, chain, numbered))
-        return [Outcome(verdict, item[1]) for verdict, item in zip(verdicts, numbered, strict=True)]
+        return [
+            SubmissionOutcome(verdict, item[1])
+            for verdict, item in zip(verdicts, numbered, strict=True)
+        ]
 
     async def transmit(
         self,

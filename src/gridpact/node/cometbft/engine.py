@@ -24,7 +24,7 @@ from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.rpc import BATCH_MAX, RpcClient, RpcError
 from gridpact.node.cometbft.snapshots import PROOF_BLOCKS, make_tick
 from gridpact.node.engine import clock
-from gridpact.node.engine.intake import Waiting
+from gridpact.node.engine.intake import PendingTransaction
 from gridpact.node.engine.local import LocalEngine
 
 RETRY_S = 0.2
@@ -157,15 +157,15 @@ class CometbftEngine(LocalEngine):
                 await asyncio.sleep(RETRY_S)
                 self._offer_all()
 
-    def _next_batch(self) -> list[Waiting]:
-        batch: list[Waiting] = []
+    def _next_batch(self) -> list[PendingTransaction]:
+        batch: list[PendingTransaction] = []
         while self._outbox and len(batch) < self._batch_max:
             waiting = self._intake.get(self._outbox.popleft())
             if waiting is not None and not self._is_held(waiting):
                 batch.append(waiting)
         return batch
 
-    def _is_held(self, waiting: Waiting) -> bool:
+    def _is_held(self, waiting: PendingTransaction) -> bool:
         """Return whether a transaction is, or follows, a phase change that is not yet due."""
         transaction = waiting.transaction
         phase = self._early.get(waiting.sender)
@@ -176,7 +176,7 @@ class CometbftEngine(LocalEngine):
             return True
         return False
 
-    async def _offer(self, batch: list[Waiting]) -> None:
+    async def _offer(self, batch: list[PendingTransaction]) -> None:
         self._link.push(self._unsent)
         self._unsent = []
         errors = await self._rpc.broadcast([waiting.transaction.raw for waiting in batch])

@@ -35,7 +35,7 @@ REMEMBERED_MAX = 20_000
 Outcome = Receipt | Refusal
 
 
-class Waiting(msgspec.Struct, frozen=True, gc=False):
+class PendingTransaction(msgspec.Struct, frozen=True, gc=False):
     """An admitted transaction that has no outcome yet."""
 
     transaction: Transaction
@@ -62,7 +62,7 @@ class Intake:
             stored: looks up the height and receipt of a transaction in the store.
         """
         self._application, self._stored = application, stored
-        self._waiting: dict[bytes, Waiting] = {}
+        self._waiting: dict[bytes, PendingTransaction] = {}
         self._futures: dict[bytes, asyncio.Future[Outcome]] = {}
         """Futures of the outcomes that a caller awaits, by transaction id."""
         self._per_sender: Counter[str] = Counter()
@@ -74,11 +74,11 @@ class Intake:
     def __len__(self) -> int:
         return len(self._waiting)
 
-    def __iter__(self) -> Iterator[Waiting]:
+    def __iter__(self) -> Iterator[PendingTransaction]:
         """Iterate over the pending transactions in order of arrival."""
         return iter(tuple(self._waiting.values()))
 
-    def get(self, transaction_id: bytes) -> Waiting | None:
+    def get(self, transaction_id: bytes) -> PendingTransaction | None:
         """Return a pending transaction, or None."""
         return self._waiting.get(transaction_id)
 
@@ -116,7 +116,7 @@ class Intake:
         if full or self._per_sender[sender] >= WAITING_PER_SENDER_MAX:
             return Verdict.MEMPOOL_FULL
         self._per_sender[sender] += 1
-        self._waiting[transaction.id] = Waiting(transaction, payload)
+        self._waiting[transaction.id] = PendingTransaction(transaction, payload)
         return transaction
 
     def settle(self, transaction_id: bytes, outcome: Outcome) -> None:

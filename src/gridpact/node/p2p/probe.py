@@ -19,7 +19,7 @@ TIMEOUT_S = 5.0
 FRAME_BYTES_MAX = 4096
 
 
-class Outcome(Enum):
+class ProbeOutcome(Enum):
     """How far a probe got."""
 
     UNREACHABLE = auto()
@@ -37,7 +37,7 @@ class Outcome(Enum):
 class Probe(NamedTuple):
     """The result of a probe."""
 
-    outcome: Outcome
+    outcome: ProbeOutcome
     detail: str = ""
     hello: Hello | None = None
     received: ReceivedStatus | None = None
@@ -49,22 +49,22 @@ async def probe(peer: Member, context: ssl.SSLContext, chain: bytes, name: str) 
         async with asyncio.timeout(TIMEOUT_S):
             reader, writer = await asyncio.open_connection(peer.host, peer.port)
     except (OSError, UnicodeError) as error:
-        return Probe(Outcome.UNREACHABLE, describe_failure(error))
+        return Probe(ProbeOutcome.UNREACHABLE, describe_failure(error))
     try:
         async with asyncio.timeout(TIMEOUT_S):
             await writer.start_tls(context, server_hostname="")
             certificate = writer.get_extra_info("ssl_object").getpeercert(binary_form=True)
             if certificate != peer.fingerprint():
-                return Probe(Outcome.WRONG_CERTIFICATE)
+                return Probe(ProbeOutcome.WRONG_CERTIFICATE)
             writer.write(frame_on(GREETING, encode(Hello(PROBE_VERSION, chain, name))))
             return await _read_response(reader)
     except ssl.SSLCertVerificationError:
-        return Probe(Outcome.WRONG_CERTIFICATE)
+        return Probe(ProbeOutcome.WRONG_CERTIFICATE)
     except OSError as error:
         is_tls = isinstance(error, ssl.SSLError)
-        return Probe(Outcome.NO_VALIDATOR, "no TLS 1.3" if is_tls else describe_failure(error))
+        return Probe(ProbeOutcome.NO_VALIDATOR, "no TLS 1.3" if is_tls else describe_failure(error))
     except (CodecError, FrameError, LinkError):
-        return Probe(Outcome.NO_VALIDATOR, "an unreadable response")
+        return Probe(ProbeOutcome.NO_VALIDATOR, "an unreadable response")
     finally:
         writer.transport.abort()
 
@@ -76,7 +76,9 @@ async def _read_response(reader: asyncio.StreamReader) -> Probe:
         hello = decode(Hello, (await read_frame(reader, FRAME_BYTES_MAX))[1:])
         frame = await read_frame(reader, FRAME_BYTES_MAX)
     except (OSError, asyncio.IncompleteReadError):
-        return Probe(Outcome.REFUSED if hello is None else Outcome.NO_STATUS, hello=hello)
+        return Probe(ProbeOutcome.REFUSED if hello is None else ProbeOutcome.NO_STATUS, hello=hello)
     if frame[:1] != bytes([STATUS_CHANNEL]):
-        return Probe(Outcome.REMOVED, hello=hello)  # the only other frame that a listener sends
-    return Probe(Outcome.ANSWERED, hello=hello, received=decode_status(frame[1:]))
+        return Probe(
+            ProbeOutcome.REMOVED, hello=hello
+        )  # the only other frame that a listener sends
+    return Probe(ProbeOutcome.ANSWERED, hello=hello, received=decode_status(frame[1:]))

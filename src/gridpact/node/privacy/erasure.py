@@ -38,7 +38,7 @@ from gridpact.node.transactions.keys import SimulatedKeys
 from gridpact.node.transactions.signing import (
     Author,
     Position,
-    Written,
+    TransactionRequest,
     number_transactions,
     sign_transaction,
 )
@@ -145,8 +145,10 @@ def _close(
     author = Author(operator, lambda digest: crypto_sign(digest, key)[:crypto_sign_BYTES])
     barrier, expiry_s = MovePhase(market, 0, Phase.FINAL, start_s, 1, 0), max(clock.closed_s)
     transactions = [
-        Written(author, Kind.CLOSE_ACCOUNT, CloseAccount(participant, 0), None, expiry_s),
-        Written(author, Kind.PHASE, barrier, None, expiry_s),
+        TransactionRequest(
+            author, Kind.CLOSE_ACCOUNT, CloseAccount(participant, 0), None, expiry_s
+        ),
+        TransactionRequest(author, Kind.PHASE, barrier, None, expiry_s),
     ]
     candidates = []
     for item in number_transactions(transactions, Position(clock.phase, {operator: party.nonce})):

@@ -27,7 +27,7 @@ from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import BlockResult, Candidate
 from gridpact.ledger.rules.keys import party_key
-from gridpact.node.engine.intake import Waiting
+from gridpact.node.engine.intake import PendingTransaction
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.replica.blocks import (
     Block,
@@ -339,13 +339,13 @@ class ReplicaEngine(LocalEngine):
                 self.ledger.checked.forget([waiting.transaction.id])
                 self._intake.refuse(waiting.transaction.id, verdict)
 
-    def _validated_pending(self) -> list[Waiting]:
+    def _validated_pending(self) -> list[PendingTransaction]:
         """Return the pending transactions that have passed validation."""
         return [
             pending for pending in self._intake if pending.transaction.id not in self._validating
         ]
 
-    def _candidate(self, waiting: Waiting) -> Candidate:
+    def _candidate(self, waiting: PendingTransaction) -> Candidate:
         return self.ledger.checked.verify(waiting.transaction, waiting.payload)
 
     # Pending transactions

@@ -2,6 +2,6 @@
 
 from gridpact.node.rpc.client import RemoteEngine
 from gridpact.node.rpc.messages import NodeStatus
-from gridpact.node.rpc.server import LocalApi, door_path
+from gridpact.node.rpc.server import LocalApi, rpc_socket_path
 
-__all__ = ["LocalApi", "NodeStatus", "RemoteEngine", "door_path"]
+__all__ = ["LocalApi", "NodeStatus", "RemoteEngine", "rpc_socket_path"]

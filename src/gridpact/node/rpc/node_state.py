@@ -6,7 +6,7 @@ import socket
 from pathlib import Path
 
 from gridpact.node.rpc import messages as api
-from gridpact.node.rpc.server import door_path
+from gridpact.node.rpc.server import rpc_socket_path
 from gridpact.node.runtime.frames import FrameReader
 from gridpact.node.runtime.ports import unix_address
 
@@ -18,7 +18,7 @@ def request_node_state(home: Path) -> api.NodeState | None:
     # A node of an earlier release hangs up on `Monitoring`, but tells whether it is well.
     for request in (api.Monitoring(0), api.Peers(0)):
         try:
-            answer = _ask(door_path(home), request)
+            answer = _ask(rpc_socket_path(home), request)
         except ConnectionResetError:
             continue
         except OSError:

@@ -32,7 +32,7 @@ UNSENT_BYTES_MAX = 4 * 2**20
 _log = get_logger(__name__)
 
 
-def door_path(home: Path) -> Path:
+def rpc_socket_path(home: Path) -> Path:
     """Return the path of the RPC socket in a validator's home folder."""
     return home.resolve() / "door.sock"
 

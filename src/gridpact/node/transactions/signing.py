@@ -31,7 +31,7 @@ class Author:
     """Returns the payload salt for a nonce; simulations derive it from their seed."""
 
 
-class Written(NamedTuple):
+class TransactionRequest(NamedTuple):
     """An unsigned transaction and its author."""
 
     author: Author
@@ -50,8 +50,8 @@ class Position(NamedTuple):
 
 
 def number_transactions(
-    written: Sequence[Written], position: Position
-) -> list[tuple[Written, int]]:
+    written: Sequence[TransactionRequest], position: Position
+) -> list[tuple[TransactionRequest, int]]:
     """Pair each transaction with its nonce, and number phase changes and barriers left at 0."""
     phase, nonces = position.phase, dict(position.nonces)
     numbered = []
@@ -66,7 +66,9 @@ def number_transactions(
     return numbered
 
 
-def sign_transaction(genesis_hash: bytes, transaction: Written, nonce: int) -> tuple[bytes, bytes]:
+def sign_transaction(
+    genesis_hash: bytes, transaction: TransactionRequest, nonce: int
+) -> tuple[bytes, bytes]:
     """Return a transaction's signed envelope and its sealed payload."""
     author, kind, body, payload, expiry_s = transaction
     sealed = b"" if payload is None else sealed_payload(author.salt(nonce), payload)

@@ -16,7 +16,7 @@ from gridpact.node.membership.layout import LEDGER
 from gridpact.node.membership.settings import NODE
 from gridpact.node.p2p.probe import Probe
 from gridpact.node.rpc.node_state import request_node_state
-from gridpact.node.rpc.server import door_path, is_listening
+from gridpact.node.rpc.server import is_listening, rpc_socket_path
 from gridpact.operations.doctor import ports
 from gridpact.operations.doctor.clocks import check_clocks
 from gridpact.operations.doctor.conditions import check_cometbft, check_conditions
@@ -42,7 +42,7 @@ def diagnose(folder: Path) -> dict[str, list[Finding]]:
     if not is_validator and not (folder / LEDGER).is_dir():
         text = f"has neither {NODE} nor {LEDGER}/; give the folder of a community or a validator"
         raise InputError([Problem(str(folder), text)])
-    is_running = is_listening(door_path(folder))
+    is_running = is_listening(rpc_socket_path(folder))
     node: list[Finding] = []
     network: list[Finding] = []
     validator = ledger = probes = None

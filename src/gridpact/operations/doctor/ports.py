@@ -14,13 +14,13 @@ from gridpact.node.health.metrics import Condition
 from gridpact.node.membership.quorum import has_quorum
 from gridpact.node.p2p import Member
 from gridpact.node.p2p.identity import client_context
-from gridpact.node.p2p.probe import TIMEOUT_S, Outcome, Probe, probe
+from gridpact.node.p2p.probe import TIMEOUT_S, Probe, ProbeOutcome, probe
 from gridpact.node.p2p.sockets import describe_failure
 from gridpact.operations.doctor.facts import Endpoint, LedgerFacts, ValidatorFacts
 from gridpact.operations.doctor.findings import Finding
 
 _PROBLEMS = {
-    Outcome.UNREACHABLE: (
+    ProbeOutcome.UNREACHABLE: (
         "cannot be reached: {detail}",
         (
             "Ask its operator to start it and to open the port. If it has moved, put its new "
@@ -28,15 +28,15 @@ _PROBLEMS = {
             "`gridpact manual validators`."
         ),
     ),
-    Outcome.NO_VALIDATOR: (
+    ProbeOutcome.NO_VALIDATOR: (
         "accepts connections, but does not answer like a validator: {detail}",
         "Ask its operator whether it hangs, or whether another program has the port.",
     ),
-    Outcome.WRONG_CERTIFICATE: (
+    ProbeOutcome.WRONG_CERTIFICATE: (
         "shows a certificate that is not its own, so this validator refuses it",
         "Check the address with its operator. A validator with new keys must be admitted again.",
     ),
-    Outcome.REFUSED: (
+    ProbeOutcome.REFUSED: (
         "refuses the certificate of this validator",
         (
             "Get this validator admitted with `gridpact validator proposal new --admit`, or on a "
@@ -44,7 +44,7 @@ _PROBLEMS = {
             "catch up."
         ),
     ),
-    Outcome.REMOVED: (
+    ProbeOutcome.REMOVED: (
         "refuses this validator, because it was removed from the network",
         "To return, apply under a new name with `gridpact community candidate`.",
     ),
@@ -171,5 +171,5 @@ def _check_cometbft_peer(peer: Endpoint) -> Finding:
         socket.create_connection((peer.host, peer.port), TIMEOUT_S).close()
     except (OSError, UnicodeError) as error:
         message = f"{subject} cannot be reached: {describe_failure(error)}."
-        return Finding("cometbft-peer", "error", message, _PROBLEMS[Outcome.UNREACHABLE][1])
+        return Finding("cometbft-peer", "error", message, _PROBLEMS[ProbeOutcome.UNREACHABLE][1])
     return Finding("cometbft-peer", "ok", f"{subject} accepts connections.")

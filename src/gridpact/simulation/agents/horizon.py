@@ -23,7 +23,7 @@ Key = tuple[str, int]
 
 
 @dataclass(frozen=True, slots=True)
-class WaitingLoad:
+class DeferrableLoad:
     """An interruptible load within the horizon."""
 
     key: Key
@@ -78,7 +78,7 @@ class Choice:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class ScheduleOutcome:
     """Cost and energy flows of a schedule if the forecast is exact."""
 
     cost_pico: int
@@ -104,14 +104,14 @@ class Horizon:
     leftover_micro_per_kwh: int
     """Terminal value of energy that is stored or consumed early at the end of the horizon."""
     battery: HomeBattery | None
-    loads: list[WaitingLoad]
+    loads: list[DeferrableLoad]
     vehicles: list[ParkedVehicle]
     fixed_pico: int
     """Discomfort cost of the flexible loads that are already scheduled, in pico-currency."""
 
     def outcome(
         self, choice: Choice, decide: Callable[[Sequence[int]], Sequence[int]] | None
-    ) -> Outcome:
+    ) -> ScheduleOutcome:
         """Simulate a schedule over the horizon.
 
         Args:
@@ -148,7 +148,9 @@ class Horizon:
         for number, market in enumerate(self.markets):
             if market.export_max_wh is not None:
                 net[number] = min(net[number], market.export_max_wh)
-        return Outcome(cost, surplus, net, wanted, battery, floors, choice.loads_wh, vehicles)
+        return ScheduleOutcome(
+            cost, surplus, net, wanted, battery, floors, choice.loads_wh, vehicles
+        )
 
     def _battery(self, surplus: list[int], wanted: list[int]) -> tuple[Path, list[int]]:
         """Return the battery's trajectory and its minimum level after each slot."""

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.core.model.assets import Planning, Window, room_wh, whole_slots
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.simulation.agents.heating import HeatPlan, schedule_heating
-from gridpact.simulation.agents.horizon import HomeBattery, Horizon, ParkedVehicle, WaitingLoad
+from gridpact.simulation.agents.horizon import DeferrableLoad, HomeBattery, Horizon, ParkedVehicle
 from gridpact.simulation.agents.loads import (
     SlotMarket,
     best_run,
@@ -160,7 +160,7 @@ def _place_runs(
     return placed
 
 
-def _list_interruptible_loads(state: HomeState, slots: Sequence[Slot]) -> list[WaitingLoad]:
+def _list_interruptible_loads(state: HomeState, slots: Sequence[Slot]) -> list[DeferrableLoad]:
     """Return the interruptible loads within the horizon."""
     end_s = slots[-1].end_s
     loads = []
@@ -171,7 +171,7 @@ def _list_interruptible_loads(state: HomeState, slots: Sequence[Slot]) -> list[W
         later_wh = room_wh(after, run.load.power_w, state.row)
         limits = slot_limits_wh(run.window, run.load.power_w, slots)
         due_wh = max(0, run.remaining_wh - later_wh)
-        loads.append(WaitingLoad(run.key, limits, due_wh, run.remaining_wh))
+        loads.append(DeferrableLoad(run.key, limits, due_wh, run.remaining_wh))
     return loads
 
 

@@ -17,7 +17,7 @@ from gridpact.simulation.agents.strategies import placed
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from gridpact.simulation.agents.horizon import Horizon, Outcome, ParkedVehicle
+    from gridpact.simulation.agents.horizon import Horizon, ParkedVehicle, ScheduleOutcome
     from gridpact.simulation.agents.loads import SlotMarket
     from gridpact.simulation.agents.storage import Storage
 
@@ -47,7 +47,7 @@ class _Option:
     energy_uwh: int = field(compare=False)
 
 
-def plan_for_market(horizon: Horizon, rule: Outcome) -> Outcome:
+def plan_for_market(horizon: Horizon, rule: ScheduleOutcome) -> ScheduleOutcome:
     """Place the loads, then schedule each vehicle that can discharge, then the battery.
 
     Args:

@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from gridpact.core.model.assets import Home, Shortfall
     from gridpact.core.model.grid_terms import LimitSchedule
     from gridpact.simulation.agents.home_state import HomeState, Run
-    from gridpact.simulation.agents.horizon import Horizon, Outcome
+    from gridpact.simulation.agents.horizon import Horizon, ScheduleOutcome
     from gridpact.simulation.agents.local_prices import SlotOutlook
     from gridpact.simulation.agents.storage import Step
 
@@ -232,7 +232,9 @@ class HomePlanner:
                 problem("day_ends", f"{end} is not one of the {slots} slots of the plan")
         return problems
 
-    def _decide(self, horizon: Horizon) -> tuple[Outcome, Outcome, PlanOutcome, str]:
+    def _decide(
+        self, horizon: Horizon
+    ) -> tuple[ScheduleOutcome, ScheduleOutcome, PlanOutcome, str]:
         """Apply the home's strategy; return (plan, self-consumption plan, outcome, reason)."""
         rule = self_consumption(horizon)
         if self.home.planning is Planning.ARBITRAGE:

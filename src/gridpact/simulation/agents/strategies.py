@@ -1,6 +1,6 @@
 """Planning strategies for a horizon: self-consumption, threshold arbitrage and linear programming.
 
-Each returns an `Outcome` of the exact integer steps; fractional LP solutions are rounded by
+Each returns an `ScheduleOutcome` of the exact integer steps; fractional LP solutions are rounded by
 `quantize`.
 """
 
@@ -19,14 +19,14 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.quantize import FloatArray
-    from gridpact.simulation.agents.horizon import Horizon, Outcome, ParkedVehicle
+    from gridpact.simulation.agents.horizon import Horizon, ParkedVehicle, ScheduleOutcome
     from gridpact.simulation.agents.lp_planner import LinearSolver
 
 WORTHS_MAX = 16
 """Maximum number of price thresholds (values of stored energy) that battery arbitrage tries."""
 
 
-def self_consumption(horizon: Horizon) -> Outcome:
+def self_consumption(horizon: Horizon) -> ScheduleOutcome:
     """Schedule loads and vehicles at least cost, and use the battery for self-consumption.
 
     Loads are scheduled one at a time in deadline order, each against the remaining surplus. The
@@ -85,7 +85,7 @@ def _charge_range_wh(vehicle: ParkedVehicle) -> tuple[int, int]:
     return (min(due_wh, most_wh) if vehicle.stays_on else most_wh), most_wh
 
 
-def arbitrage(horizon: Horizon, rule: Outcome) -> Outcome:
+def arbitrage(horizon: Horizon, rule: ScheduleOutcome) -> ScheduleOutcome:
     """Dispatch the battery by price thresholds, using the best of several storage values.
 
     For a value w of stored energy, the battery stores surplus whose selling price is below w after
@@ -137,7 +137,7 @@ def _list_storage_values(horizon: Horizon) -> list[int]:
     return [ordered[i * (len(ordered) - 1) // (WORTHS_MAX - 1)] for i in range(WORTHS_MAX)]
 
 
-def optimised(horizon: Horizon, solver: LinearSolver) -> Outcome:
+def optimised(horizon: Horizon, solver: LinearSolver) -> ScheduleOutcome:
     """Solve the linear program, round its plan to whole Wh and apply the exact steps.
 
     Raises:

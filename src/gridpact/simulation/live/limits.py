@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class LiveLimits(Changes[StandingLimits]):
-    """Members' limits, implementing `gridpact.simulation.runner.standing_limits.Standing`."""
+    """Members' limits, implementing `gridpact.simulation.runner.standing_limits.LimitSource`."""
 
     from_s = 0
     """Agents have not ordered for slots that start at or after this time."""

@@ -20,10 +20,10 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import CLOCK, party_key
 from gridpact.ledger.rules.transactions import Kind, SetTariff
 from gridpact.node import EnginePort, SimulatedKeys, Wallet
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 from gridpact.simulation.runner.genesis import simulated_genesis
 from gridpact.simulation.runner.outbox import Outbox
-from gridpact.simulation.runner.registration import Joining, registering
+from gridpact.simulation.runner.registration import MemberRegistration, registering
 
 GRID_COMPANY = "grid-company"
 MARKET = "tracing"
@@ -67,10 +67,10 @@ class ChainDriver:
 
     async def open(self, roles: Mapping[str, Role | None], deposit_nano: int = 0) -> None:
         """Register parties by role; the grid operator deposits the maximum cost of a job."""
-        transactions: list[Written] = []
+        transactions: list[TransactionRequest] = []
         for name, role in roles.items():
             paid_nano = deposit_nano if name == GRID_COMPANY else 0
-            joining = Joining(participant_id=name, role=role, deposit_nano=paid_nano)
+            joining = MemberRegistration(participant_id=name, role=role, deposit_nano=paid_nano)
             transactions += starmap(
                 self._outbox.by_operator, registering(self.wallet.keys, joining)
             )

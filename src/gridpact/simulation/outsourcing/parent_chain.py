@@ -23,14 +23,14 @@ from gridpact.node.client.submission import (
     send,
     simulated_author,
 )
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.replica import trusted_by
 from gridpact.node.replica.folders import read_trusted_keys
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.verification.anchoring import anchored_chain, fork_shown, next_anchors
 from gridpact.simulation.outsourcing.driver import ChainDriver, genesis_of_trace
-from gridpact.simulation.runner.registration import Joining, registering
+from gridpact.simulation.runner.registration import MemberRegistration, registering
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -109,7 +109,7 @@ def anchor_ledger(slave: Path, master: Path, anchorer: Anchorer, home: Path | No
         entry = anchored_chain(state, chain)
         if entry is None:
             body = registration_of(slave, anchorer.deposit_nano, home)
-            transactions = [Written(sender, Kind.REGISTER_CHAIN, body, None)]
+            transactions = [TransactionRequest(sender, Kind.REGISTER_CHAIN, body, None)]
             if simulated:
                 transactions.append(barrier(state, author(state, OPERATOR, anchorer.key)))
             send_sound(master, transactions)
@@ -117,7 +117,7 @@ def anchor_ledger(slave: Path, master: Path, anchorer: Anchorer, home: Path | No
             if entry is None:
                 return AnchorStatus(chain, 0, 0, bool(body.validators), waits=True)
         anchors = next_anchors(store, entry)
-    send_sound(master, [Written(sender, Kind.ANCHOR, *anchor) for anchor in anchors])
+    send_sound(master, [TransactionRequest(sender, Kind.ANCHOR, *anchor) for anchor in anchors])
     height = anchors[-1][0].height if anchors else entry.height
     return AnchorStatus(chain, height, height - entry.height, bool(entry.validators))
 
@@ -137,7 +137,9 @@ def report_fork(slave: Path, master: Path, reporter: Anchorer) -> int:
     with closing(LedgerStore.open(slave, writable=False)) as store:
         height, body, payload = fork_shown(store, state)
     transactions = [
-        Written(author(state, reporter.party, reporter.key), Kind.CHAIN_FORK, body, payload)
+        TransactionRequest(
+            author(state, reporter.party, reporter.key), Kind.CHAIN_FORK, body, payload
+        )
     ]
     if isinstance(reporter.key, int) and not runs_by_itself(master):
         transactions.append(barrier(state, author(state, OPERATOR, reporter.key)))
@@ -161,14 +163,14 @@ def author(state: Mapping[str, Entry], party: str, key: SigningKey | int) -> Aut
     return author_of(state, party, key)
 
 
-def _register_anchorer(state: dict[str, Entry], anchorer: Anchorer) -> list[Written]:
+def _register_anchorer(state: dict[str, Entry], anchorer: Anchorer) -> list[TransactionRequest]:
     """Return the transactions that register the anchorer as a substation and fund its deposit."""
     operator = author(state, OPERATOR, anchorer.key)
     keys = SimulatedKeys(anchorer.key if isinstance(anchorer.key, int) else 0)
-    joining = Joining(
+    joining = MemberRegistration(
         participant_id=anchorer.party, role=Role.SUBSTATION, deposit_nano=anchorer.deposit_nano
     )
-    transactions = [Written(operator, *fields) for fields in registering(keys, joining)]
+    transactions = [TransactionRequest(operator, *fields) for fields in registering(keys, joining)]
     return [*transactions, barrier(state, operator)]
 
 
@@ -203,7 +205,7 @@ def registration_of(ledger: Path, deposit_nano: int, home: Path | None = None) -
     return RegisterChain(chain, genesis.chain, engine, validators, deposit_nano, 0)
 
 
-def send_sound(ledger: Path, written: Sequence[Written]) -> None:
+def send_sound(ledger: Path, written: Sequence[TransactionRequest]) -> None:
     """Submit transactions that the ledger must accept.
 
     Raises:

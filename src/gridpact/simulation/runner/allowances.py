@@ -49,7 +49,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.codec import Wire
     from gridpact.core.model import Scenario, Slot
-    from gridpact.node.client.submitter import Written
+    from gridpact.node.client.submitter import TransactionRequest
     from gridpact.simulation.runner.outbox import Outbox
     from gridpact.simulation.runner.stored_results import RunLedger
 
@@ -93,7 +93,7 @@ class AllowanceRun:
         """Name of the scheme on the ledger."""
         return SCHEMES[self.policy.rule]
 
-    def founding(self) -> list[Written]:
+    def founding(self) -> list[TransactionRequest]:
         """Sign the transaction that sets the scheme's rules; it is sent after registration."""
         body = SetAllowanceRules(self.scheme, scheme_rules(self.policy), 0)
         return [self._by_authority(Kind.ALLOWANCE_RULES, body)]
@@ -143,7 +143,7 @@ class AllowanceRun:
     def _day(self, number: int) -> str:
         return (self.scenario.first_day + timedelta(days=number)).isoformat()
 
-    def _by_authority(self, kind: Kind, body: Wire) -> Written:
+    def _by_authority(self, kind: Kind, body: Wire) -> TransactionRequest:
         return self.outbox.by(ALLOWANCE_AUTHORITY, kind, body)
 
     async def _holdings(self) -> dict[str, AllowanceHolding]:
@@ -153,7 +153,7 @@ class AllowanceRun:
         pairs = zip(names, values, strict=True)
         return {name: value for name, value in pairs if isinstance(value, AllowanceHolding)}
 
-    def _orders(self, holdings: dict[str, AllowanceHolding]) -> list[Written]:
+    def _orders(self, holdings: dict[str, AllowanceHolding]) -> list[TransactionRequest]:
         transactions = []
         fine_micro = self.policy.fine_micro
         for name, holding in holdings.items():
@@ -168,7 +168,9 @@ class AllowanceRun:
             transactions.append(self.outbox.by(name, Kind.GOODS_ORDER, body, order))
         return transactions
 
-    def _surrenders(self, cycle: int, holdings: dict[str, AllowanceHolding]) -> list[Written]:
+    def _surrenders(
+        self, cycle: int, holdings: dict[str, AllowanceHolding]
+    ) -> list[TransactionRequest]:
         body = SurrenderAllowances(self.scheme, cycle)
         transactions = []
         for name, holding in holdings.items():

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from gridpact.node import EnginePort
     from gridpact.operations.carbon_tracing import Connections, TracedSlot
     from gridpact.operations.duty import Request
-    from gridpact.simulation.runner.market_agents import Delivered
+    from gridpact.simulation.runner.market_agents import PhysicalFlows
 
 
 @dataclass(slots=True)
@@ -83,7 +83,7 @@ class CarbonRun:
         self.import_share = np.full(shape, np.nan, dtype=np.float32)
         self.storage_share = np.full(shape, np.nan, dtype=np.float32)
 
-    def trace(self, first: int, flow: PowerFlow, deliveries: Sequence[Delivered]) -> None:
+    def trace(self, first: int, flow: PowerFlow, deliveries: Sequence[PhysicalFlows]) -> None:
         """Trace consecutive delivered slots, and skip those whose power flow did not converge."""
         lengths_s = [slot.length_s for slot in self.profiles.slots[first : first + len(deliveries)]]
         energies_wh = _stack_energies(deliveries)
@@ -110,7 +110,7 @@ class CarbonRun:
         self,
         first: int,
         homes: HomeFlow,
-        deliveries: Sequence[Delivered],
+        deliveries: Sequence[PhysicalFlows],
         generated_wh: Sequence[list[int]],
     ) -> None:
         """Trace a group of `_group_independent`; after a `TracingError`, nothing has changed."""
@@ -176,7 +176,7 @@ class CarbonRun:
             self.mixed, self._most = (index, traced.trace), spread
 
 
-def _release_ug(held_ug: int, row: int, delivered: Delivered) -> int:
+def _release_ug(held_ug: int, row: int, delivered: PhysicalFlows) -> int:
     """Return the carbon that a member's discharging storage releases."""
     discharged_wh = delivered.discharged_wh[row]
     discharged_uwh = discharged_wh * UWH_PER_WH
@@ -186,7 +186,9 @@ def _release_ug(held_ug: int, row: int, delivered: Delivered) -> int:
     return min(share_ug, discharged_wh * MG_PER_KWH_MAX)
 
 
-def _group_independent(deliveries: Sequence[Delivered], converged: Sequence[bool]) -> list[slice]:
+def _group_independent(
+    deliveries: Sequence[PhysicalFlows], converged: Sequence[bool]
+) -> list[slice]:
     """Split slots into groups that can be traced together; one without a power flow stands alone.
 
     The carbon that a storage releases is known once the slots in which it charged are traced.
@@ -202,7 +204,7 @@ def _group_independent(deliveries: Sequence[Delivered], converged: Sequence[bool
     return [slice(*bounds) for bounds in pairwise([*starts, len(deliveries)])]
 
 
-def _stack_energies(deliveries: Sequence[Delivered]) -> IntArray:
+def _stack_energies(deliveries: Sequence[PhysicalFlows]) -> IntArray:
     """Return load, generation, charge and discharge, with shape (4, slots, members)."""
     columns = [(d.net_wh, d.load_wh, d.charged_wh, d.discharged_wh) for d in deliveries]
     net_wh, load_wh, charged_wh, discharged_wh = map(stack_rows, zip(*columns, strict=True))

@@ -29,7 +29,7 @@ from gridpact.ledger.rules.transactions import (
 )
 from gridpact.node import LedgerStore
 from gridpact.operations.carbon_tracing import SlotTracer
-from gridpact.simulation.runner.grid_operator import Lines
+from gridpact.simulation.runner.grid_operator import GridOperator
 
 if TYPE_CHECKING:
     from gridpact.core.model import Scenario
@@ -67,7 +67,7 @@ def retrace(folder: Path, scenario: Scenario) -> CarbonAudit:
         )
         raise InputError([Problem("--scenario", message)])
     audit = CarbonAudit()
-    lines = Lines(scenario.network, scenario.members)
+    lines = GridOperator(scenario.network, scenario.members)
     tracer = SlotTracer(lines.connections, lines.network, scenario.carbon.rules)
     zone = parse_zone(scenario.time_zone)
     row = row_of_days(scenario.first_day, scenario.days, zone, scenario.slot_length_s)
@@ -126,7 +126,7 @@ def _compare(
     allotment: _Allotment,
     scenario: Scenario,
     row: SlotRow,
-    lines: Lines,
+    lines: GridOperator,
     tracer: SlotTracer,
     found: CarbonAudit,
 ) -> None:

@@ -30,9 +30,9 @@ from gridpact.ledger.rules.transactions import (
 )
 from gridpact.node import SimulatedKeys, Wallet
 from gridpact.node.__main__ import run_process
-from gridpact.node.client.submitter import Author, Submitter, Written
+from gridpact.node.client.submitter import Author, Submitter, TransactionRequest
 from gridpact.node.devnet import LEDGER, serve_home
-from gridpact.node.rpc import RemoteEngine, door_path
+from gridpact.node.rpc import RemoteEngine, rpc_socket_path
 from gridpact.node.runtime.ports import OwnerServer
 from gridpact.operations.carbon_tracing import SlotTracer
 from gridpact.operations.view import read_ledger
@@ -81,7 +81,7 @@ class TracerServer(OwnerServer):
             writer.write(b"\n")
 
     async def _report(self, run: asyncio.StreamReader) -> None:
-        engine, name = await RemoteEngine.connect([door_path(self._home)]), self._home.name
+        engine, name = await RemoteEngine.connect([rpc_socket_path(self._home)]), self._home.name
         try:
             await engine.values([CLOCK])  # waits until this ledger has the allocation
             reports = await asyncio.to_thread(trace_pending, self._home)
@@ -89,7 +89,9 @@ class TracerServer(OwnerServer):
             author = Author(name, partial(wallet.sign, name), partial(wallet.salt, name))
             # Once it stops waiting, the run may use this party's nonce: members can validate.
             if not run.at_eof():
-                written = [Written(author, Kind.CARBON_REPORT, body, None) for body in reports]
+                written = [
+                    TransactionRequest(author, Kind.CARBON_REPORT, body, None) for body in reports
+                ]
                 await Submitter(engine).submit(written)
         finally:
             await engine.close()

@@ -64,9 +64,9 @@ if TYPE_CHECKING:
     from gridpact.core.codec import Wire, WireType
     from gridpact.core.model import CertificatePolicy, Profiles, Scenario, Slot
     from gridpact.core.quantize import IntArray
-    from gridpact.node.client.submitter import Written
+    from gridpact.node.client.submitter import TransactionRequest
     from gridpact.operations.duty import Request
-    from gridpact.simulation.runner.market_agents import Delivered, MemberMeter
+    from gridpact.simulation.runner.market_agents import MemberMeter, PhysicalFlows
     from gridpact.simulation.runner.outbox import Outbox
 
 
@@ -183,7 +183,7 @@ class CertificateRun:
         )
         return _MemberDevice(f"{what}.{row}", member.participant_id, row, number, terms)
 
-    def opening(self) -> list[Written]:
+    def opening(self) -> list[TransactionRequest]:
         """Sign the transactions that open the certificate zone and register the devices."""
         market = self._scenario.market_id
         zone = OpenZone(market, market, ISSUER, self._policy.scheme, 0)
@@ -200,7 +200,7 @@ class CertificateRun:
             ),
         ]
 
-    def premiums(self, day: str) -> list[Written]:
+    def premiums(self, day: str) -> list[TransactionRequest]:
         """Sign the premiums that members pay for certified energy from this day on."""
         policy, stated = self._policy, {}
         for row, member in enumerate(self._scenario.members):
@@ -220,7 +220,7 @@ class CertificateRun:
         for device in self._devices:
             device.seen.clear()
 
-    def observe(self, index: int, delivered: Delivered) -> None:
+    def observe(self, index: int, delivered: PhysicalFlows) -> None:
         """Record the import and export of every device in a slot."""
         for device in self._devices:
             row = device.row
@@ -241,7 +241,7 @@ class CertificateRun:
                 )
                 device.seen.append(registers_wh(member, self._profiles, row, index, net_wh))
 
-    def readings(self, first: int) -> list[Written]:
+    def readings(self, first: int) -> list[TransactionRequest]:
         """Sign the day's reports of submetered devices, due before their slots are final."""
         start_s = self._profiles.slots[first].start_s
         return [
@@ -411,5 +411,5 @@ class CertificateRun:
             )
         )
 
-    def _sign_request(self, sender: str, request: Request) -> Written:
+    def _sign_request(self, sender: str, request: Request) -> TransactionRequest:
         return self._outbox.by(sender, request.kind, request.body, request.payload)

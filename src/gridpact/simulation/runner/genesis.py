@@ -39,9 +39,9 @@ from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, SIMULATION_PARTY
 from gridpact.ledger.rules.transactions import NEGATIVE_RETAIL_SINCE, Kind
 from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN, FIXED
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 from gridpact.simulation.runner.outbox import Outbox
-from gridpact.simulation.runner.registration import Joining, registering
+from gridpact.simulation.runner.registration import MemberRegistration, registering
 from gridpact.simulation.scenario.series_tables import has_negative_retail
 
 if TYPE_CHECKING:
@@ -203,7 +203,7 @@ def simulated_genesis(
 
 def registrations(
     scenario: Scenario, meters: Sequence[MemberMeter], outbox: Outbox
-) -> list[Written]:
+) -> list[TransactionRequest]:
     """Return the registrations of members and meters; deposits apply at the first barrier."""
     listed = list_registrations(scenario, meters, outbox.wallet.keys)
     return [outbox.by_operator(*fields) for fields in listed]
@@ -219,7 +219,7 @@ def list_registrations(
     transactions = []
     for member, ids in zip(scenario.members, meter_ids, strict=True):
         account = member.account
-        joining = Joining(
+        joining = MemberRegistration(
             participant_id=member.participant_id,
             mode=account.mode,
             limit_nano=account.limit_micro * 1000,

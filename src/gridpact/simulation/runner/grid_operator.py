@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from gridpact.core.model.grid import PowerFlow
     from gridpact.core.quantize import FloatArray, IntArray
     from gridpact.ledger.rules.paths import RoutesPayload
-    from gridpact.simulation.runner.market_agents import Delivered, Trade
+    from gridpact.simulation.runner.market_agents import PhysicalFlows, Trade
 
     Energies = Sequence[Sequence[int]]
     """Energy in Wh, indexed by slot and then by member."""
@@ -46,7 +46,7 @@ HEADROOM_BUSES_MAX = 500
 """Largest network for which `Headroom` is used; its cost grows with the square of the buses."""
 
 
-class Carried(NamedTuple):
+class DeliverableTrades(NamedTuple):
     """Curtailment and routing result for the trades of a slot."""
 
     cuts: tuple[TradeCut, ...]
@@ -61,7 +61,7 @@ def list_connections(policy: NetworkPolicy, members: Sequence[Member]) -> Connec
     return Connections(policy.reference, policy.power_factor_permille, names, buses)
 
 
-class Lines:
+class GridOperator:
     """The scenario's network model, evaluated slot by slot."""
 
     def __init__(self, policy: NetworkPolicy, members: Sequence[Member]) -> None:
@@ -103,7 +103,7 @@ class Lines:
 
     def carry(
         self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade], *, is_shared: bool
-    ) -> tuple[Carried, list[int]]:
+    ) -> tuple[DeliverableTrades, list[int]]:
         """Curtail a cleared slot's trades to the network limits and route the remainder.
 
         Trades are in matching order; `expected_wh` is positive for export. `is_shared` says
@@ -116,7 +116,7 @@ class Lines:
         started = time.perf_counter()
         if self.can_carry_all(slot, expected_wh):
             self.spent_s += time.perf_counter() - started
-            return Carried((), None), []
+            return DeliverableTrades((), None), []
         requested = [
             BusTrade(
                 str(trade.number),
@@ -158,7 +158,7 @@ class Lines:
             if trade.number in exempt:
                 exempt_wh[trade.seller] += exempt[trade.number]
         self.spent_s += time.perf_counter() - started
-        return Carried(cuts, paths), exempt_wh
+        return DeliverableTrades(cuts, paths), exempt_wh
 
     def _build_check(
         self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade]
@@ -182,7 +182,7 @@ class Lines:
         self,
         first: int,
         slots: Sequence[Slot],
-        delivered: Sequence[Delivered],
+        delivered: Sequence[PhysicalFlows],
         cuts: Sequence[tuple[TradeCut, ...]],
     ) -> tuple[PowerFlow, list[SlotGrid]]:
         """Solve the power flows of the metered energies and list the limit violations.

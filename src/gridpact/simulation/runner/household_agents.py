@@ -5,7 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.simulation.runner.baseline import simulate_baseline
-from gridpact.simulation.runner.market_agents import Delivered, MemberMeter, Outcome, PairedEnergy
+from gridpact.simulation.runner.market_agents import (
+    AgentResults,
+    MemberMeter,
+    PairedEnergy,
+    PhysicalFlows,
+)
 from gridpact.simulation.runner.population import Population
 
 if TYPE_CHECKING:
@@ -15,11 +20,11 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.outbox import Outbox
 
 
-class HomePlayers:
-    """The part of `Players` that is independent of the market mechanism.
+class HouseholdAgents:
+    """The part of `MarketAgents` that is independent of the market mechanism.
 
     Args:
-        scenario, profiles, prices, outbox: as for `Players`; homes plan against these prices.
+        scenario, profiles, prices, outbox: as for `MarketAgents`; homes plan against these prices.
     """
 
     def __init__(
@@ -50,7 +55,7 @@ class HomePlayers:
         self._today = range(first, end)
         self._population.begin_day(first, end)
 
-    def deliver_offline(self, index: int) -> Delivered:
+    def deliver_offline(self, index: int) -> PhysicalFlows:
         """Let every home follow its plan in a slot in which it does not trade."""
         return self._population.deliver(index, self._population.orders_wh(index))
 
@@ -66,9 +71,9 @@ class HomePlayers:
                 cut_wh[self._rows[name]] += cut.curtailed_wh
         return cut_wh
 
-    def _outcome(self, own: object, remarks: Sequence[str] = ()) -> Outcome:
+    def _outcome(self, own: object, remarks: Sequence[str] = ()) -> AgentResults:
         """Combine the mechanism's result with the home results and forecast errors."""
-        return Outcome(
+        return AgentResults(
             own=own,
             forecast=self._population.forecast_errors(),
             homes=self._population.homes(),

@@ -1,6 +1,6 @@
 """Interface between `DayTrader` and the simulated members of a market mechanism.
 
-Each mechanism implements `Players` in the module that its entry in `MARKETS` names. Rows are
+Each mechanism implements `MarketAgents` in the module that its entry in `MARKETS` names. Rows are
 members in scenario order and indices are traded slots. Net energy is positive for export.
 """
 
@@ -44,7 +44,7 @@ class Trade:
     """Twice the trade price, so that the midpoint of two quotes stays an integer."""
 
 
-class Agreed(NamedTuple):
+class AgreedTrades(NamedTuple):
     """Clearing result of a slot, as needed for the network check before delivery."""
 
     expected_wh: Sequence[int]
@@ -55,7 +55,7 @@ class Agreed(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Delivered:
+class PhysicalFlows:
     """Physical energy flows behind all meters in one slot."""
 
     net_wh: list[int]
@@ -89,7 +89,7 @@ class PairedEnergy(NamedTuple):
     """Costs outside the bills, such as fuel, that the market saved; negative if it added them."""
 
 
-class Outcome(NamedTuple):
+class AgentResults(NamedTuple):
     """Results of a run that cannot be read from the ledger or the network."""
 
     own: object
@@ -104,7 +104,7 @@ class Outcome(NamedTuple):
     """The paired run; None if members use the same energy without the market and spill none."""
 
 
-class Players(Protocol):
+class MarketAgents(Protocol):
     """The simulated members of a run under one market mechanism.
 
     Four further attributes are optional. `day_ahead = True` gives all slots of a day one gate.
@@ -144,11 +144,11 @@ class Players(Protocol):
     def begin_day(self, first: int, end: int) -> None:
         """Forecast and plan the day that consists of the slots in `range(first, end)`."""
 
-    async def trade(self, index: int) -> Agreed:
+    async def trade(self, index: int) -> AgreedTrades:
         """Submit a slot's transactions, and wait with `Outbox.advance` until it is cleared."""
 
-    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> PhysicalFlows:
         """Simulate the physical delivery of a slot, after curtailment."""
 
-    def outcome(self) -> Outcome:
+    def outcome(self) -> AgentResults:
         """Return the results of the run."""

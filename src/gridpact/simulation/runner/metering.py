@@ -35,7 +35,7 @@ from gridpact.ledger.rules.transactions import (
     ReportReading,
     SlotReading,
 )
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 from gridpact.simulation.agents.draws import draw, hash_members
 from gridpact.simulation.runner.outbox import Outbox
 
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from gridpact.core.quantize import IntArray
-    from gridpact.simulation.runner.market_agents import MemberMeter, Players
+    from gridpact.simulation.runner.market_agents import MarketAgents, MemberMeter
 
 _SUBSTITUTED = int(Quality.SUBSTITUTED)
 _SLOTS_AT_ONCE = 24
@@ -76,7 +76,7 @@ class Devices(Protocol):
 
 
 class MeteredMembers(Protocol):
-    """The attributes of `Players` that describe their meters."""
+    """The attributes of `MarketAgents` that describe their meters."""
 
     meters: Sequence[MemberMeter]
     metered_wh: IntArray
@@ -187,7 +187,7 @@ class Metering(MeterValues):
     """Builds the reading transactions of all meters."""
 
     def __init__(
-        self, scenario: Scenario, profiles: Profiles, players: Players, outbox: Outbox
+        self, scenario: Scenario, profiles: Profiles, players: MarketAgents, outbox: Outbox
     ) -> None:
         super().__init__(scenario, profiles, players)
         self._outbox = outbox
@@ -204,7 +204,7 @@ class Metering(MeterValues):
         """Return how many seconds after a slot's end settlement waits for external readings."""
         return self.devices.waits_s(start_s) if self.devices is not None else 0
 
-    async def of_slot(self, index: int, *, after_restart: bool) -> list[Written]:
+    async def of_slot(self, index: int, *, after_restart: bool) -> list[TransactionRequest]:
         """Return the readings for a slot's settlement, with substitutes for the missing ones.
 
         Args:
@@ -241,7 +241,7 @@ class Metering(MeterValues):
         readings = (entry.readings for entry in stored if isinstance(entry, SlotReadings))
         return {reading.meter for reading in chain.from_iterable(readings)}
 
-    def of_day(self, first: int, end: int) -> list[Written]:
+    def of_day(self, first: int, end: int) -> list[TransactionRequest]:
         """Return the metering operator's batches for a day, one per meter."""
         by_meter = zip(*self.read_columns(first, end)[0].list_readings(), strict=True)
         return [
@@ -249,7 +249,7 @@ class Metering(MeterValues):
             for number, readings in enumerate(by_meter)
         ]
 
-    def late_of_day(self, first: int, end: int) -> list[Written]:
+    def late_of_day(self, first: int, end: int) -> list[TransactionRequest]:
         """Return the readings that missed settlement; they still count, as no slot is final yet."""
         transactions, measured = [], cache(self.read_actual)
         for number, meter in enumerate(self._players.meters):
@@ -280,14 +280,16 @@ class Metering(MeterValues):
 
     def _reading(
         self, sender: str, number: int, index: int, seen: SlotReading, version: int = 1
-    ) -> Written:
+    ) -> TransactionRequest:
         start_s = self._start_s(index)
         owner, meter_id = self._names(number)
         body = ReportReading(self._outbox.market, start_s, owner, meter_id)
         payload = ReadingPayload(version, seen.quality, seen.import_wh, seen.export_wh)
         return self._outbox.by(sender, Kind.READING, body, payload, expiry_s=start_s + EXPIRY_S)
 
-    def _batch(self, number: int, first: int, seen: list[SlotReading], version: int) -> Written:
+    def _batch(
+        self, number: int, first: int, seen: list[SlotReading], version: int
+    ) -> TransactionRequest:
         start_s = self._profiles.slots[first].start_s
         owner, meter_id = self._names(number)
         body = ReportBatch(self._outbox.market, start_s, owner, meter_id)

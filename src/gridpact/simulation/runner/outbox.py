@@ -15,10 +15,17 @@ from gridpact.core.errors import GridpactError, invariant
 from gridpact.core.model import OPERATOR, Phase, Slot, Verdict, uses_nonce
 from gridpact.ledger.rules.transactions import Kind, MovePhase
 from gridpact.node import EnginePort, Wallet
-from gridpact.node.client.submitter import NEVER_S, Author, Outcome, Position, Submitter, Written
+from gridpact.node.client.submitter import (
+    NEVER_S,
+    Author,
+    Position,
+    SubmissionOutcome,
+    Submitter,
+    TransactionRequest,
+)
 from gridpact.simulation.runner.trade_log import TradeLog
 
-Signed = Written | tuple[bytes, bytes]
+Signed = TransactionRequest | tuple[bytes, bytes]
 """A transaction from `Outbox.by`, or the envelope and sealed payload that a wallet wrote."""
 
 
@@ -61,15 +68,17 @@ class Outbox(Submitter):
         payload: Wire | None = None,
         *,
         expiry_s: int = NEVER_S,
-    ) -> Written:
+    ) -> TransactionRequest:
         """Return a transaction of the sender; it gets its nonce and signature when it is sent."""
-        return Written(self.author(sender), kind, body, payload, expiry_s)
+        return TransactionRequest(self.author(sender), kind, body, payload, expiry_s)
 
-    def by_operator(self, kind: Kind, body: Wire, payload: Wire | None = None) -> Written:
+    def by_operator(
+        self, kind: Kind, body: Wire, payload: Wire | None = None
+    ) -> TransactionRequest:
         """Return a transaction of the operator."""
         return self.by(OPERATOR, kind, body, payload)
 
-    def phase(self, phase: Phase, first_start_s: int, slots: int) -> Written:
+    def phase(self, phase: Phase, first_start_s: int, slots: int) -> TransactionRequest:
         """Return a phase change for a range of slots; it is numbered when it is sent."""
         body = MovePhase(self.market, 0, phase, first_start_s, slots, 0)
         return self.by_operator(Kind.PHASE, body)
@@ -82,8 +91,8 @@ class Outbox(Submitter):
             self.clearing_s += time.perf_counter() - started
 
     async def submit(
-        self, written: Sequence[Written], position: Position | None = None
-    ) -> list[Outcome]:
+        self, written: Sequence[TransactionRequest], position: Position | None = None
+    ) -> list[SubmissionOutcome]:
         """Submit transactions, and return the result code and nonce of each."""
         needs_number = any(item.kind in {Kind.PHASE, Kind.BARRIER} for item in written)
         if position is None and self.trusts_wallet and not needs_number:
@@ -104,9 +113,11 @@ class Outbox(Submitter):
     async def send(self, transactions: Iterable[Signed]) -> list[Verdict]:
         """Submit transactions, and wait until each is durable or rejected."""
         verdicts: list[Verdict] = []
-        for unsigned, batch in groupby(transactions, key=lambda item: isinstance(item, Written)):
+        for unsigned, batch in groupby(
+            transactions, key=lambda item: isinstance(item, TransactionRequest)
+        ):
             if unsigned:
-                outcomes = await self.submit(cast("list[Written]", list(batch)))
+                outcomes = await self.submit(cast("list[TransactionRequest]", list(batch)))
                 verdicts += [outcome.verdict for outcome in outcomes]
             else:
                 signed = cast("Iterable[tuple[bytes, bytes]]", batch)

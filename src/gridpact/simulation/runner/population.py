@@ -23,7 +23,7 @@ from gridpact.simulation.agents import (
 )
 from gridpact.simulation.agents.backtested_forecast import backtested_path
 from gridpact.simulation.agents.local_shares import LocalShares
-from gridpact.simulation.runner.market_agents import Delivered
+from gridpact.simulation.runner.market_agents import PhysicalFlows
 from gridpact.simulation.runner.planned_home import PlannedHome
 from gridpact.simulation.scenario import homes_of, parse_zone
 from gridpact.simulation.scenario.grid_terms import build_limit_schedule
@@ -241,7 +241,7 @@ class Population:
 
     def deliver(
         self, index: int, expected_wh: Energies, positions: Positions | None = None
-    ) -> Delivered:
+    ) -> PhysicalFlows:
         """Simulate the physical delivery of a slot.
 
         A curtailed seller reduces its feed-in by the curtailed energy: its battery absorbs as much
@@ -287,7 +287,7 @@ class Population:
             spilled_wh += int(over_wh.sum())
             for row, home in self._homes.items():
                 home.spilled_wh += over_wh.item(row)
-        return Delivered(
+        return PhysicalFlows(
             net_wh.tolist(),
             load_wh,
             sum(generated_wh),

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Joining:
+class MemberRegistration:
     """The data with which the operator registers a participant."""
 
     participant_id: str
@@ -40,7 +40,7 @@ class Joining:
 
 
 def registration(
-    wallet: Wallet, joining: Joining, submitted_ms: int = 0
+    wallet: Wallet, joining: MemberRegistration, submitted_ms: int = 0
 ) -> list[tuple[bytes, bytes]]:
     """Sign the transactions that register a participant, effective at the first barrier."""
     return [
@@ -50,7 +50,7 @@ def registration(
 
 
 def registering(
-    keys: SimulatedKeys, joining: Joining, submitted_ms: int = 0
+    keys: SimulatedKeys, joining: MemberRegistration, submitted_ms: int = 0
 ) -> list[tuple[Kind, Wire, Wire | None]]:
     """Return the kind, body and payload of each registration transaction, unsigned."""
     name = joining.participant_id

@@ -23,7 +23,7 @@ from gridpact.node.launcher import NETWORK, hosted
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.simulation.runner.carbon_checks import TRACER_MODULE, CarbonCheckRun, checks_carbon
 from gridpact.simulation.runner.genesis import genesis_of
-from gridpact.simulation.runner.market_agents import Players
+from gridpact.simulation.runner.market_agents import MarketAgents
 from gridpact.simulation.runner.result_builder import ResultBuilder
 from gridpact.simulation.runner.stored_results import RunLedger, StoredRun
 from gridpact.simulation.runner.trade_log import TradeLog
@@ -42,7 +42,7 @@ def run_scenario(
     engine: str = EMBEDDED,
     validators: int | None = None,
     trade_log: TradeLog | None = None,
-    players: Callable[..., Players] | None = None,
+    players: Callable[..., MarketAgents] | None = None,
 ) -> RunResult:
     """Trade all days of a scenario on a new ledger.
 
@@ -108,7 +108,7 @@ async def _trade(
     progress: Progress | None,
     validators: int,
     *,
-    players: Callable[..., Players] | None,
+    players: Callable[..., MarketAgents] | None,
     log: TradeLog | None,
 ) -> tuple[DayTrader, list[SlotResult], float | None]:
     """Return the trader, the slot results, and the execution time of an embedded engine."""

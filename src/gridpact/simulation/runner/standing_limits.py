@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from gridpact.operations.agents.quoting import StandingLimits
 
 
-class Standing(Protocol):
+class LimitSource(Protocol):
     """The standing limits of all members over time."""
 
     def at(self, start_s: int) -> Mapping[str, StandingLimits]:
@@ -24,5 +24,5 @@ class Standing(Protocol):
 class TakesLimits(Protocol):
     """Simulated members of a market that supports standing limits."""
 
-    standing: Standing | None
+    standing: LimitSource | None
     """Source of the limits; None if all members use their agents' quotes."""

@@ -49,8 +49,8 @@ from gridpact.simulation.runner.genesis import (
     market_of,
     registrations,
 )
-from gridpact.simulation.runner.grid_operator import Carried, Lines
-from gridpact.simulation.runner.market_agents import Agreed, Delivered, Players
+from gridpact.simulation.runner.grid_operator import DeliverableTrades, GridOperator
+from gridpact.simulation.runner.market_agents import AgreedTrades, MarketAgents, PhysicalFlows
 from gridpact.simulation.runner.metering import Metering
 from gridpact.simulation.runner.outbox import Outbox
 from gridpact.simulation.runner.participation import report_participation
@@ -75,7 +75,7 @@ class _ClearedSlot(NamedTuple):
 
     place: int
     """Index of the slot in the run."""
-    delivered: Delivered
+    delivered: PhysicalFlows
     cuts: tuple[TradeCut, ...]
     paths: SlotPaths | None
 
@@ -95,13 +95,13 @@ class DayTrader:
         profiles: Profiles,
         wallet: Wallet,
         clock: MarketClock = BATCH,
-        players: Callable[..., Players] | None = None,
+        players: Callable[..., MarketAgents] | None = None,
     ) -> None:
         self.scenario, self.profiles, self.clock = scenario, profiles, clock
         self.outbox = Outbox(engine, wallet, scenario.market_id)
         self.prices = prices_of(scenario, profiles)
         members = players or load(MARKETS[scenario.mechanism].playing)
-        self.players: Players = members(scenario, profiles, self.prices, self.outbox)
+        self.players: MarketAgents = members(scenario, profiles, self.prices, self.outbox)
         self.metering = Metering(scenario, profiles, self.players, self.outbox)
         day_ahead = getattr(self.players, "day_ahead", False)
         self.duties = SimulatedDuties(scenario, self.outbox, day_ahead=day_ahead)
@@ -109,7 +109,7 @@ class DayTrader:
         self.resume_index: int | None = None
         """First slot in which the households trade, if the ledger has traded before."""
         network = scenario.network
-        self.lines = Lines(network, scenario.members) if network is not None else None
+        self.lines = GridOperator(network, scenario.members) if network is not None else None
         has_book = Feature.ORDER_BOOK not in MARKETS[scenario.mechanism].lacks
         self._is_shared = has_book and scenario.settlement is Settlement.METERED
         """Whether settlement also shares feed-in that has no contract."""
@@ -350,10 +350,10 @@ class DayTrader:
             self.carbon.trace(day[0].place, flow, delivered)
         return grids
 
-    async def _carry(self, index: int, agreed: Agreed) -> Carried:
+    async def _carry(self, index: int, agreed: AgreedTrades) -> DeliverableTrades:
         """Submit the curtailments of a slot, which take effect on delivery."""
         if self.lines is None or not agreed.trades:
-            return Carried((), None)
+            return DeliverableTrades((), None)
         slot = self.profiles.slots[index]
         carried, exempt_wh = self.lines.carry(
             slot, agreed.expected_wh, agreed.trades, is_shared=self._is_shared
@@ -400,7 +400,7 @@ def list_curtailments(cuts: Sequence[TradeCut]) -> list[CurtailmentPayload]:
 def summarize_slot(
     slot: Slot,
     state: SlotState,
-    delivered: Delivered,
+    delivered: PhysicalFlows,
     shared: SharedEnergy | None,
     paths: SlotPaths | None,
 ) -> SlotResult:

@@ -8,7 +8,7 @@ import numpy as np
 
 from gridpact.core.model import Settlement
 from gridpact.simulation.runner.genesis import list_tariffs
-from gridpact.simulation.runner.grid_operator import Carried
+from gridpact.simulation.runner.grid_operator import DeliverableTrades
 from gridpact.simulation.runner.market_agents import MemberMeter, Trade
 from gridpact.simulation.runner.metering import MeterValues
 from gridpact.simulation.runner.population import Population, Positions
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.ledger.orderbook.matching import Trades
     from gridpact.simulation.agents.quote_strategies import QuoteColumns
-    from gridpact.simulation.runner.grid_operator import Lines
-    from gridpact.simulation.runner.market_agents import Delivered
+    from gridpact.simulation.runner.grid_operator import GridOperator
+    from gridpact.simulation.runner.market_agents import PhysicalFlows
     from gridpact.simulation.runner.metering import ReadingColumns
     from gridpact.simulation.runner.quoter import Quoter
 
 
-class Cleared(NamedTuple):
+class SlotClearing(NamedTuple):
     """Clearing result of a slot. Arrays have one entry per member; positive energy is sold."""
 
     ordered_wh: IntArray
@@ -41,7 +41,7 @@ class Cleared(NamedTuple):
 class SlotMarket(Protocol):
     """The members' accounts, and the clearing and billing of one slot at a time."""
 
-    def clear(self, slot: Slot, tariff: SlotTariff, quotes: QuoteColumns) -> Cleared:
+    def clear(self, slot: Slot, tariff: SlotTariff, quotes: QuoteColumns) -> SlotClearing:
         """Accept the orders that the accounts cover, and match them; prices must be in the band."""
 
     def settle(
@@ -64,9 +64,9 @@ class SlotRecord(NamedTuple):
 
     slot: Slot
     quotes: QuoteColumns
-    cleared: Cleared
-    carried: Carried
-    delivered: Delivered
+    cleared: SlotClearing
+    carried: DeliverableTrades
+    delivered: PhysicalFlows
     in_time: ReadingColumns
     """Readings at settlement, with substitutes for late ones; `actual` has the corrected ones."""
     actual: ReadingColumns
@@ -85,7 +85,7 @@ class SlotLoop:
         self,
         scenario: Scenario,
         profiles: Profiles,
-        lines: Lines | None,
+        lines: GridOperator | None,
         quoter: Quoter,
         market: SlotMarket,
     ) -> None:
@@ -139,11 +139,13 @@ class SlotLoop:
         """Tariffs of the current day's slots."""
         self.population.begin_day(first, end)
 
-    def _carry(self, slot: Slot, expected_wh: IntArray, trades: Trades) -> tuple[Carried, IntArray]:
+    def _carry(
+        self, slot: Slot, expected_wh: IntArray, trades: Trades
+    ) -> tuple[DeliverableTrades, IntArray]:
         """Return the curtailments of a slot, and each member's curtailed energy."""
         cut_wh = np.zeros(len(expected_wh), np.int64)
         if self._lines is None or not len(trades) or self._lines.can_carry_all(slot, expected_wh):
-            return Carried((), None), cut_wh
+            return DeliverableTrades((), None), cut_wh
         columns = (trades.offer.tolist(), trades.bid.tolist(), trades.energy_wh.tolist())
         listed = list(map(Trade, range(len(trades)), *columns))
         is_shared = self.scenario.settlement is Settlement.METERED

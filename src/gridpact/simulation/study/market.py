@@ -20,7 +20,7 @@ from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE
 from gridpact.ledger.rules.tariffs import leaves_room
 from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
 from gridpact.simulation.study.coverage import MONEY_MAX_NANO, NotCoveredError
-from gridpact.simulation.study.loop import Cleared
+from gridpact.simulation.study.loop import SlotClearing
 from gridpact.simulation.study.settlement import (
     Bills,
     Contracts,
@@ -75,7 +75,7 @@ class ArrayMarket:
         self._corrections_nano = np.zeros(len(members), np.int64)
         """Corrections for late readings, which reach the balances when the day is final."""
 
-    def clear(self, slot: Slot, tariff: SlotTariff, quotes: QuoteColumns) -> Cleared:
+    def clear(self, slot: Slot, tariff: SlotTariff, quotes: QuoteColumns) -> SlotClearing:
         """Accept the orders that the accounts cover, and match them."""
         if self._is_firm and not leaves_room(tariff):
             raise NotCoveredError("a tariff leaves no price band for firm contracts")
@@ -101,7 +101,7 @@ class ArrayMarket:
             np.subtract.at(traded_wh, buyers, trades.energy_wh)
         self._contracts = Contracts(trades, ordered_wh, tariff, payer, self._id_rank)
         state = _build_state(tariff, len(bids) + len(offers), trades, reference)
-        return Cleared(ordered_wh, traded_wh, trades, state)
+        return SlotClearing(ordered_wh, traded_wh, trades, state)
 
     def settle(
         self, cuts: Sequence[TradeCut], in_time: ReadingColumns, actual: ReadingColumns

@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.model import Profiles, Scenario, SlotCarbon, SlotGrid, TradeCut
-    from gridpact.simulation.runner.grid_operator import Lines
-    from gridpact.simulation.runner.market_agents import Delivered
+    from gridpact.simulation.runner.grid_operator import GridOperator
+    from gridpact.simulation.runner.market_agents import PhysicalFlows
 
 SHARED_DAYS_MAX = 400
 """Number of days that a `PhysicsCache` holds, about 50 MB at 96 slots a day."""
@@ -44,7 +44,11 @@ class Physics:
     """Solves and traces the days of one run in order, or takes them from a cache."""
 
     def __init__(
-        self, scenario: Scenario, profiles: Profiles, lines: Lines, cache: PhysicsCache | None
+        self,
+        scenario: Scenario,
+        profiles: Profiles,
+        lines: GridOperator,
+        cache: PhysicsCache | None,
     ) -> None:
         self._profiles, self._lines, self._cache = profiles, lines, cache
         self.carbon: CarbonRun | None = None
@@ -55,7 +59,7 @@ class Physics:
         self._hash = sha256(repr(terms).encode())
 
     def observe_day(
-        self, first: int, deliveries: Sequence[Delivered], cuts: Sequence[tuple[TradeCut, ...]]
+        self, first: int, deliveries: Sequence[PhysicalFlows], cuts: Sequence[tuple[TradeCut, ...]]
     ) -> DayPhysics:
         """Return the results of the day that begins with the slot `first`."""
         end = first + len(deliveries)
@@ -77,7 +81,7 @@ class Physics:
         self,
         first: int,
         end: int,
-        deliveries: Sequence[Delivered],
+        deliveries: Sequence[PhysicalFlows],
         cuts: Sequence[tuple[TradeCut, ...]],
     ) -> DayPhysics:
         flow, grids = self._lines.observe(first, self._profiles.slots[first:end], deliveries, cuts)

@@ -24,7 +24,7 @@ from gridpact.simulation.reports.physics import sum_carbon
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.baseline import pair_with_baseline, simulate_baseline
 from gridpact.simulation.runner.grid_charges import compute_charges
-from gridpact.simulation.runner.grid_operator import Lines
+from gridpact.simulation.runner.grid_operator import GridOperator
 from gridpact.simulation.runner.quoter import Quoter
 from gridpact.simulation.runner.trader import summarize_slot
 from gridpact.simulation.scenario import load_profiles
@@ -77,7 +77,7 @@ class _ArrayStudy:
         self._started = time.perf_counter()
         self._scenario, network = scenario, scenario.network
         profiles = load_profiles(scenario)
-        self._lines = None if network is None else Lines(network, scenario.members)
+        self._lines = None if network is None else GridOperator(network, scenario.members)
         self._market = ArrayMarket(scenario)
         quoter = Quoter(scenario, profiles)
         self._loop = SlotLoop(scenario, profiles, self._lines, quoter, self._market)

@@ -23,7 +23,7 @@ from gridpact.apps.web.data import engine as timely
 from gridpact.core.model import Phase
 from gridpact.lab.workload import Signed, Workload, send
 from gridpact.node import EmbeddedEngine, LedgerStore
-from gridpact.node.rpc import LocalApi, NodeStatus, door_path
+from gridpact.node.rpc import LocalApi, NodeStatus, rpc_socket_path
 from gridpact.node.runtime.ports import free_ports
 
 
@@ -84,7 +84,7 @@ def validator(client: TestClient, tmp_path: Path) -> Iterator[Validator]:
     async def start() -> Validator:
         store = LedgerStore.open(tmp_path / "ledger")
         running = Validator(await EmbeddedEngine.start(store))
-        await running.door.start(door_path(tmp_path))
+        await running.door.start(rpc_socket_path(tmp_path))
         return running
 
     async def stop() -> None:

@@ -25,7 +25,7 @@ from gridpact.core.errors import GridpactError, InputError
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.supply.types import EndNotice, SupplyStep
 from gridpact.node.signer.keyfile import new_key, unlock
-from gridpact.node.transactions.signing import Author, Written, sign_transaction
+from gridpact.node.transactions.signing import Author, TransactionRequest, sign_transaction
 
 NOW = datetime(2026, 10, 20, 10, tzinfo=UTC)
 FIRST = date(2026, 11, 1)
@@ -97,7 +97,7 @@ def test_the_checks_of_the_web_app_apply(market):
 def test_only_an_authentic_step_of_today_is_taken(market, key_of, day, nonce_step, kind, error):
     before, key = get_contracts(market), unlock(market.office.folder.parent / key_of)
     notice = EndNotice(day, "m1", 1, "2026-12-31", 0)
-    written = Written(Author("m1", key.sign), kind, SupplyStep(MARKET), notice)
+    written = TransactionRequest(Author("m1", key.sign), kind, SupplyStep(MARKET), notice)
     nonce = market.rosa.fetch_contracts().nonce + nonce_step
     signed = map(b64encode, sign_transaction(market.office.genesis_hash, written, nonce))
     body = dict(zip(("envelope", "payload"), map(bytes.decode, signed), strict=True))

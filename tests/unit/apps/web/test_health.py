@@ -13,7 +13,7 @@ from gridpact.community.office import KEY, LEDGER, OFFICE
 from gridpact.core.model import Verdict
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.node.client.submission import open_embedded
-from gridpact.node.client.submitter import Author, Submitter, Written
+from gridpact.node.client.submitter import Author, Submitter, TransactionRequest
 from gridpact.node.signer.keyfile import unlock_with
 from gridpact.operations.duty import Overdue
 from gridpact.operations.overdue import save_failures
@@ -43,7 +43,7 @@ def pass_time_without_duties(folder, until_s):
         try:
             engine.jump_to(until_s)
             office = Author(OFFICE, unlock_with(folder / KEY).sign)
-            barrier = Written(office, Kind.BARRIER, Barrier(0), None)
+            barrier = TransactionRequest(office, Kind.BARRIER, Barrier(0), None)
             [outcome] = await Submitter(engine).submit([barrier])
             assert outcome.verdict == Verdict.ACCEPTED
         finally:

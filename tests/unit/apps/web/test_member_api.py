@@ -30,7 +30,7 @@ from gridpact.apps.sites.folder import open_site
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY
 from gridpact.core.errors import InputError
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.agents.contract import is_visible
@@ -58,7 +58,7 @@ def market(tmp_path_factory):
     advance(folder, at(1, 10), office_agents(folder, unlock(folder / KEY)))
     hand_over("m1")
     with NodeService(folder).in_background(), serving(open_site(folder)) as server:
-        wait_until(lambda: is_listening(door_path(folder)))
+        wait_until(lambda: is_listening(rpc_socket_path(folder)))
         with httpx.Client(base_url=server.address) as http:
             yield SimpleNamespace(parent=parent, folder=folder, address=server.address, http=http)
 

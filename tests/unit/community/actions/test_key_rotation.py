@@ -28,9 +28,9 @@ from gridpact.ledger.rules.transactions import Kind, RotateKey
 from gridpact.markets.bilateral.offers import OFFERS
 from gridpact.node import audit_ledger
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import DUTY_KEY, create_next_key
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import SigningKey, new_key, public_key, unlock
 from gridpact.operations.view import read_ledger
@@ -63,7 +63,7 @@ def served(folder, tmp_path):
     """The web app with the node's duties; Ada has her own key and a meter."""
     site = add_duties(open_site(folder, unlock(folder / KEY)))
     with serving(site) as server:
-        wait_until(lambda: is_listening(door_path(folder)))
+        wait_until(lambda: is_listening(rpc_socket_path(folder)))
         run("meter", "key", key := tmp_path / "member.key")
         run("community", "key", folder, "--member", "m1", "--public-key", key)
         device = tmp_path / "device.toml"
@@ -85,7 +85,7 @@ def count_orders(folder, member):
 
 def send_rotation(folder, party, old, new):
     """Leave a rotation waiting for its barrier, as a killed command does."""
-    written = Written(Author(party, old.sign), Kind.ROTATE_KEY, RotateKey(new, 0), None)
+    written = TransactionRequest(Author(party, old.sign), Kind.ROTATE_KEY, RotateKey(new, 0), None)
     assert send(folder / LEDGER, [written]) == [0]
 
 

@@ -17,7 +17,7 @@ from gridpact.community.database.invoices import insert_bill
 from gridpact.community.membership.directory import read_people, write_people
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import account_items, batches_of, payments_of
-from gridpact.community.periods.issue_log import plans, read_bills
+from gridpact.community.periods.issue_log import read_bills, read_closed_bills
 from gridpact.core.errors import InputError
 
 RELEASED = Path(__file__).parents[3] / "released/583b1d35/community/sonnfeld"
@@ -30,7 +30,7 @@ def released(tmp_path):
 
 def read_records(folder):
     office = Office.open(folder)
-    bills = {period: read_bills(office, period) for period in plans(office)}
+    bills = {period: read_bills(office, period) for period in read_closed_bills(office)}
     return read_people(folder), bills, batches_of(office), payments_of(office)
 
 

@@ -12,7 +12,11 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.keys import replace_member_key
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import account_items
-from gridpact.community.periods.issue_log import issued_documents, list_unreplaced, plans
+from gridpact.community.periods.issue_log import (
+    issued_documents,
+    list_unreplaced,
+    read_closed_bills,
+)
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
@@ -87,7 +91,7 @@ def test_a_shared_id_is_split_and_its_second_document_cancelled(folder):
         ("2024-0007", ""),
         ("2024-0008", "2024-0007"),
     ]
-    assert list_unreplaced(plans(office), "2024-09") == []
+    assert list_unreplaced(read_closed_bills(office), "2024-09") == []
 
 
 def test_members_get_the_communitys_country(folder):

@@ -21,7 +21,7 @@ from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, RotateKey
 from gridpact.node import audit_ledger
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.signer.keyfile import SigningKey, new_key, unlock
 
 OWN = "members with a key of their own: Ada Moser\n"
@@ -43,7 +43,7 @@ def rotates(office: Office, key: SigningKey, to: bytes) -> Verdict:
     """Ada asks for another key by herself."""
     body = RotateKey(to, 0)
     ada = Author("m1", key.sign)
-    return send(office.folder / LEDGER, [Written(ada, Kind.ROTATE_KEY, body, None)])[0]
+    return send(office.folder / LEDGER, [TransactionRequest(ada, Kind.ROTATE_KEY, body, None)])[0]
 
 
 def test_a_member_brings_its_own_key_loses_it_and_brings_another(office: Office) -> None:

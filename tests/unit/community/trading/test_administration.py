@@ -25,7 +25,7 @@ from gridpact.energy.grid.reference import BUILT_IN, load_network
 from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.signer.keyfile import SigningKey, unlock
 from gridpact.operations.view import EntriesView
 
@@ -140,7 +140,7 @@ def interrupt_change(monkeypatch, folder, sent):
                 raise StoreError("killed")
             # A running node can pass a barrier after any transaction.
             verdicts += send(ledger, [transaction], *options)
-            send(ledger, [Written(office, Kind.BARRIER, Barrier(0), None)])
+            send(ledger, [TransactionRequest(office, Kind.BARRIER, Barrier(0), None)])
         return verdicts
 
     office = Author("office", unlock(folder / "office-key.json").sign)

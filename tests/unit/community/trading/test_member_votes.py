@@ -24,7 +24,7 @@ from gridpact.community.views.elections import _explain, read_election
 from gridpact.ledger.rules.elections import Election
 from gridpact.ledger.rules.tallies import Tally
 from gridpact.node.duty_key import open_duty_author
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.messages import NodeState
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import unlock
@@ -160,7 +160,7 @@ def test_a_place_names_the_scores_if_they_broke_a_tie():
 
 def test_a_member_with_its_own_key_votes_from_its_device(folder):
     with NodeService(folder).in_background(), serving(open_site(folder)) as server:
-        wait_until(lambda: is_listening(door_path(folder)))
+        wait_until(lambda: is_listening(rpc_socket_path(folder)))
         port = server.address.rpartition(":")[2]
         settings = set_up_meter(folder, "m3", port, has_own_key=True) / "meter.toml"
         out = run("meter", "vote", settings, "--back", "operator", "--ballot", "operator", "--json")

@@ -10,7 +10,7 @@ from tests.support.node_runs import wait_until
 from tests.support.trading_community import TABLE, admit, day, day_file, found, run
 
 from gridpact.community.office import Office
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.operations.service import NodeService
 
@@ -23,7 +23,7 @@ def test_import_close_backup_export_and_erasure_work_beside_the_node(tmp_path):
     run("community", "import", folder, day_file(tmp_path, day(28)))
     run("community", "advance", folder, day(33))
     with NodeService(folder).in_background():
-        wait_until(lambda: is_listening(door_path(folder)))
+        wait_until(lambda: is_listening(rpc_socket_path(folder)))
         run("community", "import", folder, day_file(tmp_path, day(29), sun=0))
         run("community", "import", folder, day_file(tmp_path, day(30)))
         assert "2 documents" in run("community", "close", folder, "2026-11")

@@ -27,7 +27,7 @@ from gridpact.ledger.anchoring.communities import (
     block_anchor_key,
     is_parent_chain,
 )
-from gridpact.ledger.governance.types import NO_CHANGES, Enact, Outcome, list_proposals
+from gridpact.ledger.governance.types import NO_CHANGES, Enact, ProposalStatus, list_proposals
 from gridpact.ledger.rules.transactions import Kind
 
 AUBERG = CommunityChange("auberg", KEYS.pair("auberg")[0], [ChildLedger(OTHER_CHAIN, [])])
@@ -101,7 +101,7 @@ def test_an_expulsion_supersedes_requests_and_keeps_the_anchors():
     bench = world()
     bench.accept(propose_community(bench, restore(0)))
     adopt_community(bench, EXPULSION)
-    assert list_proposals(read(bench))[1].outcome == Outcome.SUPERSEDED
+    assert list_proposals(read(bench))[1].outcome == ProposalStatus.SUPERSEDED
     bench.refuse(anchor(bench, (8, RECORD)), Verdict.ANCHORER_FOREIGN)
     adopt_community(bench, ADMISSION)
     bench.refuse(anchor(bench, (7, OTHER_RECORD)), Verdict.ANCHOR_CONFLICTS)

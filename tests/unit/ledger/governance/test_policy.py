@@ -21,7 +21,7 @@ from tests.support.lifecycle_cases import apply
 
 from gridpact.core.model import Verdict
 from gridpact.ledger.governance.handlers import RECENT_MAX
-from gridpact.ledger.governance.types import NO_CHANGES, KeyChange, Outcome, list_proposals
+from gridpact.ledger.governance.types import NO_CHANGES, KeyChange, ProposalStatus, list_proposals
 from gridpact.ledger.policy.office import (
     DEFAULT_LIMIT_NANO,
     DeclareFees,
@@ -72,7 +72,7 @@ def test_enacted_fees_supersede_only_other_fees():
     bench.accept(propose_policy(bench, "b", fees=NO_FEES), propose_policy(bench, "b", limit_nano=5))
     adopt_policy(bench, fees=FEES)
     outcomes = [item.outcome for item in list_proposals(read(bench))]
-    assert outcomes == [Outcome.SUPERSEDED, Outcome.OPEN, Outcome.ENACTED]
+    assert outcomes == [ProposalStatus.SUPERSEDED, ProposalStatus.OPEN, ProposalStatus.ENACTED]
 
 
 def test_policy_parts_leave_the_state_with_their_proposals():

@@ -45,7 +45,7 @@ from gridpact.ledger.governance.handlers import (
 from gridpact.ledger.governance.types import (
     Admission,
     KeyChange,
-    Outcome,
+    ProposalStatus,
     RoleChange,
     TakeSeat,
     find_proposal,
@@ -144,11 +144,11 @@ def test_rejections_end_a_proposal_only_when_it_can_no_longer_pass():
     approve(bench, ISSUER, "abc")
     bench.accept(vote(bench, "b", 1, 0))
     bench.refuse(enact(bench, "a", 1, ISSUER), Verdict.APPROVALS_MISSING)
-    assert find_proposal(read(bench), 1).outcome == Outcome.OPEN
+    assert find_proposal(read(bench), 1).outcome == ProposalStatus.OPEN
     bench.accept(vote(bench, "d", 1, 0))
-    assert find_proposal(read(bench), 1).outcome == Outcome.REJECTED
+    assert find_proposal(read(bench), 1).outcome == ProposalStatus.REJECTED
     bench.accept(vote(bench, "a", approve(bench, ISSUER, "a"), 0))
-    assert find_proposal(read(bench), 2).outcome == Outcome.WITHDRAWN
+    assert find_proposal(read(bench), 2).outcome == ProposalStatus.WITHDRAWN
 
 
 def test_the_list_of_proposals_stays_bounded_and_keeps_the_open_ones():
@@ -171,7 +171,7 @@ def test_new_terms_end_the_proposals_that_would_undo_them():
     approve(bench, ISSUER, "a")
     adopt(bench, changes(terms=[with_fee(1, 2)]))
     outcomes = [item.outcome for item in list_proposals(read(bench))]
-    assert outcomes == [Outcome.SUPERSEDED, Outcome.OPEN, Outcome.ENACTED]
+    assert outcomes == [ProposalStatus.SUPERSEDED, ProposalStatus.OPEN, ProposalStatus.ENACTED]
     assert get_terms(read(bench), MARKET, TERMS.start_s) == TERMS
     assert get_terms(read(bench), MARKET, 2**40) == with_fee(1, 2)
 

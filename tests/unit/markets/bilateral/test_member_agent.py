@@ -19,7 +19,7 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.bilateral.rules import FineMode, JointDefault
 from gridpact.markets.bilateral.terms import SlotDeals
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.view import read_ledger
 
@@ -89,7 +89,10 @@ def test_an_unknown_member_in_the_instructions_is_reported(tmp_path):
     with read_ledger(folder / LEDGER) as view:
         ada = office_agents(folder, unlock(folder / KEY))(view)[0].author
     stored = StoredInstructions(b'{"buy_from":["m9"]}')
-    send(folder / LEDGER, [Written(ada, Kind.STANDING_INSTRUCTIONS, SetInstructions(), stored)])
+    send(
+        folder / LEDGER,
+        [TransactionRequest(ada, Kind.STANDING_INSTRUCTIONS, SetInstructions(), stored)],
+    )
     done = call("community", "advance", folder, f"{day(DAY - 1)}T14:00")
     assert "find the member m9, whom the instructions of m1 name" in done.out + done.err
 

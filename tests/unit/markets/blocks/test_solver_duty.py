@@ -22,7 +22,7 @@ from gridpact.markets.blocks.terms import (
     QuotesPayload,
 )
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
 from gridpact.operations import roles
 from gridpact.operations.overdue import read_overdue_work
@@ -45,8 +45,8 @@ def place_orders(folder):
     offer = QuotesPayload([Quote(Side.OFFER, 100_000, 1000)] * 2)
     block = BlockPayload(Side.BID, 250_000, [500, 500], 0, NO_PARENT)
     orders = [
-        Written(members["m2"], Kind.SLOT_QUOTES, order, offer),
-        Written(members["m1"], Kind.BLOCK_ORDER, order, block),
+        TransactionRequest(members["m2"], Kind.SLOT_QUOTES, order, offer),
+        TransactionRequest(members["m1"], Kind.BLOCK_ORDER, order, block),
     ]
     assert set(send(folder / LEDGER, orders)) == {Verdict.ACCEPTED}
     return folder

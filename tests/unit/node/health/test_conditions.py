@@ -41,7 +41,7 @@ from gridpact.node.replica.validator import ReplicaValidator
 from gridpact.node.rpc.messages import NodeState
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
-from gridpact.node.transactions.signing import Author, Written, sign_transaction
+from gridpact.node.transactions.signing import Author, TransactionRequest, sign_transaction
 from gridpact.operations.doctor import ports
 from gridpact.operations.doctor.conditions import check_cometbft
 from gridpact.operations.view import read_ledger
@@ -139,7 +139,7 @@ def test_the_conditions_of_a_running_validator(net):
 
     async def wait_with(nonce):
         author = Author(B, unlock_with(net.parent / B / DUTY_KEY).sign)
-        written = Written(author, Kind.VOTE, Vote(1, 1), None)
+        written = TransactionRequest(author, Kind.VOTE, Vote(1, 1), None)
         signed = sign_transaction(validator.engine.genesis_hash, written, nonce)
         assert not isinstance(validator.engine._intake.admit(*signed, 0), Verdict)
         for now_s in (1000, 1000 + STALLED_AFTER_S):

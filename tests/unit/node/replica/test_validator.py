@@ -23,7 +23,7 @@ from gridpact.node import SimulatedKeys
 from gridpact.node.membership.layout import LEDGER, SIGNER
 from gridpact.node.replica import ReplicaValidator, write_homes
 from gridpact.node.replica.blocks import Point
-from gridpact.node.rpc import RemoteEngine, door_path
+from gridpact.node.rpc import RemoteEngine, rpc_socket_path
 from gridpact.node.runtime.ports import AddressError
 from gridpact.node.signer import SignerRefusedError, allow, show
 from gridpact.node.verification.audit import audit_ledger
@@ -120,7 +120,7 @@ def test_three_validators_agree_and_tolerate_one_failure(run: Run) -> None:
 def test_programs_use_a_validator_over_rpc(run: Run) -> None:
     async def work(network: Network) -> None:
         await network.start(*VALIDATORS)
-        doors = [door_path(network.homes[name]) for name in VALIDATORS]
+        doors = [rpc_socket_path(network.homes[name]) for name in VALIDATORS]
         remote = await RemoteEngine.connect(doors)
         ann = network.bench.register("ann")
         assert await remote.submit(*ann) == Verdict.ACCEPTED

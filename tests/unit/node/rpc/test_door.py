@@ -22,7 +22,7 @@ from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.rules.keys import CLOCK, party_key
 from gridpact.node import EmbeddedEngine, Refusal
 from gridpact.node.engine.port import QueryResult
-from gridpact.node.rpc import LocalApi, NodeStatus, RemoteEngine, door_path
+from gridpact.node.rpc import LocalApi, NodeStatus, RemoteEngine, rpc_socket_path
 from gridpact.node.rpc import client as remote_module
 from gridpact.node.rpc import messages as messages_module
 from gridpact.node.rpc import server as server_module
@@ -535,8 +535,8 @@ def test_a_long_path_leaves_nothing_in_a_shared_folder(
     home, shared = tmp_path / ("long" * 20) / ("longer" * 20), short_folder
     home.mkdir(parents=True)
     monkeypatch.setattr(tempfile, "tempdir", str(shared))
-    path = door_path(home)
-    assert path == door_path(home / ".." / home.name) == home / "door.sock"
+    path = rpc_socket_path(home)
+    assert path == rpc_socket_path(home / ".." / home.name) == home / "door.sock"
 
     async def work(rig: Rig) -> None:
         door = LocalApi(ScriptedEngine(), lambda number: status("far", number))  # type: ignore[arg-type]

@@ -16,7 +16,7 @@ from gridpact.ledger.days.types import Charge, Issued, IssuedDocument, IssueDocu
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.transactions import Barrier, Deposit, Kind, MoneyPayload
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.signer.keyfile import unlock_with
 from gridpact.node.verification.unusual_bookings import BookingSearch
@@ -34,7 +34,7 @@ def found(parent, monkeypatch, rules):
 
 def submit(folder, kind, body, payload=None, sender=OFFICE):
     key = unlock_with(folder / (KEY if sender == OFFICE else DUTY_KEY))
-    written = Written(Author(sender, key.sign), kind, body, payload)
+    written = TransactionRequest(Author(sender, key.sign), kind, body, payload)
     assert send(folder / LEDGER, [written]) == [Verdict.ACCEPTED]
 
 

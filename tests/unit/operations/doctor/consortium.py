@@ -32,7 +32,7 @@ from gridpact.node.replica.network import LINK_VERSION
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.keyfile import unlock_with
-from gridpact.node.transactions.signing import Author, Written, sign_transaction
+from gridpact.node.transactions.signing import Author, TransactionRequest, sign_transaction
 
 OWN, B, C, D = "own", "b", "c", "operator"
 """The doctor examines `OWN`."""
@@ -120,7 +120,7 @@ class Consortium:
         with closing(ReplicatedLedger(LedgerStore.open(self.home / LEDGER), "pbft")) as ledger:
             author = Author(sender, unlock_with(self.parent / sender / DUTY_KEY).sign)
             nonce = ledger.application.party(sender).nonce + 1
-            written = Written(author, kind, body, None)
+            written = TransactionRequest(author, kind, body, None)
             signed = sign_transaction(ledger.application.genesis_hash, written, nonce)
             result = ledger.execute(block_of(ledger, signed, time_s=time_s or int(time.time())))
             assert Verdict(result.receipts[0].verdict) == Verdict.ACCEPTED

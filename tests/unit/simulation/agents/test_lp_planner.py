@@ -23,10 +23,10 @@ from gridpact.core.units import UWH_PER_WH
 from gridpact.simulation.agents import LinearSolver
 from gridpact.simulation.agents.horizon import (
     Choice,
+    DeferrableLoad,
     HomeBattery,
     Horizon,
     ParkedVehicle,
-    WaitingLoad,
 )
 from gridpact.simulation.agents.loads import SlotMarket
 from gridpact.simulation.agents.lp_planner import PlanSolveError
@@ -122,7 +122,7 @@ def test_deferrable_loads_and_battery_are_optimized_jointly(
     slots = len(horizon.base_wh)
     limits = data.draw(st.lists(st.integers(0, 1), min_size=slots, max_size=slots))
     most = data.draw(st.integers(0, sum(limits)))
-    load = WaitingLoad(("boiler", 0), limits, data.draw(st.integers(0, most)), most)
+    load = DeferrableLoad(("boiler", 0), limits, data.draw(st.integers(0, most)), most)
     battery = horizon.battery
     assert battery is not None
     horizon = replace(horizon, loads=[load], battery=replace(battery, from_grid=True))
@@ -205,7 +205,7 @@ def test_battery_saves_energy_for_the_expensive_hour() -> None:
 
 def test_battery_does_not_charge_while_a_load_imports() -> None:
     """This needs a re-solve: 400 Wh of PV in a cheap hour, when a boiler must also run."""
-    boiler = WaitingLoad(("boiler", 0), [500, 0], 500, 500)
+    boiler = DeferrableLoad(("boiler", 0), [500, 0], 500, 500)
     horizon = one_battery([400, -900], [(90_000, 80_000), (400_000, 80_000)], loads=[boiler])
     solution = SOLVER.solve(horizon)
     assert solution.loads_wh[boiler.key].tolist() == pytest.approx([500, 0])
@@ -222,7 +222,7 @@ def test_unreachable_target_does_not_make_the_lp_infeasible() -> None:
 
 def test_infeasible_lp_reports_the_solver_status() -> None:
     """A load whose due energy exceeds its maximum is infeasible."""
-    impossible = WaitingLoad(("boiler", 0), [500, 500], 600, 100)
+    impossible = DeferrableLoad(("boiler", 0), [500, 500], 600, 100)
     horizon = one_battery([0, 0], [(320_000, 80_000)] * 2, loads=[impossible])
     with pytest.raises(PlanSolveError, match="Infeasible") as caught:
         SOLVER.solve(horizon)

@@ -26,7 +26,7 @@ from tests.unit.simulation.runner.test_blocks_day import WASHER
 
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import MeteringPolicy, Phase, Scenario, Settlement, SlotState
-from gridpact.markets.bilateral.agents.households import BilateralPlayers
+from gridpact.markets.bilateral.agents.households import BilateralAgents
 from gridpact.markets.microgrid.io.days import microgrid_scenario
 from gridpact.node import LedgerStore, audit_ledger
 from gridpact.operations.view import read_ledger
@@ -196,8 +196,8 @@ def test_a_market_resumes_under_the_older_rules_that_it_began_with(tmp_path: Pat
 
     with pytest.MonkeyPatch.context() as patch, capture_logs():
         patch.setattr(genesis, "choose_rules", lambda _: 5)
-        patch.delattr(BilateralPlayers, "list_registrations")
-        patch.setattr(BilateralPlayers, "deliver", stop)
+        patch.delattr(BilateralAgents, "list_registrations")
+        patch.setattr(BilateralAgents, "deliver", stop)
         live(tmp_path / "live", scenario, run_to_the_end)
     live(tmp_path / "live", scenario, run_to_the_end)
     with read_ledger(tmp_path / "live" / "before") as view:

@@ -16,7 +16,7 @@ from gridpact.ledger.anchoring.types import ChainValidator, RegisterChain, Slave
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import LedgerStore
 from gridpact.node.client.submission import barrier, send, simulated_author
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.simulation.outsourcing import parent_chain
 from gridpact.simulation.outsourcing.parent_chain import (
@@ -50,7 +50,7 @@ def test_fork_is_reported_with_the_validators_signatures(tmp_path: Path) -> None
     author, operator = (simulated_author(state, name, 1) for name in ("substation", "operator"))
     body = RegisterChain(chain, "village", "sdbft", known, 0, 0)
     verdicts = send(
-        top, [Written(author, Kind.REGISTER_CHAIN, body, None), barrier(state, operator)]
+        top, [TransactionRequest(author, Kind.REGISTER_CHAIN, body, None), barrier(state, operator)]
     )
     assert verdicts == [Verdict.ACCEPTED] * 2
 

@@ -25,7 +25,7 @@ from gridpact.simulation.runner.carbon import (
     _release_ug,
     _stack_energies,
 )
-from gridpact.simulation.runner.market_agents import Delivered
+from gridpact.simulation.runner.market_agents import PhysicalFlows
 
 
 @pytest.mark.parametrize(
@@ -64,9 +64,9 @@ def test_largest_allotment_fits_in_an_envelope() -> None:
 
 def make_delivery(
     net_wh: int, load_wh: int, charged_wh: int = 0, discharged_wh: int = 0, left_wh: int = 0
-) -> Delivered:
+) -> PhysicalFlows:
     left_uwh = left_wh * 10**6
-    return Delivered([net_wh], [load_wh], 0, [charged_wh], [discharged_wh], [left_uwh], 0)
+    return PhysicalFlows([net_wh], [load_wh], 0, [charged_wh], [discharged_wh], [left_uwh], 0)
 
 
 def test_generation_is_derived_from_net_energy_and_load() -> None:

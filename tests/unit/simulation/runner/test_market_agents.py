@@ -13,16 +13,16 @@ from tests.unit.simulation.runner.small_day import run, scenario_in, with_feeder
 from gridpact.core.model import Phase, Profiles, Scenario, Settlement, SlotPrices, TradeCut
 from gridpact.core.registry import MARKETS
 from gridpact.ledger.rules.genesis import Market
-from gridpact.markets.order_book.agents.households import OrderBookPlayers
+from gridpact.markets.order_book.agents.households import OrderBookAgents
 from gridpact.simulation.reports.markdown import write_markdown
 from gridpact.simulation.reports.page.report import write_report
 from gridpact.simulation.reports.summary import run_json
 from gridpact.simulation.runner.market_agents import (
     NOTHING_COMPARED,
-    Agreed,
-    Delivered,
+    AgentResults,
+    AgreedTrades,
     MemberMeter,
-    Outcome,
+    PhysicalFlows,
 )
 from gridpact.simulation.runner.outbox import Outbox
 
@@ -44,7 +44,7 @@ class Strangers:
 
     @staticmethod
     def market(scenario: Scenario) -> Market:
-        return OrderBookPlayers.market(replace(scenario, mechanism="auction"))
+        return OrderBookAgents.market(replace(scenario, mechanism="auction"))
 
     @staticmethod
     def prepare() -> None:
@@ -53,18 +53,20 @@ class Strangers:
     def begin_day(self, first: int, end: int) -> None:
         pass
 
-    async def trade(self, index: int) -> Agreed:
+    async def trade(self, index: int) -> AgreedTrades:
         await self.outbox.move(self.slots[index : index + 1], Phase.CLOSED, Phase.CLEARED)
-        return Agreed((), ())
+        return AgreedTrades((), ())
 
-    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> PhysicalFlows:
         load: list[int] = self.load_wh[:, index].tolist()
         nothing = [0] * len(load)
         net: list[int] = self.metered_wh[:, index].tolist()
-        return Delivered(net, load, int(self.pv_wh[:, index].sum()), nothing, nothing, nothing, 0)
+        return PhysicalFlows(
+            net, load, int(self.pv_wh[:, index].sum()), nothing, nothing, nothing, 0
+        )
 
-    def outcome(self) -> Outcome:
-        return Outcome("nothing", NOTHING_COMPARED, remarks=("nobody said a word",))
+    def outcome(self) -> AgentResults:
+        return AgentResults("nothing", NOTHING_COMPARED, remarks=("nobody said a word",))
 
 
 def test_a_new_market_needs_a_class_and_a_registration(

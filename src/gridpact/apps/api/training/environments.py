@@ -33,11 +33,11 @@ from gridpact.apps.api.training.encoding import (
     decode_actions,
 )
 from gridpact.apps.api.training.episode import Episode
-from gridpact.apps.api.training.steering import Decisions, ReplayPlayers
+from gridpact.apps.api.training.steering import Decisions, ReplayAgents
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.simulation.runner import run_scenario
-from gridpact.simulation.runner.grid_operator import Lines
+from gridpact.simulation.runner.grid_operator import GridOperator
 from gridpact.simulation.scenario import load_profiles
 from gridpact.simulation.study import ARRAYS, list_uncovered
 
@@ -98,7 +98,7 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
             raise InputError(problems)
         self._scenario, self._profiles = scenario, load_profiles(scenario)
         network = scenario.network
-        self._lines = None if network is None else Lines(network, scenario.members)
+        self._lines = None if network is None else GridOperator(network, scenario.members)
         self._rows = {name: rows[name] for name in self.possible_agents}
         self._episode_days = episode_days
         self._rng = np.random.default_rng(scenario.seed)
@@ -227,7 +227,7 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
             text = "no episode has ended; call step until it is truncated"
             raise InputError([Problem("replay", text)])
         folder = Path(tempfile.mkdtemp(prefix="gridpact-"))
-        players: Callable[..., Any] = partial(ReplayPlayers, episode.script)
+        players: Callable[..., Any] = partial(ReplayAgents, episode.script)
         try:
             finished = run_scenario(
                 episode.scenario, folder / LEDGER, validators=1, players=players

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from gridpact.apps.api.training.steering import Decisions
     from gridpact.core.model import Profiles, Scenario
     from gridpact.core.quantize import IntArray
-    from gridpact.simulation.runner.grid_operator import Lines
+    from gridpact.simulation.runner.grid_operator import GridOperator
 
 
 class SlotOutcome(NamedTuple):
@@ -45,7 +45,12 @@ class Episode:
     """
 
     def __init__(
-        self, scenario: Scenario, profiles: Profiles, lines: Lines | None, *, skips_late: bool
+        self,
+        scenario: Scenario,
+        profiles: Profiles,
+        lines: GridOperator | None,
+        *,
+        skips_late: bool,
     ) -> None:
         self.scenario, self._profiles, self._lines = scenario, profiles, lines
         self.reasons = list_uncovered(scenario)

@@ -34,7 +34,7 @@ from gridpact.markets.order_book.ledger.orders import exposure_nano, open_order
 from gridpact.markets.order_book.ledger.terms import terms_of
 from gridpact.markets.order_book.market import SETTLING
 from gridpact.simulation.runner.genesis import market_of
-from gridpact.simulation.study.loop import Cleared
+from gridpact.simulation.study.loop import SlotClearing
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -64,7 +64,7 @@ class LedgerMarket:
         self._corrections_nano = [0] * len(scenario.members)
         """Corrections for late readings, which reach the balances when the day is final."""
 
-    def clear(self, slot: Slot, tariff: SlotTariff, quotes: QuoteColumns) -> Cleared:
+    def clear(self, slot: Slot, tariff: SlotTariff, quotes: QuoteColumns) -> SlotClearing:
         """Accept the orders that the accounts cover, and match them."""
         # The draft is never committed, so nothing of the previous slot remains.
         draft = self._draft = self._state.draft(0)
@@ -105,7 +105,7 @@ class LedgerMarket:
         trades = Trades(*np.array([sales[n] for n in sorted(sales)], np.int64).reshape(-1, 5).T)
         np.add.at(traded_wh, trades.offer, trades.energy_wh)
         np.subtract.at(traded_wh, trades.bid, trades.energy_wh)
-        return Cleared(ordered_wh, traded_wh, trades, state)
+        return SlotClearing(ordered_wh, traded_wh, trades, state)
 
     def settle(
         self, cuts: Sequence[TradeCut], in_time: ReadingColumns, actual: ReadingColumns

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from gridpact.markets.order_book.agents.households import OrderBookPlayers
+from gridpact.markets.order_book.agents.households import OrderBookAgents
 from gridpact.markets.order_book.agents.orders import OrderSender
 from gridpact.simulation.runner.quoter import Quoter
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.agents.commands import Commands
     from gridpact.simulation.agents.quote_strategies import QuoteColumns
-    from gridpact.simulation.runner.market_agents import Agreed
+    from gridpact.simulation.runner.market_agents import AgreedTrades
     from gridpact.simulation.runner.outbox import Outbox
     from gridpact.simulation.runner.population import Energies, Population
 
@@ -82,7 +82,7 @@ class _SteeredSender(OrderSender, SteeredQuoter):
     """Submits the quotes of `SteeredQuoter` to a ledger."""
 
 
-class ReplayPlayers(OrderBookPlayers):
+class ReplayAgents(OrderBookAgents):
     """The households of an ordinary run, some of which repeat the decisions of an episode."""
 
     def __init__(
@@ -97,7 +97,7 @@ class ReplayPlayers(OrderBookPlayers):
         sender = self._orders = _SteeredSender(scenario, profiles, outbox)
         sender.script = self._script = script
 
-    async def trade(self, index: int) -> Agreed:
+    async def trade(self, index: int) -> AgreedTrades:
         """Set the devices, then trade the slot as usual."""
         steer_homes(self._population, self._slots[index].start_s, self._script[index])
         return await super().trade(index)

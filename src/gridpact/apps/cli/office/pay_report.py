@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.bookings import Outcome
+from gridpact.community.actions.bookings import BookingOutcome
 from gridpact.community.database.bank import State
 from gridpact.community.office import Office, command_line
 from gridpact.community.views.money import describe_late_payment, unconfirmed_refunds
@@ -19,14 +19,14 @@ if TYPE_CHECKING:
     from gridpact.community.database.bank import Entry
 
 _OUTCOMES = {
-    Outcome.BOOKED: "booked",
-    Outcome.KNOWN: "already known",
-    Outcome.NOT_EXECUTED: "not executed",
-    Outcome.UNMATCHED: "unmatched",
-    Outcome.IGNORED: "ignored",
-    Outcome.NO_TRANSACTION: "without a transaction",
+    BookingOutcome.BOOKED: "booked",
+    BookingOutcome.KNOWN: "already known",
+    BookingOutcome.NOT_EXECUTED: "not executed",
+    BookingOutcome.UNMATCHED: "unmatched",
+    BookingOutcome.IGNORED: "ignored",
+    BookingOutcome.NO_TRANSACTION: "without a transaction",
 }
-_SHOWN_IF_PRESENT = Outcome.IGNORED, Outcome.NO_TRANSACTION
+_SHOWN_IF_PRESENT = BookingOutcome.IGNORED, BookingOutcome.NO_TRANSACTION
 
 
 class Printer:
@@ -147,7 +147,7 @@ def encode_report(report: Report) -> dict[str, object]:
     """Return the JSON form of the result of booking bank statements."""
     return {
         "rows": report.counts.total(),
-        "counts": {str(outcome): report.counts[outcome] for outcome in Outcome},
+        "counts": {str(outcome): report.counts[outcome] for outcome in BookingOutcome},
         "statements": [
             {
                 "name": statement.name,

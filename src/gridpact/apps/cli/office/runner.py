@@ -19,7 +19,7 @@ from gridpact.core.errors import InputError, Problem
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from gridpact.community.actions.types import Action, Outcome, Plan, Preview, Result
+    from gridpact.community.actions.types import Action, ActionOutcome, Plan, Preview, Result
     from gridpact.community.findings import Finding
 
 MAIL_PASSWORD = "GRIDPACT_MAIL_PASSWORD"  # noqa: S105 (the name of a variable)
@@ -97,7 +97,7 @@ class Runner:
         if self._strict:
             require_no_warnings(plan, "--strict")
 
-    def apply(self, action: Action[Preview, Result], plan: Plan[Preview]) -> Outcome[Result]:
+    def apply(self, action: Action[Preview, Result], plan: Plan[Preview]) -> ActionOutcome[Result]:
         """Apply a plan whose findings have been shown, after asking if they need that."""
         from gridpact.community.actions import execution
 
@@ -120,7 +120,7 @@ class Runner:
         execution.require_released(action, self.office.folder, outcome.findings)
         return outcome
 
-    def _hold_back(self, outcome: Outcome[Result]) -> Outcome[Result]:
+    def _hold_back(self, outcome: ActionOutcome[Result]) -> ActionOutcome[Result]:
         """Keep a command from printing files that no partner holds, unless a person agrees."""
         from gridpact.community.actions import execution
         from gridpact.community.actions.office_copy import ReleaseFiles
@@ -139,7 +139,7 @@ class Runner:
         execution.perform(ReleaseFiles(), self.session, request)
         return replace(outcome, findings=others)
 
-    def run(self, action: Action[Preview, Result]) -> Outcome[Result]:
+    def run(self, action: Action[Preview, Result]) -> ActionOutcome[Result]:
         """Plan and apply an action, and print its findings."""
         plan = self.plan(action)
         self.report(plan.findings)

@@ -326,7 +326,7 @@ def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: Signin
     from gridpact.core.model import OPERATOR
     from gridpact.ledger.rules.transactions import Kind
     from gridpact.node.client.submission import barrier, runs_by_itself
-    from gridpact.node.client.submitter import Written
+    from gridpact.node.client.submitter import TransactionRequest
     from gridpact.simulation.outsourcing.parent_chain import author, send_sound
 
     if not reports:
@@ -337,7 +337,9 @@ def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: Signin
         name: author(entries, _find_signer(draft, name, signing), signing) for name in issuers
     }
     written = [
-        Written(authors[report.issuer], Kind.REPORT_OFFICIAL, report.body, report.payload)
+        TransactionRequest(
+            authors[report.issuer], Kind.REPORT_OFFICIAL, report.body, report.payload
+        )
         for report in reports
     ]
     at_once = isinstance(signing, int) and not runs_by_itself(ledger)

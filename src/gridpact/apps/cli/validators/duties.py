@@ -21,7 +21,7 @@ from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.devnet import serve_home
 from gridpact.node.engine.clock import is_stepped
 from gridpact.node.health.metrics import Address
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.logs import log_as_json
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
@@ -117,7 +117,7 @@ def advance_rehearsal(folder: Path, until: datetime, passphrase_file: Path | Non
 
 
 def _check_no_node_runs(folder: Path) -> None:
-    if is_listening(door_path(folder)):
+    if is_listening(rpc_socket_path(folder)):
         text = (
             "a node is already running in this folder, perhaps in `gridpact serve`; stop it first"
         )

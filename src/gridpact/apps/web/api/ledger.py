@@ -63,7 +63,7 @@ class Transactions(msgspec.Struct, forbid_unknown_fields=True):
     transactions: Annotated[list[Sent], msgspec.Meta(max_length=AT_ONCE)]
 
 
-class Outcome(msgspec.Struct):
+class TransactionResult(msgspec.Struct):
     """The result of a transaction."""
 
     id: str
@@ -71,10 +71,10 @@ class Outcome(msgspec.Struct):
     """`accepted`, or the reason for the rejection."""
 
 
-class Outcomes(msgspec.Struct):
+class TransactionResults(msgspec.Struct):
     """The results of the transactions, in the order of the request."""
 
-    outcomes: list[Outcome]
+    outcomes: list[TransactionResult]
 
 
 @get("/api/market", include_in_schema=True)
@@ -95,9 +95,9 @@ async def values(request: WebRequest, data: JSONBody[Keys]) -> Values:
 
 
 @post("/api/ledger/transactions", status_code=200, include_in_schema=True, responses=RESPONSES)
-async def transactions(request: WebRequest, data: JSONBody[Transactions]) -> Outcomes:
+async def transactions(request: WebRequest, data: JSONBody[Transactions]) -> TransactionResults:
     """Submit signed transactions, and wait until each is durable or rejected."""
-    return Outcomes(await _submit_all(_get_backend(request).engine(), data.transactions))
+    return TransactionResults(await _submit_all(_get_backend(request).engine(), data.transactions))
 
 
 class _Backend(NamedTuple):
@@ -132,7 +132,7 @@ def _require_public(keys: Sequence[str]) -> None:
         raise InputError(problems)
 
 
-async def _submit_all(engine: EnginePort, sent: Sequence[Sent]) -> list[Outcome]:
+async def _submit_all(engine: EnginePort, sent: Sequence[Sent]) -> list[TransactionResult]:
     admissions = await asyncio.gather(
         *(engine.submit(transaction.envelope, transaction.payload) for transaction in sent)
     )
@@ -146,5 +146,6 @@ async def _submit_all(engine: EnginePort, sent: Sequence[Sent]) -> list[Outcome]
         for id_, verdict in zip(ids, admissions, strict=True)
     )
     return [
-        Outcome(id_.hex(), verdict.name.lower()) for id_, verdict in zip(ids, verdicts, strict=True)
+        TransactionResult(id_.hex(), verdict.name.lower())
+        for id_, verdict in zip(ids, verdicts, strict=True)
     ]

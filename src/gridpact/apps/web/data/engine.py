@@ -14,7 +14,7 @@ from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
 from gridpact.node.devnet import LEDGER
-from gridpact.node.rpc import RemoteEngine, door_path
+from gridpact.node.rpc import RemoteEngine, rpc_socket_path
 from gridpact.node.rpc.messages import LocalApiError, PeerStatus
 from gridpact.node.runtime.ports import unix_address
 from gridpact.operations.view import read_ledger
@@ -43,7 +43,7 @@ class TimelyEngine:
     def __init__(self, home: Path, genesis_hash: bytes) -> None:
         self.genesis_hash = genesis_hash
         self._home = home
-        self._remote = RemoteEngine([door_path(home)])
+        self._remote = RemoteEngine([rpc_socket_path(home)])
         self._requests: set[asyncio.Task[Any]] = set()
         self._was_there = False
         """Whether the socket was probed in this loop iteration, which covers a whole batch."""
@@ -107,7 +107,7 @@ class TimelyEngine:
             return
         with socket.socket(socket.AF_UNIX) as trial:
             try:
-                with unix_address(door_path(self._home)) as address:
+                with unix_address(rpc_socket_path(self._home)) as address:
                     trial.connect(address)
             except OSError as error:
                 text = f"{self._home.name} is not running; its operator must start `gridpact node`"

@@ -66,7 +66,7 @@ def list_check_codes(snapshot: Snapshot) -> list[CheckCode]:
     # The invoices' own dates are used, because the configured periods may have changed.
     codes = {
         CheckCode(document.first_day, document.last_day, document.check_code)
-        for bills in snapshot.plans.values()
+        for bills in snapshot.closed_bills.values()
         for bill in bills
         for document in bill.documents
         if document.check_code

@@ -14,7 +14,7 @@ from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile, ZipInfo
 
 from gridpact.community.actions.backups.folders import check_copy
 from gridpact.community.office import KEY, LEDGER, SETTINGS
-from gridpact.community.periods.issue_log import DOCUMENTS, plans
+from gridpact.community.periods.issue_log import DOCUMENTS, read_closed_bills
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY
 from gridpact.core.text.translation import Message
@@ -86,7 +86,7 @@ def check_backup(folder: Path, backup: Path, progress: Progress) -> int:
             for problem in error.problems
         ]
         raise InputError(problems) from error
-    for period, bills in plans(office).items():
+    for period, bills in read_closed_bills(office).items():
         for number in (document.number for bill in bills for document in bill.documents):
             if not (backup / DOCUMENTS / period / f"{number}.pdf").is_file():
                 _reject(Message("The backup lacks the PDF of document {number}.", number=number))

@@ -38,7 +38,7 @@ from gridpact.node.office_copy.encryption import CopyWriter, Reference, seal_box
 from gridpact.node.office_copy.heads import ANCESTORS_MAX, Head, SignedHead, encode_for_signing
 from gridpact.node.office_copy.status import keeps_copies, read_copy_status, read_revision
 from gridpact.node.office_copy.store import FOLDER, SEALED, CopyStore, Sealing
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.node.verification.backup import copy_database
@@ -224,7 +224,7 @@ def secure_records(folder: Path, key: SigningKey | None) -> list[Finding]:
         is_held = status.state == "current" if key is None else status.has_confirmed(serial)
         if is_held and not check_copied(folder):
             return []
-        can_arrive = store.read_peers().linked and is_listening(door_path(folder))
+        can_arrive = store.read_peers().linked and is_listening(rpc_socket_path(folder))
         if errors or not can_arrive or (folder / MARK).exists() or time.monotonic() > deadline:
             break
         time.sleep(0.1)

@@ -35,11 +35,11 @@ from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Barrier, Kind, RotateKey
 from gridpact.node.candidacy import CANDIDATE, read_candidate, require_started
 from gridpact.node.client.submission import send, wait_until_current
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.office_copy.encryption import read_copy
 from gridpact.node.office_copy.heads import Head
 from gridpact.node.office_copy.store import CopyStore
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import SigningKey, new_key, public_key, unlock
 from gridpact.operations.view import read_ledger
@@ -138,7 +138,7 @@ def wait_for_newest(folder: Path, *, accepts_older: bool = False) -> Head:
     """
     require_validator(folder)
     require_started(folder)
-    if not is_listening(door_path(folder)):
+    if not is_listening(rpc_socket_path(folder)):
         text = f"its node does not run; start it first: gridpact node {shlex.quote(str(folder))}"
         raise _build_stop(folder, "node_stopped", text)
     wait_until_current(folder / LEDGER)
@@ -245,7 +245,9 @@ def replace_copy(office: Office, key: SigningKey) -> None:
     """Make the partners discard their copy for one of this folder's records."""
     # The copy's epoch is the ledger's height, which must exceed that of every earlier decision.
     with read_ledger(office.folder / LEDGER) as view:
-        barrier = Written(Author(OFFICE, key.sign), Kind.BARRIER, Barrier(view.phase + 1), None)
+        barrier = TransactionRequest(
+            Author(OFFICE, key.sign), Kind.BARRIER, Barrier(view.phase + 1), None
+        )
     send(office.folder / LEDGER, [barrier])  # If another barrier comes first, that makes the block.
     if not update_copy(office.folder, key, is_decided=True):
         raise StoreError(f"{office.folder}: its records kept changing; repeat the command")

@@ -20,8 +20,8 @@ from gridpact.community.periods.issue_log import (
     DOCUMENTS,
     Numbering,
     name_bill,
-    plans,
     read_bills,
+    read_closed_bills,
     require_issued,
 )
 from gridpact.community.restore import require_confirmed_restore
@@ -107,7 +107,7 @@ def plan_cancellation(office: Office, number: str) -> list[Task]:
     period, old, document = find_document(office, number)
     cancellation = dataclasses.replace(document, cancels=document.number)
     name = _name_cancellation(period, old, document)
-    if any(bill.bill == name for bill in plans(office)[period]):
+    if any(bill.bill == name for bill in read_closed_bills(office)[period]):
         return plan_issue(office, period, ())
     return plan_issue(office, period, [ClosedBill(old.member, 1, [cancellation], old.proof, name)])
 
@@ -124,7 +124,7 @@ def find_document(office: Office, number: str) -> tuple[str, ClosedBill, Documen
     """
     matches = [
         (period, bill, document)
-        for period, bills in plans(office).items()
+        for period, bills in read_closed_bills(office).items()
         for bill in bills
         for document in bill.documents
         if number in (document.number, document.reference)

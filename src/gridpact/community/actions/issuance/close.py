@@ -30,8 +30,8 @@ from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.issue_log import (
     Numbering,
     issued_documents,
-    plans,
     read_bills,
+    read_closed_bills,
     require_issued,
 )
 from gridpact.community.periods.office_rows import OfficeRows
@@ -141,7 +141,7 @@ def drafts(
     if not require_issued(office, period):
         require_enrolled(office, read_people(office.folder))
         return []  # the stored bills are completed first
-    closed = plans(office)
+    closed = read_closed_bills(office)
     if is_closed := period in closed:
         closed[period] = read_bills(office, period)  # A replacement repeats the proofs.
     else:

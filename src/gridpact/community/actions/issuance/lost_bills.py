@@ -28,7 +28,7 @@ from gridpact.community.invoicing.types import SetOff
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.differences import record_cancellation
-from gridpact.community.periods.issue_log import name_bill, plans, read_bills
+from gridpact.community.periods.issue_log import name_bill, read_bills, read_closed_bills
 from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.core.codec import decode
 from gridpact.core.model import Verdict
@@ -125,7 +125,7 @@ def draft_lost_bills(office: Office, step: Step, issue_date: date) -> Drafts:
         InputError: a detail that a document needs is missing.
     """
     ledger = LedgerBills(office.folder, office.entries)
-    stored = {(bill.member, bill.bill) for bill in plans(office).get(step.period, ())}
+    stored = {(bill.member, bill.bill) for bill in read_closed_bills(office).get(step.period, ())}
     if step.kind == "cancelled":
         bills, facts = _draft_cancellations(office, step.period, issue_date)
     else:
@@ -163,7 +163,7 @@ def _draft_cancellations(
 def _draft_documents(
     office: Office, ledger: LedgerBills, step: Step, issue_date: date
 ) -> tuple[list[ClosedBill], dict[str, PeriodFacts]]:
-    period, closed = step.period, plans(office)
+    period, closed = step.period, read_closed_bills(office)
     rows = OfficeRows(plan_facts(office, period))
     with office.ledger() as store, store.one_moment():
         if step.kind == "replaced":

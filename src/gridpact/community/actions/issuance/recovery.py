@@ -32,7 +32,7 @@ from gridpact.community.database.period_facts import PeriodFacts, save_period_fa
 from gridpact.community.json_lists import read_list
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import list_write_off_labels
-from gridpact.community.periods.issue_log import DOCUMENTS, PLAN, plans
+from gridpact.community.periods.issue_log import DOCUMENTS, PLAN, read_closed_bills
 from gridpact.community.periods.mail import mark_unconfirmed
 from gridpact.core.errors import InputError
 from gridpact.core.units import money_nano
@@ -177,7 +177,9 @@ class Recovery:
         """Give accepted documents the rows of PDFs that have turned up; return their periods."""
         office, periods = self._office, set()
         unproved, ledger = read_unproved(office.folder), LedgerBills(office.folder, office.entries)
-        bills = [(period, bill) for period, own in plans(office).items() for bill in own]
+        bills = [
+            (period, bill) for period, own in read_closed_bills(office).items() for bill in own
+        ]
         for period, bill in bills if unproved else ():
             issued = office.entries.issued.get(ledger.locate(bill.member, bill.bill or period))
             for entry, old in zip(issued.documents if issued else (), bill.documents, strict=False):

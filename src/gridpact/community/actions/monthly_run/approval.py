@@ -14,7 +14,7 @@ from gridpact.community.actions.monthly_run.steps import Report, hash_finding, t
 from gridpact.community.actions.payments import check_unmatched_entries
 from gridpact.community.actions.types import (
     Action,
-    Outcome,
+    ActionOutcome,
     Plan,
     Session,
     compute_digest,
@@ -25,7 +25,7 @@ from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.payments.balances import FOLDER, batches_of
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.held_files import locate_file
-from gridpact.community.periods.issue_log import plans
+from gridpact.community.periods.issue_log import read_closed_bills
 from gridpact.community.periods.run_log import Run, read_runs, save_run
 from gridpact.community.restore import is_restored, require_confirmed_restore
 from gridpact.community.views.bank_files import check_files
@@ -77,7 +77,7 @@ class ApproveRun(Action[Proposal, Report]):
 
     def plan(self, office: Office, today: date) -> Plan[Proposal]:
         """Draft the documents, and run the checks of closing and of paying."""
-        if self.period in plans(office):
+        if self.period in read_closed_bills(office):
             text = Message("This period is billed already. Nothing was issued a second time.")
             raise build_stop("period_billed", [Problem(self.period, text)])
         closing = ClosePeriod(self.period, today).plan(office, today)
@@ -95,7 +95,7 @@ class ApproveRun(Action[Proposal, Report]):
         digest = compute_digest([closing.digest, earlier, [*map(hash_finding, findings)]])
         return Plan(Proposal(closing, earlier), findings, digest)
 
-    def apply(self, session: Session, preview: Proposal) -> Outcome[Report]:
+    def apply(self, session: Session, preview: Proposal) -> ActionOutcome[Report]:
         """Store the approval, and take its steps."""
         folder, closing = session.office.folder, preview.closing
         run = Run(
@@ -133,7 +133,7 @@ class ContinueRun(Action[Run, Report]):
             raise build_stop("run_finished", [Problem(self.period, text)])
         return Plan(run)
 
-    def apply(self, session: Session, preview: Run) -> Outcome[Report]:
+    def apply(self, session: Session, preview: Run) -> ActionOutcome[Report]:
         """Take the remaining steps."""
         return take_steps(session, preview)
 
@@ -161,13 +161,13 @@ class FetchBankFile(Action[Path, Path]):
         findings = check_files(office).get(path.name, [])
         return Plan(path, findings, hash_file_findings(findings), needs_key=False)
 
-    def apply(self, session: Session, preview: Path) -> Outcome[Path]:
+    def apply(self, session: Session, preview: Path) -> ActionOutcome[Path]:
         """Note the download, and return the file's path."""
         folder, path = session.office.folder, preview
         run = read_runs(folder).get(self.period)
         if run and path.name not in run.downloaded:
             save_run(folder, replace(run, downloaded=(*run.downloaded, path.name)))
-        return Outcome(path, Message("{file} was downloaded.", file=path.name))
+        return ActionOutcome(path, Message("{file} was downloaded.", file=path.name))
 
 
 def hash_file_findings(findings: Iterable[Finding]) -> str:

@@ -115,13 +115,13 @@ def describe_run(snapshot: Snapshot, run: Run, now: datetime) -> Iterator[Notice
     name, event = _name(office, period), f"{period} {run.approved.isoformat()}"
     if now - run.approved > NEWS_AGE_MAX:
         return
-    if run.is_withdrawn and period not in snapshot.plans:
+    if run.is_withdrawn and period not in snapshot.closed_bills:
         text = Message("The approved documents could not be issued. Please approve them again.")
         yield Notice([f"lapsed {event}"], period, _title_held(office, period), text)
     elif "issue" in run.pending and run.failures:
         text = Message("Issuing the documents has failed. The server keeps trying.")
         yield Notice([f"failing {event}"], period, _title_held(office, period), text)
-    elif run.is_automatic and period in snapshot.plans and set(run.pending) <= {"send"}:
+    elif run.is_automatic and period in snapshot.closed_bills and set(run.pending) <= {"send"}:
         subject = Message("{period} was billed automatically", period=name)
         text = join_messages(" ", *_summarize(snapshot, run, now.date()))
         yield Notice([f"closed {event}"], period, subject, text)

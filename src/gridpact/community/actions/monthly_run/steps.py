@@ -16,11 +16,11 @@ from gridpact.community.actions.backups.schedule import read_schedule, run_backu
 from gridpact.community.actions.billing import ClosePeriod, SendDocuments, hash_documents
 from gridpact.community.actions.execution import Request, apply_plan, make_plan, perform
 from gridpact.community.actions.payments import CreateBankFiles
-from gridpact.community.actions.types import Outcome, Plan, Session, compute_digest
+from gridpact.community.actions.types import ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.requests import select_requests
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.findings import Finding, Level, build_stop, list_findings, list_stops
-from gridpact.community.periods.issue_log import plans
+from gridpact.community.periods.issue_log import read_closed_bills
 from gridpact.community.periods.run_log import Run, Step, save_run
 from gridpact.community.restore import is_restored
 from gridpact.community.views.monthly_run import check_bank_records
@@ -59,7 +59,7 @@ _Result = tuple[bool, Sequence[Finding]]
 
 def take_steps(
     session: Session, run: Run, closing: Plan[list[ClosedBill]] | None = None
-) -> Outcome[Report]:
+) -> ActionOutcome[Report]:
     """Take a run's pending steps. One that fails holds up no other, except issuing.
 
     Args:
@@ -71,7 +71,7 @@ def take_steps(
     if is_restored(folder) and not run.follows_restore:  # a copy that was made by hand
         text = Message("The monthly run was not continued, because the folder was restored.")
         report = Report(save_run(folder, replace(run, pending=())), [*run.pending])
-        return Outcome(report, text, [Finding("restored", Level.WARNING, text)])
+        return ActionOutcome(report, text, [Finding("restored", Level.WARNING, text)])
     findings: list[Finding] = []
     undone: list[Step] = []
     if "issue" in run.pending:
@@ -93,7 +93,7 @@ def take_steps(
     summary = Message("The monthly run is complete.")
     if undone:
         summary = Message("The documents are issued, but some steps of the monthly run are open.")
-    return Outcome(Report(run, undone), summary, findings)
+    return ActionOutcome(Report(run, undone), summary, findings)
 
 
 def read_step_findings(folder: Path, run: Run, step: Step) -> Sequence[Finding]:
@@ -111,7 +111,7 @@ def _issue(session: Session, run: Run, closing: Plan[list[ClosedBill]] | None) -
     """Issue the approved documents, or complete them. If they cannot be issued, the run ends."""
     office, action = session.office, ClosePeriod(run.period, run.issue_date)
     try:
-        if run.period not in plans(office):
+        if run.period not in read_closed_bills(office):
             closing = closing or make_plan(action, session)
             drafts = [document for bill in closing.preview for document in bill.documents]
             _require_approved(run, drafts)
@@ -211,7 +211,9 @@ def _require_approved(run: Run, documents: Sequence[Document]) -> None:
 
 
 def _list_documents(office: Office, run: Run) -> list[Document]:
-    return [item for bill in plans(office).get(run.period, ()) for item in bill.documents]
+    return [
+        item for bill in read_closed_bills(office).get(run.period, ()) for item in bill.documents
+    ]
 
 
 def _list_approved_references(office: Office, run: Run) -> set[str]:

@@ -25,7 +25,7 @@ from gridpact.community.membership.mandates import read_debited_mandates
 from gridpact.community.membership.recovery import recover_members
 from gridpact.community.membership.table import read_members
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.issue_log import plans, require_issued
+from gridpact.community.periods.issue_log import read_closed_bills, require_issued
 from gridpact.community.readings.gaps import days_with_readings, unread_points
 from gridpact.community.readings.operator_points import contradictions, latest_points
 from gridpact.community.readings.settlement import settling
@@ -224,7 +224,7 @@ def identify_entries(
 
     @cache
     def list_printed_numbers() -> set[tuple[str, str]]:
-        bills = (bill for bills in plans(office).values() for bill in bills)
+        bills = (bill for bills in read_closed_bills(office).values() for bill in bills)
         return {(bill.member, document.member.id) for bill in bills for document in bill.documents}
 
     def is_number_fixed(person: Person) -> bool:

@@ -69,14 +69,14 @@ from gridpact.ledger.succession.types import (
     PendingImport,
 )
 from gridpact.node.client.submission import author_of, runs_by_itself, send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.cometbft.config import COMETBFT
 from gridpact.node.duty_key import DUTY_KEY, SEALED_DUTY_KEY
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.membership.known_seats import KNOWN_SEATS
 from gridpact.node.membership.layout import SIGNER
 from gridpact.node.membership.settings import NODE
-from gridpact.node.rpc import door_path
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.storage.predecessors import PREDECESSORS, name_predecessor
 from gridpact.node.storage.store import LedgerStore
@@ -107,7 +107,7 @@ _IMPORT_ATTEMPTS = 3
 
 def require_idle(folder: Path) -> None:
     """Raise InputError if a node or a server runs the community's market."""
-    if is_listening(door_path(folder)):
+    if is_listening(rpc_socket_path(folder)):
         raise InputError([Problem(str(folder), "its node or server is running; stop it first")])
 
 
@@ -212,7 +212,7 @@ def _freeze_copy(
 ) -> bytes:
     """Freeze a copy of the ledger, and return the hash of its last block."""
     body = Freeze(int(destination.keeps_market), plan.parts.archived)
-    (verdict,) = send(frozen, [Written(author, Kind.FREEZE, body, None)])
+    (verdict,) = send(frozen, [TransactionRequest(author, Kind.FREEZE, body, None)])
     with read_ledger(frozen) as view:
         handover, tip = view.get(HANDOVER, Handover), view.store.tip()
     if handover is None or tip is None:
@@ -278,7 +278,7 @@ def _install_fellows(prepared: Path, target: Path) -> None:
 
 def awaits_validators(folder: Path) -> bool:
     """Return whether the move can be finished only once the office's validator runs."""
-    return runs_by_itself(folder / LEDGER) and not is_listening(door_path(folder))
+    return runs_by_itself(folder / LEDGER) and not is_listening(rpc_socket_path(folder))
 
 
 def finish_move(folder: Path, key: SigningKey) -> list[str]:
@@ -320,7 +320,9 @@ def _import_parts(folder: Path, author: Author) -> None:
             return
         parts = parts or decode(Parts, (folder / MOVE / _PARTS).read_bytes()).parts
         batch = parts[pending.imported : pending.imported + _PARTS_AT_ONCE]
-        written = [Written(author, Kind.IMPORT_STATE, part.body, part.payload) for part in batch]
+        written = [
+            TransactionRequest(author, Kind.IMPORT_STATE, part.body, part.payload) for part in batch
+        ]
         # Validators may still commit the transactions of a killed run, in place of these.
         if rejections := set(send(folder / LEDGER, written, _IMPORT_S)) - {Verdict.ACCEPTED}:
             failures += 1

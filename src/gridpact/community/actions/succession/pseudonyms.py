@@ -36,7 +36,7 @@ from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.ledger.succession.carried import select_entries
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
@@ -63,8 +63,8 @@ def rename_points(
     tasks += _plan_days(office)
     phase = (office.value(CLOCK, Clock) or Clock(0, [])).phase
     for barrier, first in enumerate(range(0, len(tasks), AT_ONCE), phase + 1):
-        written = [Written(author, *task[:3]) for task in tasks[first : first + AT_ONCE]]
-        send(copy, [*written, Written(author, Kind.BARRIER, Barrier(barrier), None)])
+        written = [TransactionRequest(author, *task[:3]) for task in tasks[first : first + AT_ONCE]]
+        send(copy, [*written, TransactionRequest(author, Kind.BARRIER, Barrier(barrier), None)])
     with read_ledger(copy) as view:
         live = dict(view.store.entries())
         # This also finds what any rejected transaction has left.

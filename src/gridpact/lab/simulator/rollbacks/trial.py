@@ -31,7 +31,7 @@ from gridpact.lab.simulator.rollbacks.validator import (
 )
 from gridpact.lab.simulator.schedule import Plan, traits_of
 from gridpact.lab.simulator.subjects import MakeReplica, Subject, subject_of
-from gridpact.lab.simulator.trial import LIVENESS, PROBE_TOKENS, PROBES_A_UNIT, Outcome, Trial
+from gridpact.lab.simulator.trial import LIVENESS, PROBE_TOKENS, PROBES_A_UNIT, Trial, TrialOutcome
 from gridpact.node.guard.gate import Gate
 from gridpact.node.guard.messages import Answer, decode_message
 from gridpact.node.guard.readers import FrameReader, make_reader
@@ -59,7 +59,7 @@ class GuardParts:
 
 
 @dataclass(frozen=True, slots=True)
-class RollbackOutcome(Outcome):
+class RollbackOutcome(TrialOutcome):
     """The result of a run with a rollback."""
 
     rollbacks: int = 0

@@ -23,7 +23,7 @@ from gridpact.lab.simulator.seats.script import Seats, advance, command, draw_sc
 from gridpact.lab.simulator.seats.theft import abuse_retired_keys
 from gridpact.lab.simulator.seats.validator import KnownKeys, OwnKeys, Validator
 from gridpact.lab.simulator.subjects import MakeReplica, PbftSubject
-from gridpact.lab.simulator.trial import Outcome, Trial
+from gridpact.lab.simulator.trial import Trial, TrialOutcome
 
 MEMBERSHIP = "members are the ledger's"
 CHECKPOINTS = "checkpoints are proved"
@@ -123,7 +123,7 @@ class SeatsTrial(Trial):
         self.world.at(0, self._forge)
         self.world.at(plan.active_us, self._announce_seats)
 
-    def run(self) -> Outcome:
+    def run(self) -> TrialOutcome:
         """Run the simulation, and count the joins, removals and rotations that took effect."""
         outcome = super().run()
         sizes = [len(members.names) for members in self._memberships[: self._epoch + 1]]

@@ -29,8 +29,8 @@ from gridpact.markets.bilateral.terms import (
 )
 from gridpact.markets.order_book.agents.units import list_unit_limits
 from gridpact.simulation.runner.contract_totals import contracted_trades
-from gridpact.simulation.runner.household_agents import HomePlayers
-from gridpact.simulation.runner.market_agents import Agreed, Delivered, Outcome
+from gridpact.simulation.runner.household_agents import HouseholdAgents
+from gridpact.simulation.runner.market_agents import AgentResults, AgreedTrades, PhysicalFlows
 from gridpact.simulation.runner.population import Positions
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Profiles, Scenario, Slot, SlotPrices, TradeCut
     from gridpact.core.quantize import IntArray
-    from gridpact.node.client.submitter import Written
+    from gridpact.node.client.submitter import TransactionRequest
     from gridpact.simulation.runner.outbox import Outbox
 
 
@@ -53,7 +53,7 @@ class _Run(NamedTuple):
     """Least energy that each member's unit must sell in a slot, if any; shape (members, slots)."""
 
 
-class BilateralPlayers(HomePlayers):
+class BilateralAgents(HouseholdAgents):
     """Agents that forecast, schedule their households and negotiate contracts."""
 
     day_ahead = True
@@ -81,7 +81,7 @@ class BilateralPlayers(HomePlayers):
             get_bilateral_config(scenario).rules,
         )
 
-    def list_registrations(self) -> list[Written]:
+    def list_registrations(self) -> list[TransactionRequest]:
         """Return the operator's registrations of the members' unit limits."""
         return [
             self._outbox.by_operator(
@@ -90,7 +90,7 @@ class BilateralPlayers(HomePlayers):
             for member, unit in zip(self._members, self._limits, strict=True)
         ]
 
-    async def trade(self, index: int) -> Agreed:
+    async def trade(self, index: int) -> AgreedTrades:
         """Return a slot's trades; the first slot of a day signs and clears the whole day."""
         if index == self._today.start:
             await self._sign()
@@ -100,7 +100,7 @@ class BilateralPlayers(HomePlayers):
         market, start_s = self._scenario.market_id, self._slots[index].start_s
         engine, rows, names = self._outbox.engine, self._rows, self._names
         trades = await contracted_trades(engine, market, start_s, rows, names)
-        return Agreed(self._expected_wh, trades)
+        return AgreedTrades(self._expected_wh, trades)
 
     async def _sign(self) -> None:
         """Publish offers, negotiate, and submit the signed contracts."""
@@ -184,7 +184,7 @@ class BilateralPlayers(HomePlayers):
             energy_wh = int(target_wh[row, index])
             target_wh[row, index] = self._ranges[row].fit_wh(energy_wh, lengths_s[index])
 
-    def _contract(self, agreement: negotiation.Agreement, run: _Run) -> Written:
+    def _contract(self, agreement: negotiation.Agreement, run: _Run) -> TransactionRequest:
         """Build the seller's transaction for a contract that the buyer has countersigned."""
         first_start_s = run.first.start_s + agreement.first * self._scenario.slot_length_s
         seller, buyer = (
@@ -231,12 +231,12 @@ class BilateralPlayers(HomePlayers):
         self._signed += [signed for contract, signed in self._sent.items() if contract in in_force]
         self._sent = {}
 
-    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> PhysicalFlows:
         """Execute the households' schedules, as far as the line limits allow."""
         positions = Positions(self._expected_wh, self._expected_wh, self._cut_wh(cuts))
         return self._population.deliver(index, self._expected_wh, positions)
 
-    def outcome(self) -> Outcome:
+    def outcome(self) -> AgentResults:
         """Return the contracts, the households' results and the forecast accuracy."""
         warnings = []
         if self._rejected_count:

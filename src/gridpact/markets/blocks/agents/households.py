@@ -22,8 +22,8 @@ from gridpact.markets.blocks.terms import (
 )
 from gridpact.markets.requests.suggested_price import band_of
 from gridpact.simulation.agents import quotes
-from gridpact.simulation.runner.household_agents import HomePlayers
-from gridpact.simulation.runner.market_agents import Agreed, Delivered, Outcome
+from gridpact.simulation.runner.household_agents import HouseholdAgents
+from gridpact.simulation.runner.market_agents import AgentResults, AgreedTrades, PhysicalFlows
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario, Slot, SlotPrices, TradeCut
     from gridpact.ledger.rules.genesis import Market
     from gridpact.markets.blocks.book import Book
-    from gridpact.node.client.submitter import Written
+    from gridpact.node.client.submitter import TransactionRequest
     from gridpact.simulation.agents.home_state import Run
     from gridpact.simulation.runner.outbox import Outbox
 
@@ -47,7 +47,7 @@ class _BlockLoad(NamedTuple):
     order: BlockPayload
 
 
-class BlockPlayers(HomePlayers):
+class BlockAgents(HouseholdAgents):
     """Agents that forecast and schedule their households, then place quotes and blocks."""
 
     def __init__(
@@ -69,12 +69,12 @@ class BlockPlayers(HomePlayers):
             scenario.orders_per_slot,
         )
 
-    async def trade(self, index: int) -> Agreed:
+    async def trade(self, index: int) -> AgreedTrades:
         """Clear the whole day before its first slot."""
         if index == self._today.start:
             await self._clear_day()
         self._expected_wh = self._population.orders_wh(index)
-        return Agreed(self._expected_wh, ())
+        return AgreedTrades(self._expected_wh, ())
 
     async def _clear_day(self) -> None:
         """Submit all orders, and move the loads of the accepted blocks to their slots."""
@@ -160,16 +160,16 @@ class BlockPlayers(HomePlayers):
             for sender, outcome, load in zip(senders, outcomes, loads, strict=True)
         }
 
-    def _write(self, sender: str, kind: Kind, first: int, payload: Wire) -> Written:
+    def _write(self, sender: str, kind: Kind, first: int, payload: Wire) -> TransactionRequest:
         start_s = self._slots[self._today.start + first].start_s
         body = PlaceOrder(self._scenario.market_id, start_s)
         return self._outbox.by(sender, kind, body, payload, expiry_s=start_s)
 
-    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> PhysicalFlows:
         """Execute the households' schedules; the meters determine the settled volumes."""
         return self._population.deliver(index, self._expected_wh)
 
-    def outcome(self) -> Outcome:
+    def outcome(self) -> AgentResults:
         """Return the block results, the households' results and the forecast accuracy."""
         return self._outcome(BlockOutcome(tuple(self._days)))
 

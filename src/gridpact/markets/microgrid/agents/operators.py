@@ -30,11 +30,11 @@ from gridpact.markets.microgrid.settings import NO_STORAGE, NO_TURBINE, bargaini
 from gridpact.markets.microgrid.settlement import NO_AGREEMENT
 from gridpact.simulation.runner.market_agents import (
     NOTHING_COMPARED,
-    Agreed,
-    Delivered,
+    AgentResults,
+    AgreedTrades,
     MemberMeter,
-    Outcome,
     PairedEnergy,
+    PhysicalFlows,
 )
 from gridpact.simulation.runner.outbox import SolverJobError
 from gridpact.simulation.runner.unfunded_orders import DryAccounts
@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.outbox import Outbox
 
 
-class MicrogridPlayers:
+class MicrogridAgents:
     """Agents that operate microgrids with their own generation and storage."""
 
     def __init__(
@@ -114,7 +114,7 @@ class MicrogridPlayers:
         self._today = Day(self._data, self._days, content_uwh)
         self._days += 1
 
-    async def trade(self, index: int) -> Agreed:
+    async def trade(self, index: int) -> AgreedTrades:
         """Submit bids, wait for the clearing and read the agreements.
 
         There is no curtailment, because agreements are not trades that the ledger can curtail.
@@ -135,7 +135,7 @@ class MicrogridPlayers:
         self._agreements = [
             entry if isinstance(entry, Agreement) else NO_AGREEMENT for entry in stored
         ]
-        return Agreed((), ())
+        return AgreedTrades((), ())
 
     async def _clear_by_operator(self, slot: Slot) -> SolvedSlot:
         try:
@@ -158,12 +158,12 @@ class MicrogridPlayers:
         )
         self._dry.count((self._names[row] for row in order), verdicts)
 
-    def deliver_offline(self, index: int) -> Delivered:
+    def deliver_offline(self, index: int) -> PhysicalFlows:
         """Operate every microgrid without an agreement."""
         self._solved, self._agreements = SolvedSlot(), [NO_AGREEMENT] * len(self._names)
         return self.deliver(index, ())
 
-    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> PhysicalFlows:
         """Dispatch storages and turbines as agreed, limited by the available green energy."""
         day, agreed, proposal = self._day, self._agreements, self._solved.proposal
         costs = slot_costs(day, index, self._names, agreed, self._data.prices[index])
@@ -188,7 +188,7 @@ class MicrogridPlayers:
             )
         )
         metered = day.metered(index)
-        return Delivered(
+        return PhysicalFlows(
             net_wh=[
                 reading.generated_wh
                 + agreement.discharge_wh
@@ -205,7 +205,7 @@ class MicrogridPlayers:
             spilled_wh=0,
         )
 
-    def outcome(self) -> Outcome:
+    def outcome(self) -> AgentResults:
         """Return all slot results, with the costs of the same days without trade."""
         started = time.perf_counter()
         alone = simulate_alone(self._data, self._names)
@@ -214,7 +214,7 @@ class MicrogridPlayers:
             self._unbilled_nano
         )
         starts = list(zip(self._data.profiles.slots, self._slots, strict=True))
-        return Outcome(
+        return AgentResults(
             own=MicrogridOutcome(
                 tuple(self._slots), tuple(tuple(slot.cost_nano) for slot in alone)
             ),

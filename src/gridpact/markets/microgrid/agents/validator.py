@@ -16,13 +16,13 @@ from pathlib import Path
 from gridpact.core.errors import GridpactError
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.markets.microgrid.agents.leaders import SOLVER_SOCKET
-from gridpact.markets.microgrid.agents.operators import MicrogridPlayers
+from gridpact.markets.microgrid.agents.operators import MicrogridAgents
 from gridpact.markets.microgrid.agents.solver_duty import plan_leader_job
 from gridpact.node import EnginePort, SimulatedKeys, Wallet
 from gridpact.node.__main__ import run_process
-from gridpact.node.client.submitter import Author, Submitter, Written
+from gridpact.node.client.submitter import Author, Submitter, TransactionRequest
 from gridpact.node.devnet import LEDGER, serve_home
-from gridpact.node.rpc import RemoteEngine, door_path
+from gridpact.node.rpc import RemoteEngine, rpc_socket_path
 from gridpact.node.runtime.ports import OwnerServer
 from gridpact.operations.duty import Context
 from gridpact.operations.jobs import RunningJob
@@ -64,7 +64,10 @@ class SolverServer(OwnerServer):
             return str(running.error) if is_ours else repr(running.error)
         # After its turn, the run may use this party's next nonce, because members can validate.
         if running.requests and not run.at_eof():
-            written = [Written(self._author, r.kind, r.body, r.payload) for r in running.requests]
+            written = [
+                TransactionRequest(self._author, r.kind, r.body, r.payload)
+                for r in running.requests
+            ]
             await Submitter(self._engine).submit(written)
         return ""
 
@@ -73,7 +76,7 @@ async def serve(home: Path, keys: SimulatedKeys) -> None:
     """Run a validator and its solver until SIGTERM or SIGINT."""
 
     async def serve_solver() -> None:
-        engine = await RemoteEngine.connect([door_path(home)])
+        engine = await RemoteEngine.connect([rpc_socket_path(home)])
         server = SolverServer(home, engine, keys)
         try:
             await server.start(home / SOLVER_SOCKET)
@@ -82,7 +85,7 @@ async def serve(home: Path, keys: SimulatedKeys) -> None:
             await server.close()
             await engine.close()
 
-    MicrogridPlayers.prepare()  # loading the solvers later would delay this validator's votes
+    MicrogridAgents.prepare()  # loading the solvers later would delay this validator's votes
     solver = asyncio.create_task(serve_solver())
     try:
         await serve_home(home)

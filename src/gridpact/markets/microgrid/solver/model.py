@@ -185,7 +185,7 @@ def programme_in(window: Window) -> Programme:
     )
 
 
-def alone(programme: Programme) -> Programme:
+def forbid_trade(programme: Programme) -> Programme:
     """Forbid trade, which leaves M independent programmes.
 
     Source: [AEPS22], eqs. (1)-(11), (13): the disagreement point.

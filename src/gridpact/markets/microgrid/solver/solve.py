@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from gridpact.core.model.microgrids import Column
-from gridpact.markets.microgrid.solver.model import Programme, alone
+from gridpact.markets.microgrid.solver.model import Programme, forbid_trade
 from gridpact.markets.microgrid.solver.solution import (
     Solution,
     SolveError,
@@ -47,7 +47,7 @@ def solve_alone(programme: Programme) -> Solution:
     Raises:
         SolveError: as `solve_together`, for the first microgrid without a solution.
     """
-    programme = alone(programme)
+    programme = forbid_trade(programme)
     solution = by_piqp(programme)
     bad = np.flatnonzero(~good_each(programme, solution))
     if bad.size:

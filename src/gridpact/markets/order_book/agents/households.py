@@ -14,8 +14,13 @@ from gridpact.markets.order_book.agents.book_totals import BookSums
 from gridpact.markets.order_book.agents.orders import OrderSender
 from gridpact.markets.order_book.agents.strategies import UserStrategies
 from gridpact.simulation.runner.contract_totals import contracted_trades
-from gridpact.simulation.runner.household_agents import HomePlayers
-from gridpact.simulation.runner.market_agents import Agreed, Delivered, Outcome, Trade
+from gridpact.simulation.runner.household_agents import HouseholdAgents
+from gridpact.simulation.runner.market_agents import (
+    AgentResults,
+    AgreedTrades,
+    PhysicalFlows,
+    Trade,
+)
 from gridpact.simulation.runner.population import Positions
 
 if TYPE_CHECKING:
@@ -23,10 +28,10 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Profiles, Scenario, SlotPrices, TradeCut
     from gridpact.simulation.runner.outbox import Outbox
-    from gridpact.simulation.runner.standing_limits import Standing
+    from gridpact.simulation.runner.standing_limits import LimitSource
 
 
-class OrderBookPlayers(HomePlayers):
+class OrderBookAgents(HouseholdAgents):
     """Agents that forecast, schedule their households and submit quotes."""
 
     def __init__(
@@ -44,12 +49,12 @@ class OrderBookPlayers(HomePlayers):
         self._books = BookSums(self._orders.gates)
 
     @property
-    def standing(self) -> Standing | None:
+    def standing(self) -> LimitSource | None:
         """Standing price limits set by the members themselves."""
         return self._orders.standing
 
     @standing.setter
-    def standing(self, standing: Standing | None) -> None:
+    def standing(self, standing: LimitSource | None) -> None:
         self._orders.standing = standing
 
     @staticmethod
@@ -66,7 +71,7 @@ class OrderBookPlayers(HomePlayers):
             fee_payer=scenario.fee_payer,
         )
 
-    async def trade(self, index: int) -> Agreed:
+    async def trade(self, index: int) -> AgreedTrades:
         """Run all gates of a slot; the unfilled part of an order rests until the last gate."""
         slot = self._slots[index]
         self._expected_wh = self._population.orders_wh(index)
@@ -99,9 +104,9 @@ class OrderBookPlayers(HomePlayers):
             self._traded_wh = _add(self._traded_wh, self._traded_by_member(new))
         self._orders.learn(self._ordered_wh, self._traded_wh)
         self._trades = trades
-        return Agreed(self._expected_wh, trades)
+        return AgreedTrades(self._expected_wh, trades)
 
-    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> PhysicalFlows:
         """Execute the households' schedules, as far as their trades and the line limits allow."""
         # Under metered settlement, sharing needs no trade, so households deliver as scheduled.
         matched_wh = self._ordered_wh if self._shared else self._traded_wh
@@ -110,7 +115,7 @@ class OrderBookPlayers(HomePlayers):
         self._strategies.record_slot(self._ordered_wh, self._trades, delivered.net_wh)
         return delivered
 
-    def outcome(self) -> Outcome:
+    def outcome(self) -> AgentResults:
         """Return the busiest order book, the households' results and the forecast accuracy."""
         warnings = [*self._orders.dry.remarks(self._members, "order")]
         warnings += self._strategies.list_warnings()

@@ -18,7 +18,7 @@ from gridpact.ledger.rules.transactions import (
     SealOrder,
     order_commitment,
 )
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import TransactionRequest
 from gridpact.operations.agents.quoting import quoted_by_limits
 from gridpact.simulation.runner.quoter import Quoter
 from gridpact.simulation.runner.unfunded_orders import DryAccounts
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Profiles, Scenario, SlotPrices
     from gridpact.simulation.runner.outbox import Outbox
-    from gridpact.simulation.runner.standing_limits import Standing
+    from gridpact.simulation.runner.standing_limits import LimitSource
 
 
 class _SealedOrder(NamedTuple):
@@ -47,7 +47,7 @@ class OrderSender(Quoter):
         self._outbox = outbox
         self._rows = {m.participant_id: row for row, m in enumerate(scenario.members)}
         self._pending: list[_SealedOrder] = []
-        self.standing: Standing | None = None
+        self.standing: LimitSource | None = None
         self.reprice: Callable[[list[PlacedOrder]], list[PlacedOrder]] = list
         """Replaces the prices of the members with a strategy of their own."""
         self.dry = DryAccounts()
@@ -138,11 +138,11 @@ class OrderSender(Quoter):
         self.dry.count((pending.quote.participant_id for pending in self._pending), verdicts)
         self._pending = []
 
-    def _revelation(self, order: _SealedOrder, start_s: int) -> Written:
+    def _revelation(self, order: _SealedOrder, start_s: int) -> TransactionRequest:
         """Return the transaction that reveals an order, with the salt of its commitment."""
         author = replace(self._outbox.author(order.quote.participant_id), salt=lambda _: order.salt)
         body = RevealOrder(self._scenario.market_id, start_s, order.nonce)
-        return Written(author, Kind.REVEAL, body, _payload(order.quote), start_s)
+        return TransactionRequest(author, Kind.REVEAL, body, _payload(order.quote), start_s)
 
 
 def _payload(quote: PlacedOrder) -> OrderPayload:

@@ -23,8 +23,14 @@ from gridpact.markets.requests.suggested_price import band_of
 from gridpact.markets.requests.terms import RequestBody, RequestPayload, SupplyCall, call_key
 from gridpact.simulation.runner.baseline import simulate_baseline
 from gridpact.simulation.runner.contract_totals import contracted_trades
-from gridpact.simulation.runner.household_agents import HomePlayers
-from gridpact.simulation.runner.market_agents import Agreed, Delivered, Outcome, PairedEnergy, Trade
+from gridpact.simulation.runner.household_agents import HouseholdAgents
+from gridpact.simulation.runner.market_agents import (
+    AgentResults,
+    AgreedTrades,
+    PairedEnergy,
+    PhysicalFlows,
+    Trade,
+)
 from gridpact.simulation.runner.population import Positions
 
 if TYPE_CHECKING:
@@ -35,7 +41,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.outbox import Outbox
 
 
-class RequestPlayers(HomePlayers):
+class RequestAgents(HouseholdAgents):
     """Agents that forecast and schedule their households, then request or offer energy."""
 
     def __init__(
@@ -72,7 +78,7 @@ class RequestPlayers(HomePlayers):
         self._expected.look_ahead(first, suggested)
         super().begin_day(first, end)
 
-    async def trade(self, index: int) -> Agreed:
+    async def trade(self, index: int) -> AgreedTrades:
         """Run each gate of a slot: requests, call for offers, offers and clearing."""
         slot, start_s = self._slots[index], self._slots[index].start_s
         self._expected_wh = self._population.orders_wh(index)
@@ -107,7 +113,7 @@ class RequestPlayers(HomePlayers):
         self._sold_wh = [0] * len(self._members)
         for trade in trades:
             self._sold_wh[trade.seller] += trade.energy_wh
-        return Agreed(self._expected_wh, trades)
+        return AgreedTrades(self._expected_wh, trades)
 
     async def _request(self, index: int, gate: int) -> dict[int, int]:
         """Submit each member's demand at the top of the price band; return energies by row."""
@@ -189,14 +195,14 @@ class RequestPlayers(HomePlayers):
         market, start_s = self._scenario.market_id, self._slots[index].start_s
         return await contracted_trades(self._outbox.engine, market, start_s, self._rows, sellers)
 
-    def deliver_offline(self, index: int) -> Delivered:
+    def deliver_offline(self, index: int) -> PhysicalFlows:
         """Let the slot's gates pass, so that later requests keep their random times."""
         for schedule in self._schedules:
             for gate in range(self._gates_per_slot):
                 schedule.part_wh(gate, 0)
         return super().deliver_offline(index)
 
-    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> PhysicalFlows:
         """Execute the households' schedules, as far as the line limits allow."""
         matched_wh, lost_wh = list(self._expected_wh), self._cut_wh(cuts)
         for row, (expected, sold) in enumerate(zip(self._expected_wh, self._sold_wh, strict=True)):
@@ -207,7 +213,7 @@ class RequestPlayers(HomePlayers):
         positions = Positions(self._expected_wh, matched_wh, lost_wh)
         return self._population.deliver(index, self._expected_wh, positions)
 
-    def outcome(self) -> Outcome:
+    def outcome(self) -> AgentResults:
         """Return the gate results, the households' results and the forecast accuracy."""
         return self._outcome(RequestOutcome(tuple(self._gates)))
 

@@ -13,8 +13,13 @@ from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.market import price_of
 from gridpact.markets.sharing.outcome import SharingOutcome
 from gridpact.markets.sharing.settings import rules_of
-from gridpact.simulation.runner.household_agents import HomePlayers
-from gridpact.simulation.runner.market_agents import NOTHING_COMPARED, Agreed, Delivered, Outcome
+from gridpact.simulation.runner.household_agents import HouseholdAgents
+from gridpact.simulation.runner.market_agents import (
+    NOTHING_COMPARED,
+    AgentResults,
+    AgreedTrades,
+    PhysicalFlows,
+)
 from gridpact.simulation.runner.metering import registers_wh
 
 if TYPE_CHECKING:
@@ -24,7 +29,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.outbox import Outbox
 
 
-class SharingPlayers(HomePlayers):
+class SharingAgents(HouseholdAgents):
     """Households that schedule their assets, and share whatever their meters record."""
 
     def __init__(
@@ -47,12 +52,12 @@ class SharingPlayers(HomePlayers):
             rules_of(scenario),
         )
 
-    async def trade(self, index: int) -> Agreed:
+    async def trade(self, index: int) -> AgreedTrades:
         """Close the gate; there are no orders to clear."""
         await self._outbox.advance(self._slots[index], Phase.CLOSED)
-        return Agreed([0] * len(self.meters), ())
+        return AgreedTrades([0] * len(self.meters), ())
 
-    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> PhysicalFlows:
         """Execute the households' schedules.
 
         This slot's metered energy becomes the substitute value for a late reading in the next slot.
@@ -63,13 +68,13 @@ class SharingPlayers(HomePlayers):
             self.substitute_wh[:, index + 1] = self.metered_wh[:, index]
         return delivered
 
-    def deliver_offline(self, index: int) -> Delivered:
+    def deliver_offline(self, index: int) -> PhysicalFlows:
         """Execute the schedules, which never depend on the slot's outcome."""
         return self.deliver(index, ())
 
-    def outcome(self) -> Outcome:
+    def outcome(self) -> AgentResults:
         """Return the shared energy by pair of members, and the households' results."""
-        return Outcome(
+        return AgentResults(
             own=self._sum_allocations(),
             forecast=NOTHING_COMPARED,
             homes=self._population.homes(),

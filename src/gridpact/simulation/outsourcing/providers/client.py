@@ -74,7 +74,7 @@ class Terms:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class JobOutcome:
     """The final state of a job, with its payments and strikes."""
 
     job: Job[Answer]
@@ -119,7 +119,7 @@ async def outsource(
     standings: Standings,
     cycle: int,
     terms: Terms | None = None,
-) -> Outcome:
+) -> JobOutcome:
     """Outsource the tracing of a snapshot to untrusted providers.
 
     Args:
@@ -157,7 +157,7 @@ async def outsource(
     strikes = tuple(effect.provider for effect in all_effects if isinstance(effect, Strike))
     for name in strikes:
         standings = standings.struck(name, cycle)
-    return Outcome(job, payments, strikes, standings)
+    return JobOutcome(job, payments, strikes, standings)
 
 
 @dataclass(frozen=True, slots=True)

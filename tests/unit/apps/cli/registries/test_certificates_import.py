@@ -17,7 +17,7 @@ from gridpact.community.office import KEY, LEDGER
 from gridpact.ledger.rules.transactions import Claim, Kind
 from gridpact.node import EmbeddedEngine, LedgerStore, SimulatedKeys
 from gridpact.node.client import submission
-from gridpact.node.rpc import LocalApi, NodeStatus, door_path
+from gridpact.node.rpc import LocalApi, NodeStatus, rpc_socket_path
 from gridpact.node.signer.keyfile import new_key
 
 SEED = 7
@@ -108,7 +108,7 @@ def serve_ledger(home: Path) -> Iterator[None]:
         status = "validator-1", "embedded", engine.genesis_hash, 0, b"", b"", "", 0, 0
         door = LocalApi(engine, lambda number: NodeStatus(number, *status))
         try:
-            await door.start(door_path(home))
+            await door.start(rpc_socket_path(home))
             ready.set()
             await asyncio.to_thread(over.wait)
         finally:

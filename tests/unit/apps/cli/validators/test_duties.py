@@ -24,8 +24,8 @@ from gridpact.core.model import Phase, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import NEVER_S, Author, Written
-from gridpact.node.rpc import door_path
+from gridpact.node.client.submitter import NEVER_S, Author, TransactionRequest
+from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.keyfile import unlock_with
@@ -40,7 +40,7 @@ def start(command, folder, *options):
         arguments = [sys.executable, "-m", "gridpact", command, folder, *map(str, options)]
         process = subprocess.Popen(arguments, stdout=log, stderr=log, start_new_session=True)
     try:
-        wait_until(lambda: is_listening(door_path(folder)) or process.poll() is not None)
+        wait_until(lambda: is_listening(rpc_socket_path(folder)) or process.poll() is not None)
         assert process.poll() is None, (folder.parent / f"{folder.name}.log").read_text()
         yield process
     finally:
@@ -61,8 +61,10 @@ def wait_for_barriers(folder, count):
 
 def send_behind_a_rejected_transaction(folder):
     office = Author(OFFICE, unlock_with(folder / KEY).sign)
-    early = Written(office, Kind.PHASE, MovePhase(MARKET, 0, Phase.OPEN, 0, 1, NEVER_S), None)
-    barrier = Written(office, Kind.BARRIER, Barrier(0), None)
+    early = TransactionRequest(
+        office, Kind.PHASE, MovePhase(MARKET, 0, Phase.OPEN, 0, 1, NEVER_S), None
+    )
+    barrier = TransactionRequest(office, Kind.BARRIER, Barrier(0), None)
     first, second = send(folder / LEDGER, [early, barrier])
     # A validator may reject a transaction behind a nonce gap, but the call must return.
     assert (first, second in {Verdict.ACCEPTED, Verdict.NONCE_AHEAD}) == (Verdict.TOO_EARLY, True)
@@ -93,12 +95,12 @@ def test_a_node_serves_commands_and_survives_kill_and_a_full_disk(tmp_path):
         wait_for_barriers(folder, 3)
         limits = resource.prlimit(process.pid, resource.RLIMIT_FSIZE)
         resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (0, limits[1]))
-        wait_until(lambda: not is_listening(door_path(folder)))
+        wait_until(lambda: not is_listening(rpc_socket_path(folder)))
         resource.prlimit(process.pid, resource.RLIMIT_FSIZE, limits)
         wait_for_barriers(folder, 3)
         process.terminate()
         assert process.wait(HANG_S) == 0
-    assert not door_path(folder).exists()
+    assert not rpc_socket_path(folder).exists()
     run("audit", folder / LEDGER)
 
 
@@ -161,7 +163,7 @@ def test_serve_runs_the_duties_and_reports_its_health(tmp_path):
         wait_until(lambda: read_phase(folder, at(1)) == Phase.OPEN and is_healthy())
         process.terminate()
         process.wait(HANG_S)
-    assert not door_path(folder).exists()
+    assert not rpc_socket_path(folder).exists()
 
 
 @cases("engine", ["pbft"], ["raft", "cometbft"])

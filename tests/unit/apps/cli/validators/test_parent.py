@@ -35,7 +35,7 @@ from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.node import LedgerStore, restore_ledger, snapshot_ledger
-from gridpact.node.rpc.server import door_path, is_listening
+from gridpact.node.rpc.server import is_listening, rpc_socket_path
 from gridpact.node.signer.keyfile import PASSPHRASE
 
 pytestmark = pytest.mark.usefixtures("quick_keys")
@@ -48,7 +48,7 @@ def parent(tmp_path_factory):
     folder = tmp_path_factory.mktemp("parent") / "region"
     run("parent", "init", folder)
     with serving(add_duties(open_site(folder))) as server:
-        wait_until(lambda: is_listening(door_path(folder)))
+        wait_until(lambda: is_listening(rpc_socket_path(folder)))
         yield SimpleNamespace(folder=folder, address=server.address)
 
 

@@ -19,7 +19,7 @@ from gridpact.ledger.governance.types import Propose, Vote
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import SimulatedKeys
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
 from gridpact.operations.view import read_ledger
 
@@ -107,7 +107,7 @@ def test_another_validators_text_cannot_control_the_terminal(tmp_path):
     roles = office.entries["proposals"].value.proposals[0].request.changes.roles
     body = Propose(changes(roles=roles), 0, office.now_s() + 3600, "\x1b[2J\nproposal 9")
     author = Author("validator-2", unlock_with(key_of(folder, 2)).sign)
-    send(folder / "ledger", [Written(author, Kind.PROPOSE, body, None)])
+    send(folder / "ledger", [TransactionRequest(author, Kind.PROPOSE, body, None)])
     assert "  reason:  [2J proposal 9\n" in run("proposal", "list", folder)
 
 

@@ -17,7 +17,7 @@ from gridpact.community.office import KEY
 from gridpact.ledger.accounts.erasures import NameErasure
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
 
 NEW = "/network/proposals/new"
@@ -114,7 +114,9 @@ def test_the_office_sees_which_validators_have_confirmed_an_erasure(folder):
         ("validator-2", key_of(folder, 2), Kind.CONFIRM_ERASURE),
     ):
         author = Author(name, unlock_with(key).sign)
-        assert send(folder / "ledger", [Written(author, kind, NameErasure("m3"), None)]) == [0]
+        assert send(
+            folder / "ledger", [TransactionRequest(author, kind, NameErasure("m3"), None)]
+        ) == [0]
     with clicking(folder) as client:
         assert "copies at operator, validator-2" in words_of(client.get("/office/members/m1/erase"))
         text = "Confirmed by validator-2. Waiting for operator, validator-3, validator-4."

@@ -29,7 +29,7 @@ from gridpact.ledger.days.types import DayEnergy
 from gridpact.ledger.kernel import Account
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Author, Written
+from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.signer.keyfile import unlock
 from gridpact.node.verification.audit import audit_ledger
 
@@ -105,7 +105,9 @@ def test_the_old_ledger_is_frozen_and_a_backup_needs_it(folder, tmp_path):
     assert read_balances(folder) == balances
     require_rejected(folder, "nothing would change", *AUCTION)
     (frozen,) = folder.glob("predecessors/*")
-    barrier = Written(Author(OFFICE, unlock(folder / KEY).sign), Kind.BARRIER, Barrier(0), None)
+    barrier = TransactionRequest(
+        Author(OFFICE, unlock(folder / KEY).sign), Kind.BARRIER, Barrier(0), None
+    )
     assert send(frozen, [barrier]) == [Verdict.CHAIN_FROZEN]
     backup, _ = back_up(folder, tmp_path / "backups", datetime.now().astimezone())
     assert check_backup(folder, backup, lambda *_: None)

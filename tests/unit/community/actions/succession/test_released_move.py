@@ -10,7 +10,7 @@ from tests.support.moved_october import EXPECTED, RELEASED, check_october
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.office import Office
-from gridpact.community.periods.issue_log import plans, read_bills
+from gridpact.community.periods.issue_log import read_bills, read_closed_bills
 from gridpact.community.views.verification import verify_document
 
 FIRST_DAY = date(2024, 10, 31)
@@ -55,7 +55,9 @@ def test_the_next_month_bills_each_day_once_with_the_next_numbers(parent):
     assert report["predecessors"][0]["expected_height"]
     office = Office.open(parent / "sonnfeld")
     with office.ledger() as store:
-        for bill in (bill for period in plans(office) for bill in read_bills(office, period)):
+        for bill in (
+            bill for period in read_closed_bills(office) for bill in read_bills(office, period)
+        ):
             for document in bill.documents:
                 verify_document(store, bill, document)
 

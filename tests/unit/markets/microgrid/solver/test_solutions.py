@@ -26,7 +26,7 @@ from gridpact.markets.microgrid.solver import (
     solve_together,
 )
 from gridpact.markets.microgrid.solver import solve as solving
-from gridpact.markets.microgrid.solver.model import alone
+from gridpact.markets.microgrid.solver.model import forbid_trade
 from gridpact.markets.microgrid.solver.solution import columns_of, is_good, rows_of, scales
 from gridpact.markets.microgrid.solver.solve import GAP_LAST, by_clarabel, by_piqp
 from gridpact.markets.microgrid.solver.sparse import Form, Point
@@ -41,7 +41,7 @@ def test_plans_are_feasible_and_duals_prove_optimality(window: Window) -> None:
     price, energy = scales(programme)
     for solution, solved in (
         (solve_together(programme), programme),
-        (solve_alone(programme), alone(programme)),
+        (solve_alone(programme), forbid_trade(programme)),
     ):
         assert (solution.plan_kwh >= solved.lower).all()
         assert (solution.plan_kwh <= solved.upper).all()
@@ -94,7 +94,7 @@ def test_rounded_duals_still_prove_the_optimum(window: Window) -> None:
     unproved = solution.cost - rounded_bounds(programme, solution).sum()
     assert unproved <= 1e-6 * solution.turnovers.sum() + rounding.sum()
     apart = solve_alone(programme)
-    solo_gaps = apart.costs.sum(axis=1) - rounded_bounds(alone(programme), apart)
+    solo_gaps = apart.costs.sum(axis=1) - rounded_bounds(forbid_trade(programme), apart)
     assert (solo_gaps <= 1e-6 * apart.turnovers + rounding).all()
 
 

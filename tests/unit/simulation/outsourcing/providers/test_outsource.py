@@ -19,7 +19,7 @@ from gridpact.energy.carbon.masking.problem import Problem
 from gridpact.energy.carbon.masking.provider import solve_clear
 from gridpact.ledger.settlement.arbitration import CENTRE, GRID, Mode, Stage
 from gridpact.ledger.settlement.provider_reputation import Standings
-from gridpact.simulation.outsourcing.providers import Outcome, Provider, Terms, outsource
+from gridpact.simulation.outsourcing.providers import JobOutcome, Provider, Terms, outsource
 
 LIAR = str(Path(__file__).with_name("liar.py"))
 PATIENCE_S = 600.0
@@ -39,7 +39,7 @@ def problem() -> Problem:
 def run(*providers: Provider, terms: Terms | None = None, standings: Standings | None = None):
     """Run a job and return its outcome with each account's net gain."""
 
-    async def job() -> Outcome:
+    async def job() -> JobOutcome:
         try:
             by_name = {provider.name: provider for provider in providers}
             given = standings or Standings()
@@ -57,7 +57,7 @@ def run(*providers: Provider, terms: Terms | None = None, standings: Standings |
     return outcome, gained
 
 
-def assert_right(outcome: Outcome) -> None:
+def assert_right(outcome: JobOutcome) -> None:
     assert outcome.job.stage is Stage.ACCEPTED
     answer = outcome.job.stands
     assert answer is not None
@@ -128,7 +128,7 @@ def test_four_nodes_of_the_paper() -> None:
     """The 4-node system, with its thermal units, through two processes."""
     flow = wang()
 
-    async def job() -> Outcome:
+    async def job() -> JobOutcome:
         providers = {name: Provider(name) for name in ("I", "II")}
         units = list(zip(CURVES, flow.p_source_mw[0], strict=True))
         try:

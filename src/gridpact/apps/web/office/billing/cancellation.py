@@ -28,7 +28,7 @@ def confirm_cancellation(request: WebRequest, number: FromPath[str]) -> Response
     snapshot = context.community.read()
     period, document = _find_document(snapshot, number)
     is_cancelled = any(
-        item.cancels == number for bill in snapshot.plans[period] for item in bill.documents
+        item.cancels == number for bill in snapshot.closed_bills[period] for item in bill.documents
     )
     can_cancel = not (is_cancelled or document.cancels)
     plan = CancelDocument(number).plan(snapshot.office, context.today) if can_cancel else None
@@ -50,7 +50,7 @@ def cancel_document(request: WebRequest, number: FromPath[str]) -> Redirect:
 
 def _find_document(snapshot: Snapshot, number: str) -> tuple[str, Document]:
     """Return the billing period and the document with this number."""
-    for period, bills in snapshot.plans.items():
+    for period, bills in snapshot.closed_bills.items():
         for bill in bills:
             for document in bill.documents:
                 if document.number == number:

@@ -74,7 +74,7 @@ def preview_period(request: WebRequest, name: FromPath[str]) -> Response[str]:
         totals=sum_documents(documents),
         plan=plan,
         has_no_contract=get_mode(office).is_before_start(name),
-        is_closed=name in snapshot.plans,
+        is_closed=name in snapshot.closed_bills,
     )
 
 

@@ -114,10 +114,10 @@ def _render_page(request: WebRequest, form: Form) -> Response[str]:
     snapshot = get_context(request).community.read()
     office, settings = snapshot.office, snapshot.office.settings
     names = sorted(
-        {*snapshot.plans, *map(settings.period, office.open_days())}, key=settings.days_of
+        {*snapshot.closed_bills, *map(settings.period, office.open_days())}, key=settings.days_of
     )
     periods = [(name, DayRange(*settings.days_of(name))) for name in reversed(names)]
-    closed = [(name, days) for name, days in periods if name in snapshot.plans]
+    closed = [(name, days) for name, days in periods if name in snapshot.closed_bills]
     period = request.query_params.get("period") or next((name for name, _ in closed or periods), "")
     members = sorted(
         (

@@ -80,7 +80,7 @@ def show_period(request: WebRequest, name: FromPath[str]) -> Response[str]:
 def download_archive(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
     """Send all PDFs of a period in one ZIP file."""
     snapshot = get_context(request).community.read()
-    documents = (item for bill in snapshot.plans.get(name, []) for item in bill.documents)
+    documents = (item for bill in snapshot.closed_bills.get(name, []) for item in bill.documents)
     stream = io.BytesIO()
     with zipfile.ZipFile(stream, "w") as archive:  # PDFs are compressed already
         for path in _list_files(snapshot.office.folder, name, documents):
@@ -95,7 +95,7 @@ def download_print_file(
     """Send one PDF with all documents, or with those that cannot be sent by e-mail."""
     snapshot = get_context(request).community.read()
     office = snapshot.office
-    documents = [item for bill in snapshot.plans.get(name, []) for item in bill.documents]
+    documents = [item for bill in snapshot.closed_bills.get(name, []) for item in bill.documents]
     if paper and documents:
         letters = by_hand(office, letters_of(office, name))
         documents = [item for letter in letters for item in letter.documents]

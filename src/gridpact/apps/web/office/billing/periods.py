@@ -58,5 +58,5 @@ def iterate_periods(snapshot: Snapshot, today: date) -> Iterator[Period]:
     """Return the periods from the first one with readings to today's, the latest first."""
     days_of = snapshot.office.settings.days_of
     for name in list_period_names(snapshot, today):
-        bills = snapshot.plans.get(name, [])
+        bills = snapshot.closed_bills.get(name, [])
         yield Period(name, *days_of(name), find_state(snapshot, name, bills, today), bills)

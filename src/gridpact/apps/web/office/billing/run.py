@@ -43,7 +43,7 @@ from gridpact.community.views.periods import State
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
-    from gridpact.community.actions.types import Outcome
+    from gridpact.community.actions.types import ActionOutcome
 
 
 @get("/closing/run", sync_to_thread=True)
@@ -112,7 +112,7 @@ def _check_path(request: WebRequest, name: str) -> str:
     return locate_run(name)
 
 
-def _summarize(outcome: Outcome[Report]) -> JobResult:
+def _summarize(outcome: ActionOutcome[Report]) -> JobResult:
     return JobResult(outcome.summary)  # The run's page shows the findings at their steps.
 
 

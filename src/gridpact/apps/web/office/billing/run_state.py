@@ -82,7 +82,7 @@ def forget_proposal() -> None:
 
 def read_period(snapshot: Snapshot, name: str, today: date) -> Period:
     """Return a period by its name; raise InputError if there is none."""
-    days, bills = snapshot.office.settings.days_of(name), snapshot.plans.get(name, [])
+    days, bills = snapshot.office.settings.days_of(name), snapshot.closed_bills.get(name, [])
     return Period(name, *days, find_state(snapshot, name, bills, today), bills)
 
 
@@ -140,7 +140,7 @@ def describe_steps(
 def _list_period_files(snapshot: Snapshot, finances: Finances, period: Period) -> list[BankFile]:
     """Return the files with a period's payments, and for the last period all files since."""
     references = {document.reference for document in period.documents}
-    is_last = period.name == max(snapshot.plans, key=snapshot.office.settings.days_of)
+    is_last = period.name == max(snapshot.closed_bills, key=snapshot.office.settings.days_of)
     issued = min((document.issued for document in period.documents), default=date.max)
     return [
         file

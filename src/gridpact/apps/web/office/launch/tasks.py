@@ -20,7 +20,7 @@ PATH = "/office/launch"
 
 def has_invoices(snapshot: Snapshot) -> bool:
     """Return whether the community has issued any document."""
-    return any(bill.documents for bills in snapshot.plans.values() for bill in bills)
+    return any(bill.documents for bills in snapshot.closed_bills.values() for bill in bills)
 
 
 def is_live(snapshot: Snapshot) -> bool:

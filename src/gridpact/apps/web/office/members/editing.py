@@ -16,7 +16,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members import EditMember, compute_version
 from gridpact.community.actions.registration.editing import end_membership
-from gridpact.community.actions.types import Outcome
+from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.member_types import Person
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
@@ -24,7 +24,7 @@ from gridpact.community.views.members import format_member
 from gridpact.core.text.translation import Message
 
 
-def _present(outcome: Outcome[Person]) -> JobResult:
+def _present(outcome: ActionOutcome[Person]) -> JobResult:
     person = outcome.result
     return JobResult(
         Message("{name} was saved.", name=person.member.name), path=f"{PATH}/{person.id}"

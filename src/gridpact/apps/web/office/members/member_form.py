@@ -16,7 +16,7 @@ from gridpact.apps.web.office.members.preview import build_preview
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.registration.editing import Edit, list_buses
-from gridpact.community.actions.types import Action, Outcome
+from gridpact.community.actions.types import Action, ActionOutcome
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import Application
 from gridpact.community.modes.lookup import get_mode
@@ -48,7 +48,7 @@ class MemberForm:
     button: Message
     """Label of the button that confirms the preview."""
     build_action: Callable[[Fields], Action[Edit, Person]]
-    present: Callable[[Outcome[Person]], JobResult]
+    present: Callable[[ActionOutcome[Person]], JobResult]
     stored_points: int = 0
     application: Application | None = None
 

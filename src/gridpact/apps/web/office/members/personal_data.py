@@ -18,7 +18,7 @@ from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.erasure import Erasure
 from gridpact.community.actions.members import EraseMember
-from gridpact.community.actions.types import Outcome
+from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.views.erasure import list_obstacles
 from gridpact.community.views.member_export import export_member
 from gridpact.core.text.translation import Message
@@ -48,7 +48,7 @@ def erase_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]
         form.reject("number", Message("Enter {number} to confirm.", number=number))
         return _render_erasure(request, member_id, form)
 
-    def present(outcome: Outcome[Erasure]) -> JobResult:
+    def present(outcome: ActionOutcome[Erasure]) -> JobResult:
         remove_forgotten(get_context(request).folder.path)
         summary = Message("Member {number} was erased.", number=number)
         return replace(report(outcome, PATH), summary=summary)

@@ -20,7 +20,7 @@ from gridpact.apps.web.office.members.preview import build_preview
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members import ImportMembers
-from gridpact.community.actions.types import Outcome
+from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.member_types import Person
 from gridpact.community.views.member_table import tabulate_members, write_csv, write_workbook
 from gridpact.community.views.table_columns import list_columns, list_fields
@@ -82,7 +82,7 @@ def apply_table(request: WebRequest, key: FromPath[str]) -> Redirect:
     community, version = get_context(request).community, get_form(request).values.get("version", "")
     path, *_ = community.uploads.paths(key)
 
-    def present(outcome: Outcome[None]) -> JobResult:
+    def present(outcome: ActionOutcome[None]) -> JobResult:
         community.uploads.remove(key)
         return report(outcome, PATH)
 

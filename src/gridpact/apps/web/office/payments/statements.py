@@ -21,12 +21,12 @@ from gridpact.apps.web.office.payments.matching import UNMATCHED
 from gridpact.apps.web.office.payments.questions import list_options, list_questions, read_answers
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
-from gridpact.community.actions.bookings import Outcome, Report
+from gridpact.community.actions.bookings import BookingOutcome, Report
 from gridpact.community.actions.payments import (
     BookPayments,
     UndoImport,
 )
-from gridpact.community.actions.types import Outcome as ActionOutcome
+from gridpact.community.actions.types import ActionOutcome
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -77,7 +77,7 @@ def preview_statements(request: WebRequest, upload: FromPath[str]) -> Response[A
         names=[path.name for path in paths],
         answers=answers,
         report=report,
-        known_count=report.counts[Outcome.KNOWN],
+        known_count=report.counts[BookingOutcome.KNOWN],
         booked=booked,
         unmatched=unmatched,
         skipped=[row for statement in report.statements for row in statement.skipped],

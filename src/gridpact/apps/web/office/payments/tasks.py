@@ -26,7 +26,9 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     finances = read_finances(snapshot, now.date())
     runs = read_runs(snapshot.office.folder)
     last = (
-        max(snapshot.plans, key=snapshot.office.settings.days_of) if runs and snapshot.plans else ""
+        max(snapshot.closed_bills, key=snapshot.office.settings.days_of)
+        if runs and snapshot.closed_bills
+        else ""
     )
     run_path = locate_run(last) if last in runs else ""
     doubtful = check_files(finances.office)

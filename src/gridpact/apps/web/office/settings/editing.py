@@ -31,7 +31,7 @@ from gridpact.community.actions.settings_file import (
     edit_settings,
     read_settings_text,
 )
-from gridpact.community.actions.types import Outcome
+from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.office import Office
 from gridpact.community.views.completeness import find_first_day
 from gridpact.community.views.readings import days_with_readings, first_unbilled_day
@@ -127,7 +127,7 @@ def begin_saving(
 ) -> Response[Any]:
     """Save validated settings in a background job, since new prices may re-settle many days."""
 
-    def present(outcome: Outcome[int]) -> JobResult:
+    def present(outcome: ActionOutcome[int]) -> JobResult:
         days, state = outcome.result, request.app.state
         settings = get_context(request).community.read().office.settings
         state.site = replace(

@@ -26,7 +26,7 @@ from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.settings_file import CONFLICT
 from gridpact.community.actions.terms import ChangeTerms, needs_approval
-from gridpact.community.actions.types import Outcome, Plan
+from gridpact.community.actions.types import ActionOutcome, Plan
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.community.views.market import find_first_unopened_day, format_terms
@@ -74,7 +74,9 @@ def save_terms(request: WebRequest) -> Response[Any]:
     return _render(request, form)
 
 
-def _present(plan: Plan[list[MarketTerms]], outcome: Outcome[ProposalSummary | None]) -> JobResult:
+def _present(
+    plan: Plan[list[MarketTerms]], outcome: ActionOutcome[ProposalSummary | None]
+) -> JobResult:
     warnings = []
     if plan.preview[1:]:
         day = date.fromisoformat(plan.preview[-1].first_day)
