@@ -10,6 +10,7 @@ import atexit
 import gc
 import signal
 import sys
+from contextlib import suppress
 
 import typer
 
@@ -58,11 +59,21 @@ def _interrupt(*_: object) -> None:
     signal.raise_signal(signal.SIGINT)
 
 
+def _complete_at_first_tab() -> None:
+    """Amend Typer's script for zsh, in which the first Tab of each terminal only loads it."""
+    call = "[[ $funcstack[1] != _%(prog_name)s ]] || %(complete_func)s\n"
+    with suppress(ImportError, KeyError):  # the table is private, and the script works without this
+        from typer._completion_shared import _completion_scripts as scripts
+
+        scripts["zsh"] = scripts["zsh"].removesuffix(call) + call
+
+
 def main() -> None:
     """Run the CLI; expected errors print a message and exit, while bugs keep their traceback."""
     signal.signal(signal.SIGTERM, _interrupt)
     if sys.argv[1:] != ["--version"]:  # which needs no logging
         tune_process()
+    _complete_at_first_tab()
     atexit.register(gc.freeze)  # skips the final collections, which would visit every object
     try:
         app()

@@ -9,7 +9,7 @@ from typing import Any
 import typer
 from typer.core import TyperCommand, TyperGroup
 
-from gridpact.apps.cli.tree import MOVED, ROOT, Command, Group
+from gridpact.apps.cli.tree import ROOT, Command, Group, list_former_spellings
 
 
 def _without_type(params: list[Any]) -> list[Any]:
@@ -42,6 +42,9 @@ class _Group(TyperGroup):
 class LazyGroup(_Group):
     """A group of the tree; by default its root."""
 
+    former_spellings = list_former_spellings()
+    """Read by the command reference, which gets this group and does not import the command line."""
+
     def __init__(self, group: Group = ROOT, **settings: Any) -> None:
         super().__init__(**settings)
         self._group = group
@@ -63,8 +66,9 @@ class LazyGroup(_Group):
 
     def shell_complete(self, ctx: Any, incomplete: str) -> list[Any]:
         """Complete the visible names from the tree, because importing the commands is slow."""
+        plain = str.maketrans({"`": "", "'": "\N{RIGHT SINGLE QUOTATION MARK}"})  # zsh drops '
         names = {
-            name: TyperCommand(name, short_help=item.summary.replace("`", ""))
+            name: TyperCommand(name, short_help=item.summary.translate(plain))
             for name, item in self._group.visible.items()
         }
         outline = TyperGroup(name=self.name, commands=dict(names), params=self.params)
@@ -81,7 +85,7 @@ def _suggest(group: Group, typed: str) -> list[str]:
         if len(path) > 1:
             spellings.setdefault(path[-1], []).append(" ".join(path))
         if command.former:
-            spellings.setdefault(command.former, []).append(MOVED[command.former])
+            spellings.setdefault(command.former, []).append(" ".join(path))
     if "pay" in group.hidden:
         spellings["pay"] = ["bank"]
     words = [typed] if typed in spellings else get_close_matches(typed, spellings)

@@ -1,4 +1,7 @@
-"""The tree of commands: their names, headings, summaries, code and former spellings."""
+"""The tree of commands: their names, headings, summaries, code and former spellings.
+
+To add a command, add a row. Its docstring is the text of its own `--help`.
+"""
 
 from __future__ import annotations
 

@@ -122,8 +122,33 @@ def snapshot(
     )
 
 
+def _reject_backup(path: Path) -> Path:
+    """Point to the right procedure if the snapshot is really a community's backup."""
+    from zipfile import BadZipFile, ZipFile
+
+    from gridpact.community.office import SETTINGS
+    from gridpact.core.errors import InputError, Problem
+
+    try:
+        with ZipFile(path) as archive:  # as downloaded from the web app
+            is_backup = any(Path(name).name == SETTINGS for name in archive.namelist())
+    except (BadZipFile, OSError):
+        is_backup = any(path.glob(SETTINGS)) or any(path.glob(f"*/{SETTINGS}"))
+    if is_backup:
+        text = (
+            "holds a community or its backup, not a ledger snapshot. To restore a backup, stop "
+            "gridpact, move the community's folder away, and copy or unpack the backup in its "
+            "place. Then follow `gridpact manual backups`, up to `gridpact community "
+            "confirm-restore`"
+        )
+        raise InputError([Problem(str(path), text)])
+    return path
+
+
 def restore(
-    snapshot: Annotated[Path, typer.Argument(help="File written by `ledger snapshot`.")],
+    snapshot: Annotated[
+        Path, typer.Argument(help="File written by `ledger snapshot`.", callback=_reject_backup)
+    ],
     folder: Annotated[
         Path, typer.Argument(help="Folder for the new ledger; it must be empty or not exist.")
     ],
@@ -137,7 +162,8 @@ def restore(
 ) -> None:
     """Create a ledger from a snapshot, continuing from the snapshot's block.
 
-    Without --root, only the snapshot's internal consistency is checked.
+    Without --root, only the snapshot's internal consistency is checked. To restore a community's
+    backup, see `gridpact manual backups` instead.
 
     Example: `gridpact ledger from-snapshot demo.snapshot out/again --root 5f1c...`
     """

@@ -4,23 +4,36 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Iterator
+from itertools import groupby
 from typing import Any
 
 from gridpact.apps.manual.generated.markdown import format_table
 
 
-def describe_commands(group: Any, prefix: str = "gridpact", level: int = 2) -> Iterator[str]:
+def describe_commands(cli: Any) -> Iterator[str]:
+    """Yield the Markdown blocks of the reference: an overview, each command, and former names."""
+    yield from _describe_group(cli, "gridpact", 2)
+    yield "## Former spellings"
+    yield "These spellings of versions 0.1 and 0.2 keep working, but `--help` does not list them."
+    rows = ((f"`gridpact {old}`", f"`gridpact {new}`") for old, new in cli.former_spellings.items())
+    yield format_table(("Former spelling", "Command"), rows)
+
+
+def _describe_group(group: Any, prefix: str, level: int) -> Iterator[str]:
     """Yield the Markdown blocks of all visible commands of a group, and of their subcommands."""
-    for name in group.list_commands(None):
-        command = group.get_command(None, name)
-        if command.hidden:
-            continue
+    commands = {name: group.get_command(None, name) for name in group.list_commands(None)}
+    visible = {name: command for name, command in commands.items() if not command.hidden}
+    for heading, panel in groupby(visible.items(), lambda item: item[1].rich_help_panel):
+        if isinstance(heading, str):  # Typer's default is a placeholder object
+            summaries = ((f"`{prefix} {name}`", command.short_help) for name, command in panel)
+            yield format_table((heading, "Purpose"), summaries)
+    for name, command in visible.items():
         yield f"{'#' * level} `{prefix} {name}`"
         yield inspect.cleandoc(command.help or "")
         rows = (_describe_parameter(param) for param in command.params if not param.hidden)
         yield format_table(("Argument or option", "Meaning", "Default"), rows)
         if hasattr(command, "commands"):
-            yield from describe_commands(command, f"{prefix} {name}", level + 1)
+            yield from _describe_group(command, f"{prefix} {name}", level + 1)
 
 
 def _describe_parameter(param: Any) -> tuple[str, str, str]:

@@ -1,0 +1,220 @@
+"""The tree of commands: what is visible, former spellings, suggestions and shell completion."""
+
+import ast
+import inspect
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+from zipfile import ZipFile
+
+import pytest
+from tests.unit.apps.cli.small_run import call
+from typer.main import get_command
+
+from gridpact.apps.cli import app
+from gridpact.apps.cli.office import bank
+from gridpact.apps.cli.tree import MOVED, PAY_ACTIONS, ROOT, list_former_spellings
+from gridpact.apps.manual.generated.commands import describe_commands
+from gridpact.community.actions import payments
+
+REPOSITORY = Path(__file__).parents[4]
+GROUPS = ["", "community", "community bank", "market", "ledger", "validator", "lab"]
+
+
+def find(words):
+    command = get_command(app)
+    for word in words.split():
+        command = command.get_command(None, word)
+    return command
+
+
+def list_visible(words):
+    group = find(words)
+    return [name for name in group.list_commands(None) if not group.get_command(None, name).hidden]
+
+
+def describe(command):
+    """Return the functions and parameters of a command and of its subcommands."""
+    function = command.callback and inspect.unwrap(command.callback)
+    children = {name: describe(child) for name, child in getattr(command, "commands", {}).items()}
+    return function, [param.opts for param in command.params], children
+
+
+def test_at_most_sixteen_commands_are_visible():
+    assert len(list_visible("")) <= 16
+    assert list_visible("community")[:2] == ["try", "init"]
+    assert "pay" in set(find("community").list_commands(None)) - set(list_visible("community"))
+
+
+@pytest.mark.parametrize("group", GROUPS)
+def test_each_summary_fits_on_one_line_of_80_columns(group):
+    names = list_visible(group)
+    longest = max(len(find(f"{group} {name}").short_help) for name in names)
+    assert max(map(len, names)) + longest + len("│    │") <= 80
+
+
+@pytest.mark.parametrize(("old", "new"), MOVED.items())
+def test_a_former_name_is_a_hidden_alias(old, new):
+    assert old in get_command(app).list_commands(None)
+    assert (find(old).hidden, find(new).hidden) == (True, False)
+    assert describe(find(old)) == describe(find(new))
+
+
+@pytest.mark.parametrize(("old", "new"), PAY_ACTIONS.items())
+def test_each_form_of_pay_does_the_same_as_its_bank_command(old, new, monkeypatch):
+    class ReachedError(BaseException):
+        pass
+
+    class Runner:
+        office = None
+
+        def __init__(self, _command, *arguments, **options):
+            self.settings = arguments, options
+
+        def run(self, action):
+            fields = {name: value or None for name, value in vars(action).items()}
+            raise ReachedError(self.settings, type(action), fields)
+
+    def list_entries(folder, **options):
+        raise ReachedError(folder, options)
+
+    def reach(words):
+        options = "--json" if new.startswith("list") else "--strict"
+        with pytest.raises(ReachedError) as reached:
+            call("community", *words.split(), options)
+        return reached.value.args
+
+    monkeypatch.setattr(bank, "Runner", Runner)
+    monkeypatch.setattr(bank, "open_office", lambda folder: folder)
+    monkeypatch.setattr(bank, "_list_entries", list_entries)
+    assert reach(f"pay FOLDER {old}") == reach(f"bank {new}")
+    decisions = {"assign": "paid", "ignore": "ignored", "duplicate": "duplicates"}
+    if field := decisions.get(new.split()[0]):
+        _, kind, fields = reach(f"bank {new}")
+        assert (kind, bool(fields[field])) == (payments.BookPayments, True)
+
+
+@pytest.mark.parametrize(
+    ("typed", "suggested"),
+    [
+        ("audti", "ledger audit"),
+        ("comunity", "community"),
+        ("backup", "community backup"),
+        ("simulat", "lab consensus"),
+        ("community pya", "bank"),
+        ("community refund", "bank refund"),
+        ("ledger restore", "from-snapshot"),
+        ("lab kill", "crash-test"),
+    ],
+)
+def test_a_mistyped_command_gets_visible_suggestions(typed, suggested):
+    result = call(*typed.split())
+    assert result.code == 2
+    _, *suggestions = re.findall(r"'([^']+)'", " ".join(result.err.split("Error")[1].split()))
+    assert suggestions[0] == suggested
+    assert not set(suggestions) & {*MOVED, "pay"}
+
+
+@pytest.mark.parametrize("name", ["usb", "usb/sonnfeld-1", "backup.zip"])
+def test_a_backup_given_as_a_snapshot_leads_to_the_page_on_backups(tmp_path, name):
+    (tmp_path / "usb/sonnfeld-1").mkdir(parents=True)
+    (tmp_path / "usb/sonnfeld-1/community.toml").touch()
+    with ZipFile(tmp_path / "backup.zip", "w") as archive:
+        archive.writestr("sonnfeld/community.toml", "")
+    for more in ([], ["new"]):
+        result = call("restore", name, *more, cwd=tmp_path)
+        assert result.code == 2
+        assert "gridpact manual backups" in " ".join(result.err.split())
+    assert not (tmp_path / "new").exists()
+
+
+def test_the_reference_describes_visible_commands_and_ends_with_former_spellings():
+    *blocks, table = describe_commands(get_command(app))
+    headings = {block.split("`")[1] for block in blocks if re.match("#+ `", block)}
+    assert headings >= {" ".join(["gridpact", *path]) for path, _ in ROOT.walk()}
+    for old, new in list_former_spellings().items():
+        assert f"gridpact {old}" not in headings
+        assert f"| `gridpact {old}` | `gridpact {new}` |" in table
+
+
+def complete(shell, line):
+    """Ask for completions as a shell's script does; return them and the imported modules."""
+    code = (
+        "import atexit, sys\n"
+        "from gridpact.apps.cli import app\n"
+        "atexit.register(lambda: print(*sys.modules, file=sys.stderr))\n"
+        "app(prog_name='gridpact')\n"
+    )
+    line = f"gridpact {line}"
+    environment = os.environ | {
+        "_GRIDPACT_COMPLETE": f"complete_{shell}",
+        "COMP_WORDS": line,
+        "COMP_CWORD": str(line.count(" ")),
+        "_TYPER_COMPLETE_ARGS": line,
+        "_TYPER_COMPLETE_FISH_ACTION": "get-args",
+    }
+    process = subprocess.run(
+        [sys.executable, "-c", code], env=environment, capture_output=True, text=True, check=True
+    )
+    pattern = r'"([\w-]+)":"' if shell == "zsh" else r"(?m)^[\w-]+"
+    return re.findall(pattern, process.stdout), set(process.stderr.split())
+
+
+@pytest.mark.parametrize(
+    ("shell", "line"), [("bash", ""), ("zsh", "community "), ("fish", "community bank ")]
+)
+def test_completion_offers_the_visible_commands_without_importing_them(shell, line):
+    names, modules = complete(shell, line)
+    assert names == list_visible(line)
+    assert not modules & {f"gridpact.apps.cli.{c.target.split(':')[0]}" for _, c in ROOT.walk()}
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("--ver", ["--verbose", "--version"]),
+        ("community bank list sonnfeld --un", ["--unmatched"]),
+        ("validator signer ro", ["rotate"]),
+    ],
+)
+def test_completion_offers_options_and_the_commands_of_nested_groups(line, expected):
+    assert complete("bash", line)[0] == expected
+
+
+def read_texts(path):
+    """Return a file's text or, of Python source, its strings with their parts joined."""
+    text = path.read_text("utf-8")
+    if path.suffix != ".py" or "gridpact" not in text:
+        return text
+    nodes = ast.walk(ast.parse(text))
+    strings = (n.value for n in nodes if isinstance(n, ast.Constant) and isinstance(n.value, str))
+    lists = re.findall(r'shlex\.join\(\s*\["gridpact", "([\w-]+)"', text)
+    hints = re.findall(r"command_line\(\s*['\"]([\w-]+)", text)
+    commands = [*(f"gridpact {n}" for n in lists), *(f"community {n}" for n in hints)]
+    return "\0".join([*strings, *commands])
+
+
+@pytest.mark.parametrize(
+    "places",
+    [("src", "deploy", "examples", "Makefile"), ("docs", "README.md", "CONTRIBUTING.md")],
+    ids=["messages", "manual"],
+)
+def test_no_text_uses_a_hidden_spelling(places):
+    hidden = re.compile(
+        # "a gridpact snapshot" is prose, and "the line `gridpact snapshot`" begins a file.
+        rf"(?<!\ba )(?<!line `)(?<![\w.-])gridpact(?: -v| --verbose)?\s+(?:{'|'.join(MOVED)})"
+        r"(?![\w-])|(?:gridpact |`|\0)community\s+pay\b|`pay --"
+    )
+    suffixes = {".py", ".md", ".html", ".po", ".toml", ".yml", ".ipynb", ".service", ".js"}
+    paths = [REPOSITORY / place for place in places if (REPOSITORY / place).is_file()]
+    for place in places:
+        paths += (path for path in (REPOSITORY / place).rglob("*") if path.suffix in suffixes)
+    uses = [
+        (str(path.relative_to(REPOSITORY)), use)
+        for path in paths
+        if path != REPOSITORY / "src/gridpact/apps/cli/tree.py"
+        for use in hidden.findall(read_texts(path))
+    ]
+    assert uses == []
