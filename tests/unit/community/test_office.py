@@ -363,7 +363,7 @@ def test_a_few_cents_are_written_off_and_the_ledger_says_so(office: Office) -> N
         ["2026-0001"],
     )
     end_days(office, key, date(2027, 6, 1))
-    with pytest.raises(InputError, match=r"owes €0.02[\s\S]*--write-off"):
+    with pytest.raises(InputError, match=r"owes €0.02[\s\S]*bank write-off"):
         forget(office, "Ada Moser", key)
     pay = ["community", "pay", str(office.folder), "--write-off", "2026-0001"]
     said = [CliRunner().invoke(app, pay).output for _ in range(2)]

@@ -128,7 +128,7 @@ def test_a_payment_after_a_write_off_is_neither_refunded_nor_set_off(close_june)
     pay(office, BEN, 47, "2026-09-03")  # One cent more than was written off.
     assert (list_open(office, BEN), unconfirmed_refunds(office)) == ([-96, 95], {june: 96})
     (line,) = [line for line in open_lines(office, LATE) if invoice.number in line]
-    assert "--undo" in line
+    assert "bank undo" in line
 
 
 def test_a_credit_that_was_written_off_is_not_set_off_later(close_june):
@@ -138,7 +138,7 @@ def test_a_credit_that_was_written_off_is_not_set_off_later(close_june):
     pay(office, BEN, 1, "2026-07-20")
     assert unconfirmed_refunds(office) == {invoice.reference: 1}
     assert describe_late_payment(office, invoice.reference) is None
-    assert "--refund" in list_lines(office, "Ben")[0]
+    assert "bank refund" in list_lines(office, "Ben")[0]
     close_month(office, 7)
     assert list_open(office, BEN) == [0, 95]
 
@@ -170,7 +170,7 @@ def test_a_carried_amount_is_listed_as_such_until_it_is_overpaid(close_june):
     ]
     pay(office, BEN, 97)
     assert dues(office)[-1][1:] == (-1, None, "", "", True, None)
-    assert "--refund" in list_lines(office, "Ben")[0]
+    assert "bank refund" in list_lines(office, "Ben")[0]
     bookings.confirm_refunds(office, [invoice.number])
     assert plan(office, BEN, LATE) == ([-1], [])
 

@@ -100,7 +100,7 @@ def test_an_outdated_file_is_withdrawn_instead_of_offered(own):
         assert read_states(page)["debits"] == "bad"
         tasks = words_of(office.get("/office"))
         assert ("needs a check" in tasks, "not downloaded" in tasks) == (True, False)
-        assert "--not-at-bank" in call("community", "status", own).out
+        assert "bank withdraw" in call("community", "status", own).out
         assert ADA_IBAN in press(office, page, "Download anyway").text
         page = press(office, follow(office, page, "lost"), "Withdraw the file")
         page = press(office, page, "Create SEPA files")

@@ -252,7 +252,7 @@ def cancelled_while_collected(office: Office, *, at_bank: bool = True) -> tuple[
     (file,), _ = prepare(office, datetime(2026, 12, 4, tzinfo=UTC))
     told = CliRunner().invoke(app, ["community", "cancel", str(office.folder), "2026-0001"]).output
     assert all(value in told for value in ("28.80", "2026-12-17"))
-    assert f"pay {office.folder} --not-at-bank {file.name}`" in told
+    assert f"bank withdraw {office.folder} {file.name}`" in told
     if not at_bank:
         take_back(office, file.name)
     office = Office.open(office.folder)
