@@ -209,7 +209,7 @@ def assert_rejected(
         mine = wrong_parts[bend.member]
         first = bench.member_carbon(MEMBERS[bend.member], *mine, submitted_ms=time)
         if bench.decide(first).receipts[0].verdict != Verdict.ACCEPTED:
-            return  # at the door
+            return  # rejected at admission
     asked = send(bench, wrong_parts, wrong_slots, time)
     barrier(bench)
     assert event_of(bench, asked) != Verdict.ACCEPTED

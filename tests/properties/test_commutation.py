@@ -60,7 +60,7 @@ from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal
 from gridpact.ledger.kernel.envelope import Envelope, Transaction
 from gridpact.ledger.rules import readings
 from gridpact.ledger.rules.genesis import Validator
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.transactions import (
     Ballot,
     CastBallot,
@@ -616,7 +616,7 @@ def at_once(kind: Kind) -> Callable[[Patch], None]:
 
     @wraps(KINDS[kind].handler)
     def handler(call: Call, body: Wire, payload: Wire | None) -> Verdict:
-        claimed = Claimed(call.rules, call.draft, call.sender, call.sealed[:32])
+        claimed = DeferredContext(call.rules, call.draft, call.sender, call.sealed[:32])
         return effect(claimed, body, payload)
 
     twin = replace(KINDS[kind], handler=handler, effect=None)

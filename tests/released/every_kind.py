@@ -53,7 +53,7 @@ from gridpact.core.model import (
     Side,
     Verdict,
 )
-from gridpact.core.model.trace_jobs import TraceMode, TraceRight, TraceSame
+from gridpact.core.model.trace_jobs import TraceComparison, TraceMode, TraceResidualCheck
 from gridpact.ledger.kernel.envelope import sealed_payload
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.transactions import (
@@ -149,7 +149,7 @@ def go_on(bench: Bench) -> None:
     for sender, kind, body in (
         ("south", Kind.TRACE_PACKAGE, SendPackage(GRIDCO, PACKAGING, HASH)),
         ("cloud-b", Kind.TRACE_RESULT, SendResult(GRIDCO, WORKING, HASH, HASH)),
-        (GRIDCO, Kind.TRACE_JUDGEMENT, JudgeResults(UNJUDGED, [TraceSame(0, 1, 0)], [])),
+        (GRIDCO, Kind.TRACE_JUDGEMENT, JudgeResults(UNJUDGED, [TraceComparison(0, 1, 0)], [])),
         (GRIDCO, Kind.TRACE_RATES, PublishRates(ACCEPTED, HASH, [HASH] * 2)),
         (GRIDCO, Kind.TRACE_REQUEST, RequestTrace(MARKET, TERMS)),
     ):
@@ -385,7 +385,7 @@ def pay_for_traces(bench: Bench) -> None:
         bench.accept(bench.write("cloud-a", Kind.TRACE_RESULT, body))
     bare_barrier(bench)
     for job in (first, first + 1):
-        body = JudgeResults(job, [], [TraceRight(0, 1)])
+        body = JudgeResults(job, [], [TraceResidualCheck(0, 1)])
         bench.accept(bench.write(GRIDCO, Kind.TRACE_JUDGEMENT, body))
     bare_barrier(bench)
 

@@ -18,7 +18,7 @@ from tests.unit.node.written_ledger import WrittenBench
 
 from gridpact.core.model import Verdict
 from gridpact.ledger.allowances.types import AllowancesPayload, CancelAllowances, TransferAllowances
-from gridpact.ledger.app.application import Unreadable
+from gridpact.ledger.app.application import UndecodableTransaction
 from gridpact.ledger.rules.transactions import Kind
 
 PAYLOAD_MAX = 8_192
@@ -38,7 +38,7 @@ def try_row(bench: Bench, write: Row) -> Verdict | None:
     candidate = bench.candidate(*sent)
     if bench.application.height > height or len(sent[1]) > PAYLOAD_MAX:
         return None
-    if isinstance(candidate, Unreadable):
+    if isinstance(candidate, UndecodableTransaction):
         return None
     _, chosen = bench.application.prepare_proposal([candidate], 0)
     return bench.told(sent)[0] if chosen else None

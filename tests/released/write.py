@@ -47,7 +47,7 @@ from tests.unit.node.written_ledger import (
 from gridpact.core.codec import sha256
 from gridpact.core.model import Phase, Role, Verdict
 from gridpact.core.model.trace_jobs import TraceMode
-from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
+from gridpact.ledger.app.application import BlockResult, Candidate, UndecodableTransaction
 from gridpact.ledger.kernel.blocks import Proposal
 from gridpact.ledger.kernel.proofs import proof_bytes
 from gridpact.ledger.rules.genesis import Genesis
@@ -75,7 +75,9 @@ class Continued(TraceBench):
         self.steps: list[list[Told]] = []
         self.postings = b""
 
-    def _execute(self, proposal: Proposal, candidates: list[Candidate | Unreadable]) -> BlockResult:
+    def _execute(
+        self, proposal: Proposal, candidates: list[Candidate | UndecodableTransaction]
+    ) -> BlockResult:
         result = super()._execute(proposal, candidates)
         step = []
         for candidate, receipt in zip(candidates, result.receipts, strict=True):
@@ -246,7 +248,9 @@ class WrittenTraces(TraceBench):
         self.store.save_initial(dict(Bench(genesis, keys).application.state.entries))
         super().__init__(genesis)
 
-    def _execute(self, proposal: Proposal, candidates: list[Candidate | Unreadable]) -> BlockResult:
+    def _execute(
+        self, proposal: Proposal, candidates: list[Candidate | UndecodableTransaction]
+    ) -> BlockResult:
         result = super()._execute(proposal, candidates)
         self.store.save_block(proposal, candidates, result)
         return result

@@ -36,9 +36,9 @@ def test_a_released_community_bills_its_next_month_on_validators(tmp_path, monke
     move = ("community", "move", "sonnfeld", *market, "--local-validators", 4)
     move += ("--rehearsal", 2400, "--copy", folder)
     assert "once the validators run" in run(parent, *move)
-    fellows = sorted(parent.glob("moved-validators/*"))
+    partners = sorted(parent.glob("moved-validators/*"))
     with closing(Processes(tmp_path)) as processes:
-        for home in (folder, *fellows):
+        for home in (folder, *partners):
             processes.start(home.name, "node", home)
         processes.wait_until(lambda: is_listening(rpc_socket_path(folder)))
         assert "the move is finished" in run(parent, *move)
@@ -48,10 +48,10 @@ def test_a_released_community_bills_its_next_month_on_validators(tmp_path, monke
         run(parent, "community", "close", folder, "2024-10")
     check_october(folder, FIRST_DAY)
     numbers = [point_id(held.point) for p in read_people(folder) for held in p.member.holdings]
-    files = [path for path in fellows[0].rglob("*") if path.is_file()]
+    files = [path for path in partners[0].rglob("*") if path.is_file()]
     content = b"".join(path.read_bytes() for path in (*files, *tmp_path.glob("*.log"))).lower()
     assert numbers
     assert [number for number in numbers if number.encode() in content] == []
     run(parent, "audit", folder, "--root", EXPECTED["check_code"])
-    report = json.loads(run(parent, "audit", fellows[0], "--json"))
+    report = json.loads(run(parent, "audit", partners[0], "--json"))
     assert report["predecessors"][0]["height"] is None

@@ -3,7 +3,7 @@
 import json
 from contextlib import closing
 
-from tests.support.electing_community import FELLOWS
+from tests.support.electing_community import PARTNERS
 from tests.support.running_community import Processes
 from tests.support.trading_community import admit, init, run
 
@@ -21,11 +21,11 @@ def test_the_chain_goes_on_without_the_office_s_vote_and_one_of_the_elected(tmp_
 
     with closing(Processes(tmp_path)) as processes:
         processes.start("operator", "node", folder)
-        for name in FELLOWS[:-1]:
+        for name in PARTNERS[:-1]:
             processes.start(name, "node", locate_local_validators(folder) / name)
         processes.wait_until(lambda: (state := request_node_state(folder)) and state.is_well)
         admit(folder)
-        run("community", "vote", folder, "m1", "--ballot", ",".join(FELLOWS))
-        processes.wait_until(lambda: read_election()["weights"] == dict.fromkeys(FELLOWS, 1))
+        run("community", "vote", folder, "m1", "--ballot", ",".join(PARTNERS))
+        processes.wait_until(lambda: read_election()["weights"] == dict.fromkeys(PARTNERS, 1))
         # The office's node has no vote now, and a block needs all three others that run.
         assert "operator" in run("community", "vote", folder, "m2", "--ballot", "operator")

@@ -65,7 +65,7 @@ async def trade_under_faults(scenario: Scenario, network: Devnet) -> int:
 
     profiles, keys = load_profiles(scenario), SimulatedKeys(scenario.seed)
     network.start()
-    engine = await RemoteEngine.connect(network.doors)
+    engine = await RemoteEngine.connect(network.sockets)
     try:
         trader = DayTrader(engine, scenario, profiles, Wallet(keys, engine.genesis_hash))
         await trader.trade(strike)

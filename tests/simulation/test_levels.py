@@ -8,7 +8,7 @@ from gridpact.consensus.raft import Profile
 from gridpact.lab.simulator import Request
 from gridpact.lab.simulator.levels import BROKEN_LEVELS
 from gridpact.lab.simulator.levels.child_chains import slave_run
-from gridpact.lab.simulator.schedule import BEARS_LIARS, CHAINS_NAME
+from gridpact.lab.simulator.schedule import CHAINS_NAME, TOLERATES_BYZANTINE
 
 REQUEST = Request(CHAINS_NAME, Profile.HARDENED)
 
@@ -21,7 +21,7 @@ def test_everything_decided_is_anchored_once_and_nothing_else() -> None:
 
 
 def test_slave_chains_run_every_engine_that_proves_its_decisions() -> None:
-    assert {slave_run(number).engine for number in range(8)} == set(BEARS_LIARS)
+    assert {slave_run(number).engine for number in range(8)} == set(TOLERATES_BYZANTINE)
 
 
 @pytest.mark.parametrize("name", BROKEN_LEVELS)

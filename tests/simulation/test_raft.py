@@ -28,7 +28,7 @@ from gridpact.lab.simulator import (
     shrink,
 )
 from gridpact.lab.simulator.faults import Action
-from gridpact.lab.simulator.mutants import BROKEN, BrokenTwin
+from gridpact.lab.simulator.mutants import BROKEN, ProtocolMutant
 from gridpact.lab.simulator.network import NetworkPlan
 
 HARDENED = Profile.HARDENED
@@ -66,7 +66,7 @@ def test_regression_seed_passes(protocol: str, seed: int, what: str) -> None:
     assert outcome.rule == "", f"{what}: {outcome.words}"
 
 
-def failing_outcomes(mutant: BrokenTwin) -> Iterator[TrialOutcome]:
+def failing_outcomes(mutant: ProtocolMutant) -> Iterator[TrialOutcome]:
     for seed in range(mutant.seeds):
         outcome = run_plan(mutant.plan(seed), replica=mutant.replica)
         if outcome.rule:

@@ -29,7 +29,7 @@ from gridpact.consensus.state_machine import Decide, Propose, Reconfigure, Timer
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.network import NetworkPlan
-from gridpact.lab.simulator.raft_invariants import RaftWatch
+from gridpact.lab.simulator.raft_invariants import RaftChecker
 from gridpact.lab.simulator.world import World
 
 NAMES = ("a", "b", "c", "d", "e")
@@ -49,7 +49,7 @@ class Script:
         for name in NAMES:
             self.keys.signer(name)
         self.world = World(NAMES, self.make, network, Random(1), disk_us=100)
-        self.world.watch = self.watch = RaftWatch(self.world.by_name)
+        self.world.watch = self.watch = RaftChecker(self.world.by_name)
         self.hosts = dict(zip(NAMES, self.world.hosts, strict=True))
         for host in self.world.hosts:
             self.world.start(host)

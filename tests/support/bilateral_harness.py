@@ -26,7 +26,7 @@ from gridpact.core.codec import decode
 from gridpact.core.model import BillLine, LineKind, Phase, Role, Side, SlotTariff
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
+from gridpact.ledger.app.application import BlockResult, Candidate, UndecodableTransaction
 from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
 from gridpact.ledger.governance.types import RoleChange
 from gridpact.ledger.kernel.blocks import Proposal
@@ -220,7 +220,9 @@ class DealBench(Bench):
             line.amount_nano for line in self.lines[owner] if not kinds or line.kind in kinds
         )
 
-    def _execute(self, proposal: Proposal, candidates: list[Candidate | Unreadable]) -> BlockResult:
+    def _execute(
+        self, proposal: Proposal, candidates: list[Candidate | UndecodableTransaction]
+    ) -> BlockResult:
         result = super()._execute(proposal, candidates)
         for document in result.documents:
             self.lines[document.owner].append(decode(BillLine, document.data))

@@ -9,7 +9,7 @@ import msgspec
 from nacl.bindings import crypto_sign
 from tests.support.ledger_harness import Bench, Signed
 
-from gridpact.consensus.frames import signed
+from gridpact.consensus.frames import build_signed_bytes
 from gridpact.consensus.pbft.messages import Certificate, Commit, Proof
 from gridpact.core.codec import encode
 from gridpact.core.model import Role
@@ -65,7 +65,10 @@ def decision(
     digest, subject = bytes(32), header_hash(header)
     body = msgspec.msgpack.encode(Commit(0, height + 1, digest, subject))
     signatures = [
-        (name, crypto_sign(signed(chain, name, "a", body), SLAVE_KEYS.pair(name)[1])[:64])
+        (
+            name,
+            crypto_sign(build_signed_bytes(chain, name, "a", body), SLAVE_KEYS.pair(name)[1])[:64],
+        )
         for name in signers
     ]
     certificate = Certificate(0, height + 1, digest, subject, "a", signatures)

@@ -14,12 +14,12 @@ def found_consortium(parent):
 
 
 def key_of(folder, number):
-    """Return the key file of a fellow validator."""
+    """Return the key file of a partner validator."""
     return locate_local_validators(folder) / f"validator-{number}" / DUTY_KEY
 
 
-def approve_by_fellows(folder, number):
+def approve_by_partners(folder, number):
     """Give a proposal of the office's validator the two further approvals that enact it."""
-    for fellow in (2, 3):
-        out = run("proposal", "approve", folder, number, "--key", key_of(folder, fellow))
+    for partner in (2, 3):
+        out = run("proposal", "approve", folder, number, "--key", key_of(folder, partner))
     return out

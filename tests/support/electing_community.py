@@ -5,8 +5,8 @@ from tests.support.trading_community import TABLE, day, run
 
 MILL, DARK = SUN[:-1] + "4", SUN[:-1] + "5"
 MEMBERS = f"{TABLE}Old Mill;{MILL};Erzeugung;;;5\nDark Roof;{DARK};Erzeugung;;;5\n"
-FELLOWS = [f"validator-{number}" for number in range(2, 6)]
-BACKED = dict(zip(("m1", "m2", "m3", "m4", "m5"), [*FELLOWS, "operator"], strict=True))
+PARTNERS = [f"validator-{number}" for number in range(2, 6)]
+BACKED = dict(zip(("m1", "m2", "m3", "m4", "m5"), [*PARTNERS, "operator"], strict=True))
 
 
 def back_validators(folder):

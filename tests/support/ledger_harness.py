@@ -44,9 +44,14 @@ from gridpact.core.model import (
 )
 from gridpact.core.model.microgrids import SteppedBid
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.ledger.app.application import Application, BlockResult, Candidate, Unreadable
+from gridpact.ledger.app.application import (
+    Application,
+    BlockResult,
+    Candidate,
+    UndecodableTransaction,
+)
 from gridpact.ledger.app.conservation import balance_violations, energy_residual_wh
-from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION
 from gridpact.ledger.kernel import Account, Entry, account_key, system_key
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, EngineState, Proposal
@@ -513,17 +518,19 @@ class Bench:
 
     # Block execution
 
-    def candidates(self, transactions: Iterable[Signed]) -> list[Candidate | Unreadable]:
+    def candidates(
+        self, transactions: Iterable[Signed]
+    ) -> list[Candidate | UndecodableTransaction]:
         """Decode and check received transactions, as a host does."""
         return [self.candidate(raw, sealed) for raw, sealed in transactions]
 
-    def candidate(self, raw: bytes, sealed: bytes) -> Candidate | Unreadable:
+    def candidate(self, raw: bytes, sealed: bytes) -> Candidate | UndecodableTransaction:
         transaction = self.application.readable(raw)
         if isinstance(transaction, Verdict):
-            return Unreadable(sha256(raw), transaction)
-        verdict = judge_payload(transaction, sealed, self.application.rules)
+            return UndecodableTransaction(sha256(raw), transaction)
+        verdict = verify_payload_hash(transaction, sealed, self.application.rules)
         if verdict != Verdict.ACCEPTED:
-            return Unreadable(transaction.id, verdict)
+            return UndecodableTransaction(transaction.id, verdict)
         return self.checked(transaction, sealed)
 
     def checked(self, transaction: Transaction, sealed: bytes) -> Candidate:
@@ -539,7 +546,7 @@ class Bench:
         offered = self.candidates(transactions)
         readable = [c for c in offered if isinstance(c, Candidate)]
         proposal, chosen = self.application.prepare_proposal(readable, time_s)
-        assert chosen == offered, "a transaction was turned away at the door"
+        assert chosen == offered, "a transaction was rejected at admission"
         assert self.application.process_proposal(proposal, offered)
         return self._execute(proposal, offered)
 
@@ -552,7 +559,9 @@ class Bench:
         raws = [raw for raw, _ in transactions]
         return Proposal(FORMAT_VERSION, application.height + 1, time_s, application.last_hash, raws)
 
-    def _execute(self, proposal: Proposal, candidates: list[Candidate | Unreadable]) -> BlockResult:
+    def _execute(
+        self, proposal: Proposal, candidates: list[Candidate | UndecodableTransaction]
+    ) -> BlockResult:
         result = self.application.finalize_block(proposal, candidates)
         self.application.commit(result)
         self.result = result

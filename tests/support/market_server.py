@@ -21,7 +21,7 @@ from tests.support.waiting import HANG_S
 
 from gridpact.core.codec import encode, sha256
 from gridpact.core.model import Phase, SlotReadings, Verdict
-from gridpact.ledger.app.application import Unreadable
+from gridpact.ledger.app.application import UndecodableTransaction
 from gridpact.ledger.rules.keys import position_key
 
 OWNER, DEVICE = "ann", "ann.meter"
@@ -101,7 +101,7 @@ class MarketServer(ThreadingHTTPServer):
 
     def execute(self, signed: Signed) -> Verdict:
         candidate = self.bench.candidate(*signed)
-        if isinstance(candidate, Unreadable):
+        if isinstance(candidate, UndecodableTransaction):
             return candidate.verdict
         verdict = self.bench.application.check_tx(candidate)
         return self.bench.told(signed)[0] if verdict == Verdict.ACCEPTED else verdict

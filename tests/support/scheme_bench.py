@@ -20,7 +20,7 @@ from gridpact.ledger.allowances.types import (
 )
 from gridpact.ledger.app.conservation import balance_violations
 from gridpact.ledger.orderbook.rules import book_market
-from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.interfaces import DeferredContext
 from gridpact.ledger.rules.keys import carbon_key
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 
@@ -42,7 +42,9 @@ class SchemeBench:
     def run(self, handler, body):
         draft = self.bench.view
         draft.rules_version = 7
-        claimed = Claimed(self.bench.application.rules, draft, OPERATOR, b"", 0, self.time_s)
+        claimed = DeferredContext(
+            self.bench.application.rules, draft, OPERATOR, b"", 0, self.time_s
+        )
         verdict = handler(claimed, body, None)
         # Writing checks no lower bounds, but a restart could not load a negative quantity.
         for entry in filter(None, draft.writes.values()):

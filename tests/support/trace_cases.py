@@ -12,7 +12,12 @@ import msgspec
 from tests.support.ledger_harness import LENGTH_S, MARKET, SLOT, Bench, Signed
 
 from gridpact.core.model import AccountMode, Role
-from gridpact.core.model.trace_jobs import TraceMode, TraceRight, TraceSame, TraceTerms
+from gridpact.core.model.trace_jobs import (
+    TraceComparison,
+    TraceMode,
+    TraceResidualCheck,
+    TraceTerms,
+)
 from gridpact.ledger.rules.transactions import (
     JudgeResults,
     Kind,
@@ -85,7 +90,7 @@ def open_traces(bench: Bench, barrier: Callable[[Bench], None]) -> None:
         for cloud in answering:
             bench.accept(send(cloud, Kind.TRACE_RESULT, SendResult(GRIDCO, job, HASH, HASH)))
     barrier(bench)
-    wrong, same = [TraceRight(0, 0)], [TraceSame(0, 1, 1)]
+    wrong, same = [TraceResidualCheck(0, 0)], [TraceComparison(0, 1, 1)]
     for job in (ACCEPTED, PUBLISHED):
         bench.accept(send(GRIDCO, Kind.TRACE_JUDGEMENT, JudgeResults(job, same, [])))
     for job in WRONG:
@@ -165,7 +170,7 @@ def judgements(make: Make, auditor: str) -> list[object]:
     """Rows of judgements."""
 
     def body(job: int, *same: tuple[int, int]) -> JudgeResults:
-        return JudgeResults(job, [TraceSame(*pair, 1) for pair in same], [])
+        return JudgeResults(job, [TraceComparison(*pair, 1) for pair in same], [])
 
     return [
         make("expired, no role, no job", auditor, body(99), None, 0),

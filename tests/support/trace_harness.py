@@ -23,11 +23,11 @@ from gridpact.core.codec import sha256
 from gridpact.core.model import AccountMode, Clock, Phase, Role
 from gridpact.core.model.trace_jobs import (
     ProviderStanding,
+    TraceComparison,
     TraceJob,
     TraceMode,
     TraceNeed,
-    TraceRight,
-    TraceSame,
+    TraceResidualCheck,
     TraceTerms,
 )
 from gridpact.ledger.rules.genesis import Genesis
@@ -139,10 +139,10 @@ class TraceBench(Bench):
         body = JudgeResults(
             job,
             [
-                TraceSame(first, second, int(finding))
+                TraceComparison(first, second, int(finding))
                 for (first, second), finding in (same or {}).items()
             ],
-            [TraceRight(run, int(finding)) for run, finding in (right or {}).items()],
+            [TraceResidualCheck(run, int(finding)) for run, finding in (right or {}).items()],
         )
         return self.write(sender, Kind.TRACE_JUDGEMENT, body)
 

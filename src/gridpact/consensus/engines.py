@@ -9,7 +9,7 @@ from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, NamedTuple, cast
 
-from gridpact.core.plugins import added
+from gridpact.core.plugins import list_plugins
 
 if TYPE_CHECKING:
     from gridpact.consensus.protocol import ConsensusProtocol
@@ -99,7 +99,9 @@ ENGINES = {
     "cometbft": Engine(changes_seats=True),
 }
 """Engines by the name used in block records and settings."""
-ENGINES |= {name: Engine(import_path) for name, import_path in added("protocols", ENGINES).items()}
+ENGINES |= {
+    name: Engine(import_path) for name, import_path in list_plugins("protocols", ENGINES).items()
+}
 NETWORK_ENGINES = tuple(name for name, engine in ENGINES.items() if engine.network)
 """Engines that start one process per validator."""
 REPLICA_ENGINES = tuple(name for name, engine in ENGINES.items() if engine.protocol)

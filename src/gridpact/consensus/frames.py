@@ -147,21 +147,23 @@ class Framing(Generic[Message]):
         return message
 
     def _bytes_to_sign(self, sender: str, receiver: str, body: bytes) -> bytes:
-        """Return `signed(...)` for this chain, using the cached prefix."""
+        """Return `build_signed_bytes(...)` for this chain, using the cached prefix."""
         prefix = self._prefixes.get((sender, receiver))
         if prefix is None:
-            prefix = self._prefixes[sender, receiver] = signed(self.chain, sender, receiver)
+            prefix = self._prefixes[sender, receiver] = build_signed_bytes(
+                self.chain, sender, receiver
+            )
         return prefix + body
 
 
-def signed(chain: bytes, sender: str, receiver: str, body: bytes = b"") -> bytes:
+def build_signed_bytes(chain: bytes, sender: str, receiver: str, body: bytes = b"") -> bytes:
     """Return the bytes to sign. Names contain no NUL byte, so the encoding is unambiguous."""
     names = (sender.encode(), b"\x00", receiver.encode(), b"\x00")
     return b"".join((_TAG, chain, *names, body))
 
 
 def body_of(data: bytes) -> bytes:
-    """Return the encoded message in the bytes from `signed`."""
+    """Return the encoded message in the bytes from `build_signed_bytes`."""
     return data[len(_TAG) + CHAIN_ID_BYTES :].split(b"\x00", 2)[-1]
 
 

@@ -13,7 +13,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.consensus.configuration import VOTERS_MAX
-from gridpact.consensus.frames import PAYLOAD_MAX, signed
+from gridpact.consensus.frames import PAYLOAD_MAX, build_signed_bytes
 from gridpact.consensus.state_machine import Verifier
 
 Number = Annotated[int, Meta(ge=0, le=2**62)]
@@ -28,12 +28,12 @@ Vouches = Callable[[str, str, Any, bytes], bool]
 """Checks that a sender signed a message for a receiver; see `Framing.vouches`."""
 
 
-def vouching(chain: bytes, verifier: Verifier) -> Vouches:
+def build_vouch_check(chain: bytes, verifier: Verifier) -> Vouches:
     """Return the equivalent of `Framing.vouches` for a verifier that is not a replica."""
 
     def vouches(sender: str, receiver: str, message: object, signature: bytes) -> bool:
         body = msgspec.msgpack.encode(message)
-        return verifier.verify(sender, signed(chain, sender, receiver, body), signature)
+        return verifier.verify(sender, build_signed_bytes(chain, sender, receiver, body), signature)
 
     return vouches
 

@@ -108,7 +108,7 @@ EXTRAS = {
 """The extra that provides each optional package."""
 
 
-def needed(error: ModuleNotFoundError) -> str:
+def describe_missing_package(error: ModuleNotFoundError) -> str:
     """Name a missing package and how to install it; empty if no gridpact extra provides it."""
     package = (error.name or "").partition(".")[0]
     return f"{package}; {install(EXTRAS[package])}" if package in EXTRAS else ""

@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["added", "versions"]
+__all__ = ["list_plugins", "versions"]
 
 GROUPS = "markets", "quoting", "protocols", "meter_formats"
 
 
-def added(group: str, known: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
+def list_plugins(group: str, known: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
     """Return the import paths (`module:name`) of a group's plugins by name, without loading them.
 
     Args:

@@ -11,7 +11,7 @@ from enum import Flag, auto
 from importlib import import_module
 from typing import Any, NamedTuple
 
-from gridpact.core.plugins import added
+from gridpact.core.plugins import list_plugins
 from gridpact.core.user_functions import FUNCTION_PREFIX, MarketTable
 
 __all__ = ["MARKETS", "Listing", "load", "order_books"]
@@ -102,7 +102,7 @@ class Listing(NamedTuple):
 
 _NO_ORDERS = Feature.ORDER_BOOK | Feature.GATES | Feature.TIES | Feature.LOCAL_PRICES
 
-_BOOK_PLAYERS = "gridpact.markets.order_book.agents.households:OrderBookAgents"
+_BOOK_AGENTS = "gridpact.markets.order_book.agents.households:OrderBookAgents"
 _BOOK_AGENT = "gridpact.markets.order_book.agents.member:AGENT"
 
 _BUILT_IN = {
@@ -110,7 +110,7 @@ _BUILT_IN = {
         "Two-stage double auction: each pair trades at the midpoint of its quotes",
         "[WANG24] 3.2.2",
         ledger="gridpact.markets.auction.market:AUCTION",
-        playing=_BOOK_PLAYERS,
+        playing=_BOOK_AGENTS,
         agent=_BOOK_AGENT,
         report="gridpact.markets.auction.report:AuctionReport",
         match="gridpact.markets.auction.matching:match",
@@ -119,7 +119,7 @@ _BUILT_IN = {
         "Uniform price: all trade at the price where supply meets demand",
         "[WANG24] 3.2.1 (3)",
         ledger="gridpact.markets.uniform.market:UNIFORM",
-        playing=_BOOK_PLAYERS,
+        playing=_BOOK_AGENTS,
         agent=_BOOK_AGENT,
         report="gridpact.markets.uniform.report:UniformReport",
         match="gridpact.ledger.orderbook.uniform_price:match",
@@ -128,7 +128,7 @@ _BUILT_IN = {
         "Pay as bid: buyers pay the prices they bid",
         "[GSY]",
         ledger="gridpact.markets.pay_as_bid.market:PAY_AS_BID",
-        playing=_BOOK_PLAYERS,
+        playing=_BOOK_AGENTS,
         agent=_BOOK_AGENT,
         report="gridpact.markets.pay_as_bid.report:PayAsBidReport",
         match="gridpact.markets.pay_as_bid.matching:match",
@@ -137,7 +137,7 @@ _BUILT_IN = {
         "Listing: buyers choose from posted offers, one after the other",
         "[WANG24] 3.2.1 (2)",
         ledger="gridpact.markets.listing.market:LISTING",
-        playing=_BOOK_PLAYERS,
+        playing=_BOOK_AGENTS,
         agent=_BOOK_AGENT,
         report="gridpact.markets.listing.report:ListingReport",
         match="gridpact.markets.listing.matching:match",
@@ -147,7 +147,7 @@ _BUILT_IN = {
         "Truthful double auction: each half of the members trades at the price of the other half",
         "[MUDA]",
         ledger="gridpact.markets.muda.market:MUDA",
-        playing=_BOOK_PLAYERS,
+        playing=_BOOK_AGENTS,
         agent=_BOOK_AGENT,
         report="gridpact.markets.muda.report:MudaReport",
         match="gridpact.markets.muda.matching:match",
@@ -157,7 +157,7 @@ _BUILT_IN = {
         "Continuous double auction: many gates, each pair at the price that was there first",
         "[EPEX]",
         ledger="gridpact.markets.continuous.market:CONTINUOUS",
-        playing=_BOOK_PLAYERS,
+        playing=_BOOK_AGENTS,
         agent=_BOOK_AGENT,
         report="gridpact.markets.continuous.report:ContinuousReport",
         match="gridpact.markets.continuous.matching:match",
@@ -247,7 +247,7 @@ def _list_plugin(name: str, place: str = "") -> Listing:
         f"{place}, a function of another package" if place else f"{function}, a Python function",
         place.partition(".")[0].partition(":")[0] or function,
         ledger=f"gridpact.markets.plugin.market:{name}",
-        playing=_BOOK_PLAYERS,
+        playing=_BOOK_AGENTS,
         agent=_BOOK_AGENT,
         report="gridpact.markets.plugin.report:AddedReport",
         match=f"gridpact.markets.plugin.matching:{name}",
@@ -256,7 +256,9 @@ def _list_plugin(name: str, place: str = "") -> Listing:
 
 MARKETS = MarketTable(_BUILT_IN, _list_plugin)
 """Market designs by the name used in genesis files, scenarios and on the command line."""
-MARKETS.update({name: _list_plugin(name, path) for name, path in added("markets", MARKETS).items()})
+MARKETS.update(
+    {name: _list_plugin(name, path) for name, path in list_plugins("markets", MARKETS).items()}
+)
 
 
 def order_books() -> dict[str, Listing]:

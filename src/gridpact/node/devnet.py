@@ -133,7 +133,7 @@ class Devnet:
         return all(replica.read_settings(home).trace for home in self.homes.values())
 
     @property
-    def doors(self) -> list[Path]:
+    def sockets(self) -> list[Path]:
         """The RPC sockets of all validators, in order."""
         return [rpc_socket_path(home) for home in self.homes.values()]
 
@@ -229,8 +229,8 @@ class Devnet:
         Raises:
             GridpactError: all have exited; the message quotes their last log lines.
         """
-        doors = [rpc_socket_path(self.homes[name]) for name in names or self.homes]
-        connecting = asyncio.create_task(RemoteEngine.connect(doors))
+        sockets = [rpc_socket_path(self.homes[name]) for name in names or self.homes]
+        connecting = asyncio.create_task(RemoteEngine.connect(sockets))
         try:
             while not (await asyncio.wait({connecting}, timeout=0.2))[0]:
                 if not self.running:

@@ -62,7 +62,7 @@ async def hosted(
     try:
         network.start()
         async with _while_all_run(network):
-            remote = await RemoteEngine.connect(network.doors)
+            remote = await RemoteEngine.connect(network.sockets)
             try:
                 yield remote
                 height = (await remote.status()).height

@@ -20,7 +20,7 @@ from gridpact.node.health.metrics import (
     Metrics,
     OverdueWork,
 )
-from gridpact.node.health.voting_watch import VotingWatch
+from gridpact.node.health.voting_watch import VotingMonitor
 from gridpact.node.office_copy.exchange import CopyExchange, open_exchange
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange
@@ -47,7 +47,7 @@ class Validator(ABC):
         self._over = asyncio.Event()
         self._name, self._engine = name, engine
         self._stall = StallTimer(engine)
-        self._voting = VotingWatch(name, engine, self.report_signing, self._get_peers)
+        self._voting = VotingMonitor(name, engine, self.report_signing, self._get_peers)
         self._local_api = LocalApi(
             engine, self.status, waited_for, self._report_peers, self.report_state
         )

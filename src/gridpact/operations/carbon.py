@@ -34,7 +34,7 @@ from gridpact.ledger.rules.transactions import (
     MemberCarbonPayload,
 )
 from gridpact.ledger.settlement import choose_readings, registers_of
-from gridpact.operations.duty import Context, Job, Overdue, Request, Step, Wake
+from gridpact.operations.duty import Context, Job, OverdueWork, Request, Step, Wake
 from gridpact.operations.view import LedgerView
 
 BUSES = "buses.json"
@@ -101,7 +101,7 @@ def allocate_carbon(folder: Path, context: Context) -> Iterator[Step]:
                 trace = partial(_allocate_traced, folder, view.genesis.network, days, due_s)
                 yield Job(_describe(plan), trace, due_s)
             else:
-                yield Overdue(_describe(plan), due_s, "node with the grid model")
+                yield OverdueWork(_describe(plan), due_s, "node with the grid model")
 
 
 def read_buses(folder: Path) -> dict[str, str]:

@@ -78,7 +78,7 @@ class Job(NamedTuple):
     due_s: int | None = None
 
 
-class Overdue(NamedTuple):
+class OverdueWork(NamedTuple):
     """Work that should have been done, and that the duty cannot do now."""
 
     what: str
@@ -87,7 +87,7 @@ class Overdue(NamedTuple):
     """The role or party whose job it is."""
 
 
-Step = Request | Wake | Job | Overdue
+Step = Request | Wake | Job | OverdueWork
 Duty = Callable[[Context], Iterable[Step]]
 Agent = Duty
 

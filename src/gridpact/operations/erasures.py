@@ -11,7 +11,7 @@ from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.membership.layout import LEDGER
 from gridpact.node.privacy.eraser import RETRY_S, read_erased
-from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
+from gridpact.operations.duty import Context, OverdueWork, Request, Step, Wake
 from gridpact.operations.view import LedgerView
 
 
@@ -48,4 +48,4 @@ def list_unconfirmed_erasures(context: Context) -> Iterator[Step]:
     """Yield an overdue item for each validator that has not confirmed an erasure."""
     for member, request in read_requests(context.view).items():
         for name in list_outstanding(context.view, request):
-            yield Overdue(f"confirm an erasure: {member}", request.requested_s, name)
+            yield OverdueWork(f"confirm an erasure: {member}", request.requested_s, name)

@@ -23,7 +23,7 @@ from gridpact.node.client.submitter import Position, Submitter, TransactionReque
 from gridpact.node.engine.port import EnginePort
 from gridpact.node.rpc import RemoteEngine
 from gridpact.operations.clocks import MarketClock, SteppedClock
-from gridpact.operations.duty import Assignment, Job, Overdue, Request, Wake
+from gridpact.operations.duty import Assignment, Job, OverdueWork, Request, Wake
 from gridpact.operations.jobs import RunningJob
 from gridpact.operations.planner import Plan, Planner, Reader, Roster, fingerprint
 from gridpact.operations.standby import Standby
@@ -94,7 +94,7 @@ class Loop:
         submitter: Submitter | None = None,
         standby: Standby | None = None,
         timeouts: Timeouts = Timeouts(),  # noqa: B008 - immutable
-        on_failures: Callable[[list[Overdue]], None] = lambda _: None,
+        on_failures: Callable[[list[OverdueWork]], None] = lambda _: None,
     ) -> None:
         """Prepare the loop.
 
@@ -104,7 +104,7 @@ class Loop:
             standby: delays the duties of roles if other nodes run them too.
             on_failures: called whenever `failures` has changed.
         """
-        self.failures: list[Overdue] = []
+        self.failures: list[OverdueWork] = []
         """The work that this loop currently cannot do."""
         self._submitter, self._clock = submitter or Submitter(engine), clock
         self._planner = Planner(read, rosters, None if strict else timeouts.duty_s)
@@ -222,7 +222,7 @@ class Loop:
                     result.wakes.append(step.at_s)
                 elif isinstance(step, Request):
                     requests = (step,)
-                elif isinstance(step, Overdue) and assignment.role is None:
+                elif isinstance(step, OverdueWork) and assignment.role is None:
                     # Other programs can evaluate a role's duties, but cannot run the agents.
                     result.failures[step.what] = step.responsible
                 elif isinstance(step, Job):
@@ -337,7 +337,7 @@ class Loop:
     def _publish_failures(self, result: _Round) -> None:
         since = {failure.what: failure.since_s for failure in self.failures}
         failures = [
-            Overdue(what, since.get(what, result.now_s), responsible)
+            OverdueWork(what, since.get(what, result.now_s), responsible)
             for what, responsible in result.failures.items()
         ]
         if not result.is_settled:

@@ -24,7 +24,7 @@ from gridpact.ledger.rules.keys import UNBILLED, position_key, slot_carbon_key, 
 from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.timetable import DayPlan, list_plans
 from gridpact.ledger.rules.transactions import BatchPayload, Kind, ReportBatch
-from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
+from gridpact.operations.duty import Context, OverdueWork, Request, Step, Wake
 from gridpact.operations.view import LedgerView
 
 FILES_OVERDUE_S = FILES_WAIT_S - 7 * SECONDS_PER_DAY
@@ -74,7 +74,7 @@ def report_readings(context: Context) -> Iterator[Step]:
                     yield build_report(meter, first_s, batch, "estimate", deadline_s)
 
 
-def list_missing_readings(context: Context) -> Iterator[Overdue]:
+def list_missing_readings(context: Context) -> Iterator[OverdueWork]:
     """Yield the meters that are late with their readings, before estimates replace them."""
     for plan in list_plans(context.view, context.market):
         # Daily files normally take a day or two, so they count as late from half the period.
@@ -88,10 +88,10 @@ def list_missing_readings(context: Context) -> Iterator[Overdue]:
             if not gaps or (file is not None and file.is_complete):
                 continue
             if meter.bills_files:
-                yield Overdue(f"import the readings of {plan.day.day}", files_due_s, "office")
+                yield OverdueWork(f"import the readings of {plan.day.day}", files_due_s, "office")
             else:
                 since_s = plan.compute_due_s(Phase.DELIVERED, gaps[0]) + plan.timetable.grace_s
-                yield Overdue(f"send the readings of {plan.day.day}", since_s, meter.meter)
+                yield OverdueWork(f"send the readings of {plan.day.day}", since_s, meter.meter)
 
 
 def list_meters(view: LedgerView, plan: DayPlan) -> Iterator[MeterDay]:

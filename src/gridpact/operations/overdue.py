@@ -20,7 +20,7 @@ from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.membership.layout import LEDGER
 from gridpact.node.rpc.server import is_listening, rpc_socket_path
-from gridpact.operations.duty import Context, Job, Overdue, Request
+from gridpact.operations.duty import Context, Job, OverdueWork, Request
 from gridpact.operations.erasures import list_unconfirmed_erasures
 from gridpact.operations.metering import list_missing_readings
 from gridpact.operations.roles import RoleDuty, list_duties
@@ -46,13 +46,13 @@ happened, so the tolerance counts from the latest block with one of these transa
 """
 
 
-def overdue_work(folder: Path, view: StoreView, now_s: int) -> list[Overdue]:
+def overdue_work(folder: Path, view: StoreView, now_s: int) -> list[OverdueWork]:
     """Return the overdue work on the ledger and in the node's own report, oldest first.
 
     This needs no running node, because it asks the duties what they would do now.
     """
     latest_s = now_s - _compute_tolerance_s(view)
-    earliest: dict[tuple[str, str], Overdue] = {}
+    earliest: dict[tuple[str, str], OverdueWork] = {}
     read_recent_work = cache(lambda: _read_work_after(view, latest_s))
 
     def was_blocked(step: Request | Job) -> bool:
@@ -67,7 +67,7 @@ def overdue_work(folder: Path, view: StoreView, now_s: int) -> list[Overdue]:
     return sorted([*earliest.values(), *_load_failures(folder)], key=lambda o: (o.since_s, o))
 
 
-def read_overdue_work(folder: Path) -> list[Overdue]:
+def read_overdue_work(folder: Path) -> list[OverdueWork]:
     """Return `overdue_work` for the current state and market time of a node's folder."""
     with read_ledger(folder / LEDGER) as view:
         now_s = read_market_time_s(view)
@@ -76,11 +76,11 @@ def read_overdue_work(folder: Path) -> list[Overdue]:
         lag_s = now_s - compute_market_time_s(view.genesis, time.time())
         if not is_stepped(view.genesis) and lag_s > _compute_tolerance_s(view):
             what = f"correct the clock: it is {lag_s} s behind the last block"
-            overdue.append(Overdue(what, now_s, "operator"))
+            overdue.append(OverdueWork(what, now_s, "operator"))
         return overdue
 
 
-def report_overdue_work(folder: Path) -> list[Overdue]:
+def report_overdue_work(folder: Path) -> list[OverdueWork]:
     """Return the overdue work to show to users.
 
     A stopped validator's ledger may be outdated, so its list only says to start the validator and
@@ -92,7 +92,7 @@ def report_overdue_work(folder: Path) -> list[Overdue]:
         height = view.store.height()
         since_s = view.store.record(height).time_s if height else read_market_time_s(view)
     what = "start this validator; its copy of the ledger ends here, but the others may have gone on"
-    return [Overdue(what, since_s, "node"), *_load_failures(folder)]
+    return [OverdueWork(what, since_s, "node"), *_load_failures(folder)]
 
 
 def _compute_tolerance_s(view: LedgerView) -> int:
@@ -107,7 +107,7 @@ def read_market_time_s(view: StoreView) -> int:
     return compute_market_time_s(view.genesis, time.time(), header_s)
 
 
-def save_failures(folder: Path, failures: list[Overdue]) -> None:
+def save_failures(folder: Path, failures: list[OverdueWork]) -> None:
     """Publish a node's failures. On a full disk they are only in its log."""
     with contextlib.suppress(OSError, StoreError):
         if failures:
@@ -116,13 +116,13 @@ def save_failures(folder: Path, failures: list[Overdue]) -> None:
             (folder / FAILURES).unlink(missing_ok=True)
 
 
-def _load_failures(folder: Path) -> list[Overdue]:
+def _load_failures(folder: Path) -> list[OverdueWork]:
     try:
-        return msgspec.json.decode((folder / FAILURES).read_bytes(), type=list[Overdue])
+        return msgspec.json.decode((folder / FAILURES).read_bytes(), type=list[OverdueWork])
     except FileNotFoundError:
         return []
     except (OSError, msgspec.MsgspecError) as error:
-        return [Overdue(f"read {FAILURES}: {error}", 0, "node")]
+        return [OverdueWork(f"read {FAILURES}: {error}", 0, "node")]
 
 
 def _classify(kind: int, body: Wire | None) -> _Work:
@@ -145,20 +145,20 @@ def _read_work_after(view: StoreView, time_s: int) -> set[_Work]:
 
 def _list_due_work(
     folder: Path, context: Context, latest_s: int, was_blocked: Callable[[Request | Job], bool]
-) -> Iterator[Overdue]:
+) -> Iterator[OverdueWork]:
     missing = RoleDuty("missing readings", "office", Role(0), list_missing_readings)
     erasures = RoleDuty("unconfirmed erasures", "validators", Role(0), list_unconfirmed_erasures)
     for entry in (missing, erasures, *list_duties(folder, context.market)):
         try:
             for step in entry.duty(context):
-                if isinstance(step, Overdue):
+                if isinstance(step, OverdueWork):
                     yield step
                 elif (
                     isinstance(step, Request | Job)
                     and step.due_s is not None
                     and not was_blocked(step)
                 ):
-                    yield Overdue(step.what, step.due_s, entry.responsible)
+                    yield OverdueWork(step.what, step.due_s, entry.responsible)
         except Exception as error:  # noqa: BLE001 - one broken duty must not hide the others
             what = f"{entry.name}: {type(error).__name__}: {error}"
-            yield Overdue(what, latest_s, entry.responsible)
+            yield OverdueWork(what, latest_s, entry.responsible)

@@ -28,7 +28,7 @@ from gridpact.node.rpc import LocalApi, RemoteEngine, rpc_socket_path
 from gridpact.node.rpc.server import build_status, is_listening
 from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.clocks import MarketClock, RunningClock, SteppedClock
-from gridpact.operations.duty import Assignment, Overdue
+from gridpact.operations.duty import Assignment, OverdueWork
 from gridpact.operations.duty_key_rotation import DutyRoster
 from gridpact.operations.loop import Loop, Timeouts, log_failure
 from gridpact.operations.overdue import read_market_time_s, read_overdue_work, save_failures
@@ -49,7 +49,7 @@ class NodeService:
 
     def __init__(self, folder: Path, *agents: Roster) -> None:
         self.folder, self._agents = folder, agents
-        self.outage: Overdue | None = None
+        self.outage: OverdueWork | None = None
         """The failure that keeps the loop from running, which a full disk could not record."""
 
     def list_overdue(self) -> list[dict[str, object]]:
@@ -61,7 +61,7 @@ class NodeService:
         try:
             items += [item for item in read_overdue_work(self.folder) if item not in items]
         except GridpactError:
-            items.append(Overdue("read the ledger", int(time.time()), "operator"))
+            items.append(OverdueWork("read the ledger", int(time.time()), "operator"))
         return [item._asdict() | {"what": item.what.partition(": ")[0]} for item in items]
 
     async def run_until(self, until_s: int | None) -> None:
@@ -113,7 +113,7 @@ class NodeService:
             now_s = int(time.time())
             with suppress(GridpactError), read_ledger(self.folder / LEDGER) as view:
                 now_s = read_market_time_s(view)
-            self.outage = Overdue(what, now_s, "operator")
+            self.outage = OverdueWork(what, now_s, "operator")
             save_failures(self.folder, [self.outage])
 
     async def _run_embedded(self, until_s: int | None) -> None:

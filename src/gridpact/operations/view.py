@@ -19,7 +19,7 @@ from gridpact.ledger.rules.transactions import Claim, Kind
 from gridpact.node.storage.store import LedgerStore
 
 
-class Deferred(NamedTuple):
+class DeferredTransaction(NamedTuple):
     """An accepted transaction that takes effect at the next barrier."""
 
     sender: str
@@ -62,7 +62,7 @@ class LedgerView(ABC):
         values = self.scan(prefix, wire_type)
         return {key.removeprefix(prefix): value for key, value in values.items()}
 
-    def pending(self, *kinds: Kind) -> list[Deferred]:
+    def pending(self, *kinds: Kind) -> list[DeferredTransaction]:
         """Return the deferred transactions of the given kinds, or of all kinds.
 
         Their effects are not in the state yet, so a duty that ignores them repeats itself.
@@ -73,7 +73,9 @@ class LedgerView(ABC):
                 rule = KINDS[claim.kind]
                 payload = None if rule.payload is None else decode(rule.payload, claim.payload)
                 body = decode(rule.body, claim.body)
-                deferred.append(Deferred(key.split("/")[1], Kind(claim.kind), body, payload))
+                deferred.append(
+                    DeferredTransaction(key.split("/")[1], Kind(claim.kind), body, payload)
+                )
         return deferred
 
     @property

@@ -102,13 +102,13 @@ from gridpact.core.model.microgrids import GreenStep, SlotSteps, SteppedBid, Sto
 from gridpact.core.model.preferences import Preference
 from gridpact.core.model.trace_jobs import (
     ProviderStanding,
+    TraceComparison,
     TraceJob,
     TraceMode,
     TraceNeed,
     TracePayment,
-    TraceRight,
+    TraceResidualCheck,
     TraceRun,
-    TraceSame,
     TraceState,
     TraceTerms,
 )
@@ -428,7 +428,10 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.TRACE_REQUEST: (RequestTrace("lv1", TERMS), None),
     Kind.TRACE_PACKAGE: (SendPackage("dso", 12, HASH), None),
     Kind.TRACE_RESULT: (SendResult("dso", 12, HASH, KEY), None),
-    Kind.TRACE_JUDGEMENT: (JudgeResults(12, [TraceSame(0, 1, 0)], [TraceRight(1, 1)]), None),
+    Kind.TRACE_JUDGEMENT: (
+        JudgeResults(12, [TraceComparison(0, 1, 0)], [TraceResidualCheck(1, 1)]),
+        None,
+    ),
     Kind.TRACE_RATES: (PublishRates(12, HASH, [HASH, KEY]), None),
     **CERTIFICATE_BODIES,
     **ALLOWANCE_BODIES,
@@ -637,8 +640,8 @@ case(
         escrow_nano=10_000_000_000,
         packages=[HASH, KEY],
         runs=[TraceRun("cloud-1", HASH, KEY, 0), TraceRun("cloud-2", b"", b"", 1)],
-        same=[TraceSame(0, 1, 0)],
-        right=[TraceRight(1, 1)],
+        same=[TraceComparison(0, 1, 0)],
+        right=[TraceResidualCheck(1, 1)],
         steps=4,
         payments=[TracePayment("grid", "cloud-1", 1_000_000_000)],
         strikes=["cloud-2"],
@@ -780,12 +783,17 @@ def format_fields(value: Wire) -> str:
     )
 
 
+# The golden file keeps the names that these classes had when it was recorded.
+RECORDED_NAMES = {TraceResidualCheck: "TraceRight", TraceComparison: "TraceSame"}
+
+
 def shown(value: object) -> str:
     match value:
         case bytes():
             return value.hex() or "-"
         case Wire():
-            return f"{type(value).__name__}({format_fields(value)})"
+            name = RECORDED_NAMES.get(type(value), type(value).__name__)
+            return f"{name}({format_fields(value)})"
         case list() | tuple():
             return "[" + ", ".join(map(shown, value)) + "]"
         case str():

@@ -36,21 +36,21 @@ def test_key_in_custody_changes_at_once_and_an_own_key_after_seven_days(tmp_path
     assert read_key() == NEW
 
 
-def test_a_fellow_validator_approves_the_replacement_of_a_lost_key(tmp_path):
+def test_a_partner_validator_approves_the_replacement_of_a_lost_key(tmp_path):
     folder = init(
         tmp_path, "auction", "--rehearsal", 1, "--local-validators", 3, "--engine", "raft"
     )
-    _, fellow = sorted(locate_local_validators(folder).glob("validator-?"))
-    with start("node", fellow), start("node", folder):
+    _, partner = sorted(locate_local_validators(folder).glob("validator-?"))
+    with start("node", partner), start("node", folder):
         admit(folder)
         for key in (OWN, NEW):
             output = run("community", "key", folder, "--member", "m1", "--public-key", key.hex())
         assert "community approve FOLDER m1" in output
-        wait_until(lambda: read_value(fellow, "key-requests/m1/community", KeyRequests))
-        assert "has not announced" in call("community", "approve", fellow, "m2", NEW.hex()).err
+        wait_until(lambda: read_value(partner, "key-requests/m1/community", KeyRequests))
+        assert "has not announced" in call("community", "approve", partner, "m2", NEW.hex()).err
         admit(folder)
         assert read_value(folder, "party/m1", Party).public_key == OWN
-        run("community", "approve", fellow, "m1", NEW.hex())
+        run("community", "approve", partner, "m1", NEW.hex())
         wait_until(
             lambda: admit(folder) and read_value(folder, "party/m1", Party).public_key == NEW
         )

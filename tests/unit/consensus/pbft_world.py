@@ -13,7 +13,7 @@ from gridpact.consensus.pbft import PbftMessage, PbftReplica
 from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
 from gridpact.consensus.protocol import Origin
 from gridpact.consensus.state_machine import Decide, Propose, ReadReady, Refused, Replica
-from gridpact.lab.simulator.commit_invariants import DecisionWatch
+from gridpact.lab.simulator.commit_invariants import DecisionChecker
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.network import NetworkPlan
 from gridpact.lab.simulator.world import World
@@ -34,7 +34,7 @@ def world_of(
     liars: Mapping[str, Make] | None = None,
     delay_us: int = 1_000,
     protocol: PbftProtocol = PBFT,
-) -> tuple[World, DecisionWatch]:
+) -> tuple[World, DecisionChecker]:
     """Return a network of started, idle replicas and its invariant checker.
 
     Args:
@@ -54,7 +54,7 @@ def world_of(
         return (liars or {}).get(host.name, lambda same: same)(honest)
 
     world = connect_hosts(names, make, seed, delay_us)
-    world.watch = watch = DecisionWatch()
+    world.watch = watch = DecisionChecker()
     begin(world)
     return world, watch
 

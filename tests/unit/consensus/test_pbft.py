@@ -37,7 +37,7 @@ from gridpact.consensus.state_machine import (
     Suspect,
 )
 from gridpact.lab.simulator import Request
-from gridpact.lab.simulator.byzantine import Liar, equivocate
+from gridpact.lab.simulator.byzantine import ByzantineReplica, equivocate
 from gridpact.lab.simulator.clients import ClosedClients
 from gridpact.lab.simulator.faults import TRAPS, Action, arrange
 from gridpact.lab.simulator.host import Violation
@@ -245,7 +245,9 @@ def test_mutant_with_majority_quorums_forks(monkeypatch: pytest.MonkeyPatch) -> 
 
 def lying(name: str, peers: str, change: Callable[[PbftMessage], PbftMessage | None]) -> Make:
     """Return a wrapper that makes a replica alter its messages to some peers."""
-    return lambda honest: Liar(honest, equivocate(framing(name), PbftMessage, peers, change))
+    return lambda honest: ByzantineReplica(
+        honest, equivocate(framing(name), PbftMessage, peers, change)
+    )
 
 
 def commit_on_leader_only() -> list[bytes]:

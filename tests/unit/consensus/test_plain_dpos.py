@@ -16,7 +16,7 @@ from gridpact.consensus.dpos.plain.replica import NOTHING
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.raft import Profile
 from gridpact.consensus.state_machine import Decide, Propose, Reason, Received, Suspect
-from gridpact.lab.simulator.commit_invariants import DecisionWatch
+from gridpact.lab.simulator.commit_invariants import DecisionChecker
 from gridpact.lab.simulator.faults import Action, arrange
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.schedule import DPOS_NAME, plan_of
@@ -30,14 +30,14 @@ def framing(name: str) -> Framing[Any]:
     return Framing(CHAIN, name, PlainMessage, KeyedHash(name), KeyedHash())
 
 
-def world_of(names: str) -> tuple[World, DecisionWatch]:
+def world_of(names: str) -> tuple[World, DecisionChecker]:
     """Return a network of started, idle delegates and its invariant checker."""
 
     def make(host: Host, _random: Random) -> PlainReplica:
         return PlainReplica(host.name, names, host.disk.records, PATIENCE_MS, framing(host.name))
 
     world = connect_hosts(names, make, 1)
-    world.watch = watch = DecisionWatch()
+    world.watch = watch = DecisionChecker()
     begin(world)
     return world, watch
 

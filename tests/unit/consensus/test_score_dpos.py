@@ -23,7 +23,7 @@ from gridpact.consensus.pbft import PbftMessage, PbftReplica
 from gridpact.consensus.pbft.messages import Commit, Prepare, PrePrepare, digest_of
 from gridpact.consensus.pbft.reconfiguration import Change
 from gridpact.consensus.state_machine import Overdue, Reason, Received, Reconfigure, Suspect
-from gridpact.lab.simulator.byzantine import Liar, equivocate
+from gridpact.lab.simulator.byzantine import ByzantineReplica, equivocate
 from gridpact.lab.simulator.world import World
 
 BLOCKS = TURN_BLOCKS - 1
@@ -156,8 +156,8 @@ def test_an_equivocating_delegate_is_banned_permanently(hides: bool) -> None:
             return Prepare(message.view, message.height, digest, digest)
         return None if hides and isinstance(message, Commit) and message.height == 1 else message
 
-    def lying(honest: PbftReplica) -> Liar:
-        return Liar(honest, equivocate(framing("a"), PbftMessage, "d", tamper))
+    def lying(honest: PbftReplica) -> ByzantineReplica:
+        return ByzantineReplica(honest, equivocate(framing("a"), PbftMessage, "d", tamper))
 
     world, watch = world_of("abcd", protocol=SCORE, liars={"a": lying})
     propose_all(world, 1)

@@ -39,7 +39,7 @@ from gridpact.consensus.state_machine import (
     TimerFired,
 )
 from gridpact.lab.simulator.clients import ClosedClients
-from gridpact.lab.simulator.commit_invariants import DecisionWatch
+from gridpact.lab.simulator.commit_invariants import DecisionChecker
 from gridpact.lab.simulator.faults import TRAPS, Action, arrange
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.world import World
@@ -219,7 +219,7 @@ def run_under_crashes(seed: int) -> int:
         Violation: Delegates or clients observed different orders.
     """
     world, _ = world_of(3, seed)
-    watch = DecisionWatch()
+    watch = DecisionChecker()
     world.watch, world.compact_every = watch, 7
     clients = ClosedClients(
         world,
@@ -265,7 +265,7 @@ def test_clients_see_one_order_while_delegates_crash(seed: int) -> None:
 def run_partitioned_leader() -> list[bytes]:
     """Let a partitioned leader and then its successor propose, and return the commits."""
     world, _ = world_of(3)
-    world.watch = watch = DecisionWatch()
+    world.watch = watch = DecisionChecker()
     first, second, _ = world.hosts
     arrange(world, [Action(world.now_us, world.now_us + 20 * SECOND_US, "partition", (1,))])
     world.run(world.now_us + 1)

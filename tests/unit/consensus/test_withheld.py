@@ -35,7 +35,7 @@ from gridpact.consensus.state_machine import (
     Send,
     TimerFired,
 )
-from gridpact.lab.simulator.byzantine import Liar
+from gridpact.lab.simulator.byzantine import ByzantineReplica
 
 MEMBERS = configuration_of(0, {"a": 1, "b": 1, "c": 1})
 
@@ -93,7 +93,7 @@ def test_the_hardened_profile_commits_a_withheld_block_under_the_next_leader() -
         return () if type(message).__name__ in keeps else (send,)
 
     world, watch = world_of(
-        "abc", liars={"a": lambda honest: Liar(honest, withhold)}, protocol=HARDENED
+        "abc", liars={"a": lambda honest: ByzantineReplica(honest, withhold)}, protocol=HARDENED
     )
     world.step(world.hosts[0], Propose(1, b"one"))
     while world.hosts[0].replica.state.locked is None:

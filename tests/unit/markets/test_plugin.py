@@ -37,7 +37,7 @@ def test_trades_that_violate_an_order_are_rejected(monkeypatch, name, price_sum,
         )
         return replace(result, trades=trades)
 
-    monkeypatch.setattr(matching, "added", lambda _: {name: "theirs:match"})
+    monkeypatch.setattr(matching, "list_plugins", lambda _: {name: "theirs:match"})
     monkeypatch.setattr(matching, "load", lambda _: match)
     checked = getattr(matching, name)
     if words:

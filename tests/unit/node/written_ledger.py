@@ -16,7 +16,7 @@ from tests.support.ledger_harness import (
 )
 
 from gridpact.core.model import Party, Phase, Quality
-from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
+from gridpact.ledger.app.application import BlockResult, Candidate, UndecodableTransaction
 from gridpact.ledger.kernel.blocks import Proposal
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
@@ -57,7 +57,9 @@ class WrittenBench(Bench):
                 bench.wallet.resume(key.partition("/")[2], entry.value.nonce)
         return bench
 
-    def _execute(self, proposal: Proposal, candidates: list[Candidate | Unreadable]) -> BlockResult:
+    def _execute(
+        self, proposal: Proposal, candidates: list[Candidate | UndecodableTransaction]
+    ) -> BlockResult:
         result = super()._execute(proposal, candidates)
         written = [candidate for candidate in candidates if isinstance(candidate, Candidate)]
         assert len(written) == len(candidates)

@@ -13,7 +13,7 @@ from pathlib import Path
 import numpy as np
 
 from gridpact.apps.api.runs import choose_scenario, study_scenario
-from gridpact.core.errors import InputError, Problem, needed
+from gridpact.core.errors import InputError, Problem, describe_missing_package
 from gridpact.core.model import Quoting, Scenario, Settlement
 from gridpact.core.registry import MARKETS, order_books
 from gridpact.core.text.times import date_text
@@ -218,6 +218,6 @@ def _run_one(name: str, scenario: Scenario) -> Outcome:
     except InputError as error:
         return tuple(map(str, error.problems))
     except ModuleNotFoundError as error:
-        if not needed(error):
+        if not describe_missing_package(error):
             raise
-        return (f"it needs {needed(error)}",)
+        return (f"it needs {describe_missing_package(error)}",)

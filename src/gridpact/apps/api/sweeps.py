@@ -17,7 +17,7 @@ import polars as pl
 from gridpact.apps.api.runs import study_scenario
 from gridpact.apps.api.sweep_results import SweepGains, collect_gains, write_gains
 from gridpact.apps.api.sweep_table import FILE, FinishedRun, SweepTable, lock_folder, tabulate_run
-from gridpact.core.errors import GridpactError, InputError, Problem, needed
+from gridpact.core.errors import GridpactError, InputError, Problem, describe_missing_package
 from gridpact.energy.tables.toml_file import read_toml
 from gridpact.node.runtime.forked_workers import has_forks, map_on_forks
 from gridpact.simulation.scenario import scenario_file
@@ -114,8 +114,8 @@ def _run_sweep(
         table = SweepTable(None if folder is None else folder / FILE, list(grid))
         missing = table.missing(variants)
         problems: list[Problem] = []
-        tell = progress or (lambda *_: None)
-        tell(done := len(variants) - len(missing), len(variants))
+        emit = progress or (lambda *_: None)
+        emit(done := len(variants) - len(missing), len(variants))
         if dask and missing:
             outcomes = _run_on_cluster(file, content, missing, dask)
         else:
@@ -125,7 +125,7 @@ def _run_sweep(
                 problems += outcome
                 continue
             table.add(outcome)
-            tell(done := done + 1, len(variants))
+            emit(done := done + 1, len(variants))
         if problems:
             raise InputError(problems)
         yield table, content
@@ -207,6 +207,6 @@ def _run_one(file: Path, content: Mapping[str, Any], variant: Variant) -> Outcom
             Problem(f"{variant}: {problem.where}", problem.message) for problem in error.problems
         ]
     except ModuleNotFoundError as error:
-        if not needed(error):
+        if not describe_missing_package(error):
             raise
-        return [Problem(str(variant), f"needs {needed(error)}")]
+        return [Problem(str(variant), f"needs {describe_missing_package(error)}")]

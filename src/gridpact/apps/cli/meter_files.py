@@ -11,7 +11,7 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.model import Quality
 from gridpact.core.units import SECONDS_PER_HOUR
-from gridpact.energy.metering.folders import listed
+from gridpact.energy.metering.folders import expand_folders
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.reader import read_meter_files
 from gridpact.energy.metering.types import Flag, MeterData, MeterSeries, ReadOptions
@@ -31,7 +31,7 @@ def read_household(
     Raises:
         InputError: the files are faulty, too coarse, or not clearly those of one household.
     """
-    data = read_meter_files(listed(files), ReadOptions(time_zone, settings))
+    data = read_meter_files(expand_folders(files), ReadOptions(time_zone, settings))
     if data.slot_length_s > SECONDS_PER_HOUR:
         text = (
             f"have intervals of {data.slot_length_s // 60} minutes, which hide when energy was "

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 import structlog
 
-from gridpact.core.errors import GridpactError, InputError, Problem, needed
+from gridpact.core.errors import GridpactError, InputError, Problem, describe_missing_package
 from gridpact.core.units import MICRO_PER_CURRENCY
 
 if TYPE_CHECKING:
@@ -104,8 +104,8 @@ def explain_failure(error: BaseException) -> int:
     if isinstance(error, GridpactError):
         sys.stderr.write(f"error: {error}\n")
         return EXIT_FAILED_CHECK
-    if isinstance(error, ModuleNotFoundError) and needed(error):
-        sys.stderr.write(f"error: this command needs {needed(error)}\n")
+    if isinstance(error, ModuleNotFoundError) and describe_missing_package(error):
+        sys.stderr.write(f"error: this command needs {describe_missing_package(error)}\n")
         return EXIT_BAD_INPUT
     if isinstance(error, BrokenPipeError):
         # The reader closed the pipe; redirect stdout so that the flush at exit does not fail.

@@ -26,7 +26,7 @@ from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.agents.forecast import HISTORY_DAYS
 from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.agents.member import MemberAgent
-from gridpact.operations.duty import Context, Overdue, Request, Wake
+from gridpact.operations.duty import Context, OverdueWork, Request, Wake
 from gridpact.operations.view import LedgerView
 
 POLL_S, FAST_POLL_S = 300, 15
@@ -108,7 +108,7 @@ class Trader:
         if requests and party is not None:
             await self._send(server, requests, party.nonce)
             return MIN_PAUSE_S
-        if problems := [step.what for step in steps if isinstance(step, Overdue)]:
+        if problems := [step.what for step in steps if isinstance(step, OverdueWork)]:
             self._health.report("orders", f"The agent could not {problems[0]}.")
         else:
             self._health.clear("orders", "The agent trades again.")

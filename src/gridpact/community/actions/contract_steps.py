@@ -28,7 +28,7 @@ from gridpact.community.membership.keys import is_key_suspended
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, send_with_shared_keys
 from gridpact.community.periods.issue_log import require_issued
-from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -304,7 +304,7 @@ def settle_again(office: Office, key: SigningKey, first_day: date) -> None:
     """Settle the days from `first_day` on, after a change to their contracts."""
     # A day that was waiting for a party's readings may no longer need them.
     days = [day for day in {*office.open_days(), *unsettled_days(office)} if day >= first_day]
-    office.write(settling(office, read_people(office.folder), days, {}).tasks, key)
+    office.write(plan_settlement(office, read_people(office.folder), days, {}).tasks, key)
 
 
 def _send(

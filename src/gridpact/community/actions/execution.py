@@ -114,11 +114,13 @@ def make_plan(action: Action[Preview, Result], session: Session, seen: str = "")
     if action.finishes_first and session.office.has_pending:
         session.office.finish(session.key)
     plan = action.plan(session.office, session.today)
-    require_seen(action, plan, seen)
+    require_confirmed_digest(action, plan, seen)
     return plan
 
 
-def require_seen(action: Action[Preview, Result], plan: Plan[Preview], seen: str) -> None:
+def require_confirmed_digest(
+    action: Action[Preview, Result], plan: Plan[Preview], seen: str
+) -> None:
     """Raise InputError if a person has confirmed a plan with another digest."""
     if seen and seen != plan.digest:
         raise build_stop("plan_outdated", [Problem("", action.outdated)])

@@ -122,17 +122,17 @@ def create_trading_community(
     Raises:
         InputError: a folder is not empty, or a choice or the grid model is wrong.
     """
-    consortium, fellows = founding.consortium, locate_local_validators(folder.resolve())
+    consortium, partners = founding.consortium, locate_local_validators(folder.resolve())
     with ExitStack() as stack:
-        if consortium.local_fellows:
-            require_empty(fellows)
-            fellows = stack.enter_context(written_aside(fellows))
+        if consortium.local_partners:
+            require_empty(partners)
+            partners = stack.enter_context(written_aside(partners))
         aside = stack.enter_context(create_folder(folder, settings, passphrase, profile))
         chosen, office_key = read_settings(aside / SETTINGS), public_key(aside / KEY)
         genesis = build_genesis(aside, founding, chosen, office_key)
         if founding.grid_limits:
             (aside / GRID_LIMITS).write_text(GRID_LIMITS_TEMPLATE, "utf-8")
-        consortium.write_folders(aside, fellows, genesis)
+        consortium.write_folders(aside, partners, genesis)
         create_ledger(aside, genesis, consortium.engine)
         finish(aside)
     return genesis

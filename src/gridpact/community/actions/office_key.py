@@ -64,7 +64,7 @@ def new_code(path: Path, passphrase: bytes | None) -> str:
     return "-".join(code[place : place + 4] for place in range(0, len(code), 4))
 
 
-def recovered(folder: Path, code: str) -> SigningKey:
+def decrypt_with_recovery_code(folder: Path, code: str) -> SigningKey:
     """Decrypt the office's key with its recovery code, ignoring case, separators and 0/O or 1/I."""
     letters = re.sub(r"[\W_]", "", code.upper()).replace("0", "O").replace("1", "I")
     return unlock(folder / RECOVERY, letters.encode())

@@ -29,7 +29,7 @@ _ROLES = Role.VALIDATOR | Role.OPERATOR
 
 
 def create_parent_chain(folder: Path, consortium: Consortium) -> Genesis:
-    """Create the first validator's folder atomically, and those of any local fellows.
+    """Create the first validator's folder atomically, and those of any local partners.
 
     Raises:
         InputError: a folder is not empty.
@@ -50,13 +50,13 @@ def create_parent_chain(folder: Path, consortium: Consortium) -> Genesis:
         seats=consortium.list_seats(),
     )
     require_empty(folder)
-    fellows = locate_local_validators(folder.resolve())
+    partners = locate_local_validators(folder.resolve())
     with ExitStack() as stack:
-        if consortium.local_fellows:
-            require_empty(fellows)
-            fellows = stack.enter_context(written_aside(fellows))
+        if consortium.local_partners:
+            require_empty(partners)
+            partners = stack.enter_context(written_aside(partners))
         aside = stack.enter_context(written_aside(folder))
-        consortium.write_folders(aside, fellows, genesis)
+        consortium.write_folders(aside, partners, genesis)
         with closing(LedgerStore.create(aside / LEDGER, genesis)) as store:
             LiveLedger(store, consortium.engine)  # writes the first state
     return genesis

@@ -26,7 +26,7 @@ from gridpact.community.periods.differences import (
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.readings.day_prices import PriceRule
-from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import describe_waiting_days
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.views.corrections import compare_ended_prices, iterate_adjustments
@@ -129,7 +129,7 @@ class CorrectPeriod(Action[PeriodCorrection, list[Difference]]):
 
     def _plan_prices(self, office: Office) -> tuple[list[Task], list[Finding]]:
         people, days = read_people(office.folder), list_days_to_reprice(office, self.period)
-        tasks, waiting = settling(office, people, days, {}, PriceRule(office, [self.period]))
+        tasks, waiting = plan_settlement(office, people, days, {}, PriceRule(office, [self.period]))
         amounts = (item.describe() for item in corrections(office, people, tasks))
         findings = [
             *list_findings("correction", Level.NOTE, amounts),

@@ -17,7 +17,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.intervals import align_intervals
-from gridpact.community.readings.settlement import repriced_days, settling
+from gridpact.community.readings.settlement import plan_settlement, repriced_days
 from gridpact.community.readings.updates import plan_reports
 from gridpact.community.settings import Settings, read_settings
 from gridpact.core.codec import sha256
@@ -140,6 +140,6 @@ def save_settings(
     write_atomically(path, new.text.replace("\n", ending).encode(), path.stat().st_mode & 0o777)
     if update is not None:
         apply_update(office, update, key)
-    tasks = settling(office, people, [*shared, *repriced_days(office)], aligned).tasks
+    tasks = plan_settlement(office, people, [*shared, *repriced_days(office)], aligned).tasks
     office.write([*plan_reports(aligned), *tasks], key, progress)
     return len(tasks) + (update.settled_days if update else 0)

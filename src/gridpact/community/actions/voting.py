@@ -163,13 +163,13 @@ def _conclude(folder: Path, author: Author, number: int) -> ProposalSummary:
 
 
 def approve_key(home: Path, member_id: str, public_key: bytes) -> None:
-    """Approve the replacement of a member's own key, with the duty key of a fellow validator.
+    """Approve the replacement of a member's own key, with the duty key of a partner validator.
 
     Raises:
-        InputError: the folder is not a fellow validator's, or the office has not announced the key.
+        InputError: the folder is not a partner's, or the office has not announced the key.
     """
     if (home / SETTINGS).is_file() or not has_duties(home):
-        text = "is not the folder of a fellow validator; the office cannot approve its own request"
+        text = "is not the folder of a partner validator; the office cannot approve its own request"
         raise InputError([Problem(str(home), text)])
     with read_ledger(home / LEDGER) as view:
         author = open_duty_author(home, dict(view.store.entries()))

@@ -37,7 +37,7 @@ class FeeSchedule(msgspec.Struct, frozen=True):
     others: dict[str, Fee]
 
 
-class Cancelled(msgspec.Struct, frozen=True):
+class CancelledState(msgspec.Struct, frozen=True):
     """The state of a period when a document was cancelled. Later edits are corrections."""
 
     earlier_edits: dict[str, str]
@@ -60,7 +60,7 @@ class PeriodFacts(msgspec.Struct, frozen=True):
     """Members whose fees differed from these facts at an upgrade, and stay as invoiced."""
     are_fees_final: bool = False
     """Whether fees have stopped following the member table, as the period's energy has."""
-    cancelled: Cancelled | None = None
+    cancelled: CancelledState | None = None
     """Set from a cancellation until its replacement."""
 
 

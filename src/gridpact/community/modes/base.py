@@ -34,7 +34,7 @@ from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import LAST_DATE, days_between
 from gridpact.node.storage.store import LedgerStore
-from gridpact.operations.duty import Overdue
+from gridpact.operations.duty import OverdueWork
 
 PRICE_FIELDS = ("share", "tariff", "price")
 
@@ -84,7 +84,7 @@ class Mode(ABC):
     def describe_status(self, people: Sequence[Person], today: date) -> Iterable[str]:
         """Return the mode's lines of `community status`."""
 
-    def list_overdue_work(self, people: Sequence[Person]) -> list[Overdue]:
+    def list_overdue_work(self, people: Sequence[Person]) -> list[OverdueWork]:
         """Return the work that a market's parties have failed to do in time."""
         return []
 

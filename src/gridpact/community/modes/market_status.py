@@ -19,7 +19,7 @@ from gridpact.node.client.submission import read_peer_status, runs_by_itself
 from gridpact.node.engine.clock import is_stepped
 from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
-from gridpact.operations.duty import Overdue
+from gridpact.operations.duty import OverdueWork
 from gridpact.operations.overdue import report_overdue_work
 
 if TYPE_CHECKING:
@@ -85,7 +85,7 @@ def _describe_network(office: Office) -> Iterator[str]:
         yield f"! validators that cannot be reached: {', '.join(absent)}; {advice}"
 
 
-def list_overdue_work(office: Office, people: Sequence[Person]) -> list[Overdue]:
+def list_overdue_work(office: Office, people: Sequence[Person]) -> list[OverdueWork]:
     """Return the market's overdue work, with the names of members."""
     names = {person.id: person.member.name for person in people if not person.is_forgotten}
 
@@ -94,11 +94,11 @@ def list_overdue_work(office: Office, people: Sequence[Person]) -> list[Overdue]
         return re.sub(r"\bm[0-9]+\b(?!-)", lambda match: names.get(match[0], match[0]), text)
 
     work = [
-        Overdue(insert_names(what), since_s, insert_names(responsible))
+        OverdueWork(insert_names(what), since_s, insert_names(responsible))
         for what, since_s, responsible in report_overdue_work(office.folder)
     ]
     for person in people:
         if lacks_limits(office, person):
             what = f"enter the plant's power of {person.member.name}, who cannot sell without it"
-            work.append(Overdue(what, 0, OFFICE))
+            work.append(OverdueWork(what, 0, OFFICE))
     return work

@@ -29,7 +29,7 @@ from gridpact.community.trading.unit_limits import plan_rating, read_registered_
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import LAST_DATE
-from gridpact.operations.duty import Overdue
+from gridpact.operations.duty import OverdueWork
 
 
 class Trading(Mode):
@@ -55,7 +55,7 @@ class Trading(Mode):
     def check_prices(self, day: date = LAST_DATE) -> list[Finding]:
         return check_retail_vat(self.office.settings, day)
 
-    def list_overdue_work(self, people: Sequence[Person]) -> list[Overdue]:
+    def list_overdue_work(self, people: Sequence[Person]) -> list[OverdueWork]:
         return list_overdue_work(self.office, people)
 
     def read_sites(self, people: Sequence[Person]) -> dict[str, Site]:

@@ -10,7 +10,7 @@ from gridpact.community.database.period_facts import (
     FEES,
     PRICES,
     VAT,
-    Cancelled,
+    CancelledState,
     FeeSchedule,
     PeriodFacts,
 )
@@ -206,14 +206,16 @@ def record_cancellation(facts: BillingFacts, period: str) -> PeriodFacts:
     """Return a period's facts with the settings that differ when a document is cancelled."""
     recorded, office = facts.get(period), facts.office
     waiting = [item for item, name in facts.unreplaced if name == period]
-    earlier = recorded.cancelled or Cancelled({}, describe_settled_prices(office, period))
+    earlier = recorded.cancelled or CancelledState({}, describe_settled_prices(office, period))
     watched = list_used_facts(waiting if recorded.cancelled else ())
     edits = {
         item.fact: describe_present_prices(office, period) if item.fact == PRICES else item.present
         for item in list_differences(facts, period)
         if item.fact not in watched
     }
-    return replace(recorded, cancelled=Cancelled(earlier.earlier_edits | edits, earlier.prices))
+    return replace(
+        recorded, cancelled=CancelledState(earlier.earlier_edits | edits, earlier.prices)
+    )
 
 
 def split_differences(

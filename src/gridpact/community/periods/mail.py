@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 SENT = "sent.json"
 
 
-class Sent(msgspec.Struct, frozen=True):
+class DeliveryRecord(msgspec.Struct, frozen=True):
     """Delivery record of a document."""
 
     number: str
@@ -104,7 +104,7 @@ def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list
         raise InputError(
             [Problem("--again", f"{', '.join(unknown)}: not a document number of {period}")]
         )
-    records = {record.number: record for record in read_list(folder / SENT, Sent)}
+    records = {record.number: record for record in read_list(folder / SENT, DeliveryRecord)}
     sent = records.keys() - set(again)
     cancelled = {document.cancels for document in documents} - records.keys() - {""}
     skipped, letters = sent | cancelled, []
@@ -139,17 +139,20 @@ def hand_over(office: Office, period: str, letters: Sequence[Letter], now: datet
     """Record that members received these letters on paper."""
     path = office.folder / DOCUMENTS / period / SENT
     numbers = [document.number for letter in letters for document in letter.documents]
-    records = [Sent(number, f"{now:%Y-%m-%d %H:%M}", accepted=True) for number in numbers]
-    write_list(path, [*read_list(path, Sent), *records])
+    records = [DeliveryRecord(number, f"{now:%Y-%m-%d %H:%M}", accepted=True) for number in numbers]
+    write_list(path, [*read_list(path, DeliveryRecord), *records])
 
 
 def mark_unconfirmed(office: Office, period: str, numbers: Collection[str]) -> None:
     """Record that documents may have been sent, unless their delivery is known."""
     folder = office.folder / DOCUMENTS / period
-    records = read_list(folder / SENT, Sent)
+    records = read_list(folder / SENT, DeliveryRecord)
     if unknown := sorted(set(numbers) - {record.number for record in records}):
         make_folder(folder)
-        write_list(folder / SENT, [*records, *(Sent(item, "", accepted=False) for item in unknown)])
+        write_list(
+            folder / SENT,
+            [*records, *(DeliveryRecord(item, "", accepted=False) for item in unknown)],
+        )
 
 
 def send_letters(
@@ -174,10 +177,10 @@ def _send(
     """Send a message that attaches the documents and lists their amounts, and record it."""
     settings, folder = office.settings, office.folder / DOCUMENTS / period
     numbers = [document.number for document in letter.documents]
-    before = read_list(folder / SENT, Sent)
+    before = read_list(folder / SENT, DeliveryRecord)
 
     def record(*, accepted: bool) -> None:
-        own = [Sent(number, f"{now:%Y-%m-%d %H:%M}", accepted) for number in numbers]
+        own = [DeliveryRecord(number, f"{now:%Y-%m-%d %H:%M}", accepted) for number in numbers]
         write_list(folder / SENT, [*(sent for sent in before if sent.number not in numbers), *own])
 
     translator = Translator(settings.language, settings.country, settings.currency)
@@ -191,7 +194,7 @@ def _send(
     )
     if failure is None:
         record(accepted=True)
-    elif failure.status != "unconfirmed" and read_list(folder / SENT, Sent) != before:
+    elif failure.status != "unconfirmed" and read_list(folder / SENT, DeliveryRecord) != before:
         write_list(folder / SENT, before)  # A failed repetition keeps the earlier delivery.
     return failure
 

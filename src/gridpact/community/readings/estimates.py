@@ -10,7 +10,7 @@ import numpy as np
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.contract_parties import list_contracts, restrict_to_contracts
 from gridpact.community.membership.terms import ledger_point_id
-from gridpact.energy.metering.substitutes import mend
+from gridpact.energy.metering.substitutes import substitute_missing
 from gridpact.energy.tables.calendar import day_bounds, parse_zone, slots_of_days, wall_clock
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, PointEnergy
 
@@ -40,8 +40,10 @@ def with_estimates(
 ) -> dict[tuple[str, date], MarkedEnergy]:
     """Fill gaps in new readings, and days on which a metering point has no readings.
 
-    A missing value is copied from a week or a day earlier, as in `mend`. If neither exists, the gap
-    remains and a day without readings is skipped. In an organiser's market, a party to a contract
+    A missing value is copied from a week or a day earlier, as in `substitute_missing`. If neither
+    exists, the gap remains and a day without readings is skipped.
+
+    In an organiser's market, a party to a contract
     gets a placeholder for such a day, so that it does not hold up the other contracts.
 
     Args:
@@ -164,8 +166,10 @@ def _estimate_point(
     if not wanted:
         return {}
     taken, given = wh
-    unfilled = mend(taken, np.zeros(len(missing), dtype=np.uint8), missing, span.clock)
-    mend(given, np.zeros(len(missing), dtype=np.uint8), missing, span.clock)
+    unfilled = substitute_missing(
+        taken, np.zeros(len(missing), dtype=np.uint8), missing, span.clock
+    )
+    substitute_missing(given, np.zeros(len(missing), dtype=np.uint8), missing, span.clock)
     return {
         (point, day): MarkedPoint(
             point,

@@ -11,7 +11,7 @@ from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.office import MARKET
-from gridpact.community.readings.settlement import awaits_files, settling
+from gridpact.community.readings.settlement import awaits_files, plan_settlement
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.days.trading import traded_key
@@ -63,7 +63,7 @@ def waiting_days(
 ) -> Iterator[Message]:
     """Describe each span of these days that cannot be settled for lack of readings."""
     read = set(office.entries.list_days("energy"))
-    waiting = settling(office, people, days, {}).waiting
+    waiting = plan_settlement(office, people, days, {}).waiting
     if (
         office.settings.is_trading
     ):  # days without members, or with readings from devices, need no file

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from gridpact.ledger.days.types import MarkedEnergy
 
 
-class Settling(NamedTuple):
+class SettlementPlan(NamedTuple):
     """Transactions that settle days, and the days that cannot be settled yet."""
 
     tasks: list[Task]
@@ -37,13 +37,13 @@ def repriced_days(office: Office) -> list[date]:
     return PriceRule(office).list_repriced_days()
 
 
-def settling(
+def plan_settlement(
     office: Office,
     people: Sequence[Person],
     days: Iterable[date],
     energies: Mapping[tuple[str, date], MarkedEnergy],
     prices: PriceRule | None = None,
-) -> Settling:
+) -> SettlementPlan:
     """Plan the settlement of days, after moving their readings to the metering points' holders.
 
     Args:
@@ -101,7 +101,7 @@ def settling(
         if timed:
             kind, body = Kind.SETTLE_TIMED_DAY, SettleTimedDay(*fields, timed)
         tasks.append(Task(kind, body, None, f"settlement of {day}"))
-    return Settling(tasks, waiting)
+    return SettlementPlan(tasks, waiting)
 
 
 def awaits_files(office: Office, day: date) -> bool:

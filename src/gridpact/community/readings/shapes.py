@@ -145,11 +145,11 @@ class _Meters:
             if total.shape.never_falls:
                 code = "register_as_energy"
             elif series[1] == CONSUMPTION:
-                code = self._judge_consumption(series, day, total, norm, plants)
+                code = self._check_consumption(series, day, total, norm, plants)
                 if not code and _is_scaled(self._list_week(series, day), norm):
                     code = "constant_factor"
             else:
-                code = self._judge_feed_in(series, day, total, norm)
+                code = self._check_feed_in(series, day, total, norm)
                 recent = (day - timedelta(back) for back in range(WEAK_DAYS))
                 if not code and is_plant and all(self._is_weak(series, d, norm) for d in recent):
                     code = "weak_plant"
@@ -161,7 +161,7 @@ class _Meters:
                 known[day] = total
         return faults
 
-    def _judge_consumption(
+    def _check_consumption(
         self,
         series: tuple[str, int],
         day: date,
@@ -184,7 +184,7 @@ class _Meters:
         ratio /= self._estimate_weather(series, day)
         return "" if 1 / ENERGY_FACTOR <= ratio <= ENERGY_FACTOR else "constant_factor"
 
-    def _judge_feed_in(
+    def _check_feed_in(
         self, series: tuple[str, int], day: date, total: DayTotal, norm: _Norm
     ) -> str:
         if _is_nightly(total) and not norm.night_days:

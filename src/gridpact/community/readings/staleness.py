@@ -13,7 +13,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.office import MARKET, OFFICE, command_line
 from gridpact.community.readings.gaps import spans_of
-from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.settlement import plan_settlement
 from gridpact.core.errors import Problem
 from gridpact.core.model import Verdict
 from gridpact.core.text.translation import Message
@@ -28,7 +28,7 @@ from gridpact.ledger.days.types import (
     split_marks,
 )
 from gridpact.ledger.kernel.memory_state import PlainState
-from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.interfaces import DeferredContext
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -48,7 +48,7 @@ def find_stale_days(
     # settling all open days did.
     inputs, latest = (days, list(people), office.settings), office.entries.results.get("stale")
     if latest is None or latest[0] != inputs:
-        tasks, waiting = settling(office, people, days, {})
+        tasks, waiting = plan_settlement(office, people, days, {})
         # A market's changed days are billed again before closing, but only with the readings that
         # are stored under their holders. An interrupted handover leaves them with the former one.
         moved = (task.body.day for task in tasks if isinstance(task.body, ReportDay))
@@ -124,7 +124,7 @@ def simulate(office: Office, tasks: Iterable[Task]) -> tuple[PlainState, set[dat
         if isinstance(body, ReportDay) and isinstance(payload, DayEnergy):
             draft.put(energy_key(body.participant, MARKET, body.day), payload)
         elif effect := rules.kinds[task.kind].effect:
-            verdict = effect(Claimed(rules, draft, OFFICE, b""), body, payload)
+            verdict = effect(DeferredContext(rules, draft, OFFICE, b""), body, payload)
         # Settling a day writes nothing if the result is the stored one.
         if isinstance(body, SettleDay) and (draft.writes or verdict != Verdict.ACCEPTED):
             changed_days.add(date.fromisoformat(body.day))

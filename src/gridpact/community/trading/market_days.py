@@ -14,7 +14,7 @@ from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, OFFICE, Task, command_line, node_command
 from gridpact.community.readings.gaps import spans_of
-from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import simulate
 from gridpact.core.model import BillLine, Phase, Verdict
 from gridpact.core.text.translation import Message
@@ -23,7 +23,7 @@ from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.billing.day_bills import apply_bill_day, is_due
 from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.days.types import BillDay
-from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.interfaces import DeferredContext
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.timetable import compute_phase_due_s, list_plans
 from gridpact.ledger.rules.transactions import Kind
@@ -68,7 +68,10 @@ def plan_day_billing(office: Office, pending: Sequence[Task] = ()) -> list[Task]
         body = BillDay(MARKET, day.isoformat(), period, 0)
         tasks.append(Task(Kind.BILL_DAY, body, None, f"billing of {body.day}"))
         if has_goods:
-            if apply_bill_day(Claimed(rules, draft, OFFICE, b""), body, None) != Verdict.ACCEPTED:
+            if (
+                apply_bill_day(DeferredContext(rules, draft, OFFICE, b""), body, None)
+                != Verdict.ACCEPTED
+            ):
                 rejected.add(day)
             draft.commit()
     return tasks
@@ -84,7 +87,7 @@ def project_billing(
     state, rules = simulate(office, ())[0], rules_of(office.genesis)
     for task in tasks:
         draft = state.draft(0)
-        apply_bill_day(Claimed(rules, draft, OFFICE, b""), cast("BillDay", task.body), None)
+        apply_bill_day(DeferredContext(rules, draft, OFFICE, b""), cast("BillDay", task.body), None)
         for key, values in draft.records:
             lines[key] += cast("Sequence[BillLine]", values)
         draft.commit()
@@ -124,7 +127,7 @@ def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]
 
 def _find_imported_days(office: Office, days: Sequence[date]) -> set[date]:
     """Return the days that are billed from imported meter files and have all members' readings."""
-    waiting = settling(office, read_people(office.folder), days, {}).waiting
+    waiting = plan_settlement(office, read_people(office.folder), days, {}).waiting
     return {
         day
         for day in set(days).difference(waiting)

@@ -1,6 +1,6 @@
 """The validators of a new trading community, and their folders.
 
-A fellow organisation creates its own keys and sends only their public halves, in a candidate file.
+A partner organisation creates its own keys and sends only their public halves, in a candidate file.
 """
 
 from __future__ import annotations
@@ -139,7 +139,7 @@ def _retire_validator(home: Path, name: str) -> None:
 
 
 def locate_local_validators(folder: Path) -> Path:
-    """Return the folder with the fellow validators of a community on one machine."""
+    """Return the folder with the partner validators of a community on one machine."""
     return folder.with_name(f"{folder.name}-validators")
 
 
@@ -149,9 +149,9 @@ class Consortium:
 
     engine: str = EMBEDDED
     candidates: Sequence[Candidate] = ()
-    """Fellow validators on other machines."""
-    local_fellows: int = 0
-    """Number of fellow validators whose folders are created on this machine, for a trial."""
+    """Partner validators on other machines."""
+    local_partners: int = 0
+    """Number of partner validators whose folders are created on this machine, for a trial."""
     host: str = "127.0.0.1"
     port: int = 7101
     """Port at which the candidates reach the office's node on `host`."""
@@ -168,12 +168,12 @@ class Consortium:
         """Check the choices, and create the keys."""
         if problems := list(self._check()):
             raise InputError(problems)
-        names = (OPERATOR, *(f"validator-{n + 2}" for n in range(self.local_fellows)))
+        names = (OPERATOR, *(f"validator-{n + 2}" for n in range(self.local_partners)))
         if self.engine == EMBEDDED:
             self._seeds[OPERATOR] = random(SEED_BYTES)
             return
         ports, count = [self.port, 0], 2 * len(names)
-        if self.local_fellows:
+        if self.local_partners:
             fixed = range(self.port, self.port + count)
             ports = list(fixed if self.has_fixed_ports else free_ports(self.host, count))
         for name, port, node_port in zip(names, ports[::2], ports[1::2], strict=True):
@@ -182,11 +182,11 @@ class Consortium:
             raise InputError(problems)
 
     def _check(self) -> Iterator[Problem]:
-        if self.candidates and self.local_fellows:
+        if self.candidates and self.local_partners:
             yield Problem("--validator", "cannot be combined with --local-validators")
-        if self.local_fellows and self.port > (highest := 65_534 - 2 * self.local_fellows):
+        if self.local_partners and self.port > (highest := 65_534 - 2 * self.local_partners):
             yield Problem("--port", f"each validator takes two ports; give at most {highest}")
-        if not (self.candidates or self.local_fellows):
+        if not (self.candidates or self.local_partners):
             if self.engine != EMBEDDED:
                 yield Problem("--engine", "needs --validator or --local-validators")
         elif self.engine not in NETWORK_ENGINES:
@@ -198,7 +198,7 @@ class Consortium:
 
     def _explain_wrong_voting(self) -> str:
         policy, engine = VOTING_POLICIES.get(self.voting), ENGINES.get(self.engine)
-        count = 1 + len(self.candidates) + self.local_fellows
+        count = 1 + len(self.candidates) + self.local_partners
         if policy is None:
             return f"{self.voting!r} is not one of: {', '.join(VOTING_POLICIES)}"
         if policy == FIXED or engine is None:
@@ -269,7 +269,7 @@ class Consortium:
         return [founder.to_seat() for founder in self.list_founders()]
 
     def list_parties(self) -> list[GenesisParty]:
-        """Return the validators' parties. The first fellow is the standby operator."""
+        """Return the validators' parties. The first partner is the standby operator."""
         keys = {name: SigningKey(seed).public for name, seed in self._seeds.items()}
         keys |= {founder.name: bytes.fromhex(founder.duty_key) for founder in self.list_founders()}
         return [
@@ -277,10 +277,10 @@ class Consortium:
             for index, (name, key) in enumerate(keys.items())
         ]
 
-    def write_folders(self, home: Path, fellows: Path, genesis: Genesis) -> None:
-        """Write the node's files into the community's folder `home`, and local fellows' folders."""
+    def write_folders(self, home: Path, partners: Path, genesis: Genesis) -> None:
+        """Write the node's files into the community's folder `home` and local partners' folders."""
         for keys in self._keys:
-            folder = home if keys.candidate.name == OPERATOR else fellows / keys.candidate.name
+            folder = home if keys.candidate.name == OPERATOR else partners / keys.candidate.name
             keys.write(folder)
             write_atomically(folder / GENESIS, genesis_to_json(genesis))
             join_network(folder, folder / GENESIS)

@@ -26,7 +26,7 @@ from gridpact.core.text.translation import (
     Translator,
     check_language,
 )
-from gridpact.energy.metering.folders import describe_skipped, listed
+from gridpact.energy.metering.folders import describe_skipped, expand_folders
 from gridpact.energy.metering.types import ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
 
@@ -128,7 +128,7 @@ def preview(  # noqa: PLR0913 (the options of the command)
         remedy = f"add --price NAME={profile.currency}"
         findings.append(f"tariffs without a price: {', '.join(unpriced)}; {remedy}")
     readings, _, about_files, skipped, absent = read_member_readings(
-        listed(files, besides=table), members, ReadOptions(time_zone, form or {})
+        expand_folders(files, besides=table), members, ReadOptions(time_zone, form or {})
     )
     skipped += describe_absent(absent)
     comparison = compare_amounts(members, sum_readings(readings), {})
@@ -167,7 +167,11 @@ def preview(  # noqa: PLR0913 (the options of the command)
         lacking=_list_incomplete(members, energies),
         differences=deviations,
         findings=[*findings, *map(str, about_files)],
-        remarks=[*remarks, *map(str, comparison.outliers), *oddities(members, energies)],
+        remarks=[
+            *remarks,
+            *map(str, comparison.outliers),
+            *list_preview_warnings(members, energies),
+        ],
         comparison=comparison,
     )
 
@@ -201,7 +205,7 @@ def _mark_days(holding: Holding, row: int | None, energies: Energies) -> tuple[D
     return own, own if row is None else own & energies.unread[row]
 
 
-def oddities(members: Sequence[Member], energies: Energies) -> Iterator[str]:
+def list_preview_warnings(members: Sequence[Member], energies: Energies) -> Iterator[str]:
     """Yield warnings about metering points without readings, and energy that no member owns."""
     held = np.zeros(energies.unread.shape, dtype=np.bool_)
     rows = {point: row for row, point in enumerate(energies.points)}

@@ -24,7 +24,7 @@ from gridpact.consensus.pbft.reconfiguration import Change, MembershipHistory, r
 from gridpact.consensus.pbft.records import Base
 from gridpact.consensus.pbft.views import epoch_of
 from gridpact.consensus.state_machine import Verifier
-from gridpact.consensus.votes import Vouches, signers, vouching
+from gridpact.consensus.votes import Vouches, build_vouch_check, signers
 
 proof_bytes = msgspec.msgpack.Encoder().encode
 read_proof = msgspec.msgpack.Decoder(Proof).decode
@@ -44,7 +44,7 @@ class Checker:
         """Return the check of signatures under the keys that are in force in a view."""
         period = self._history.period_in(view)
         keys = {} if period is None else period.keys
-        return vouching(self._chain, CertifiedKeys(self._verifier, keys))
+        return build_vouch_check(self._chain, CertifiedKeys(self._verifier, keys))
 
     def is_committed(self, certificate: Certificate) -> bool:
         """Return whether this is a valid commit certificate."""

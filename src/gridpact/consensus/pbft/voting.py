@@ -188,17 +188,17 @@ class Voting:
             self._validation_token += 1
             self._judging = proposal
             if is_own(proposal.payload):
-                self._judge_change(proposal)
+                self._validate_change(proposal)
             else:
-                self._judge_block(proposal)
+                self._validate_block(proposal)
 
-    def _judge_block(self, proposal: PrePrepare) -> None:
+    def _validate_block(self, proposal: PrePrepare) -> None:
         """Ask the application to validate a block."""
         token, period = self._validation_token, self._state.period
         judge = Judge(token, proposal.payload, period.members.voters, (), period.rotated)
         self._state.effects.append(judge)
 
-    def _judge_change(self, proposal: PrePrepare) -> None:
+    def _validate_change(self, proposal: PrePrepare) -> None:
         """Validate a membership change: its form here, its weights and keys in the application."""
         token, change = self._validation_token, read_change(proposal.payload)
         if change is None or not self._is_new(change):

@@ -11,7 +11,7 @@ from gridpact.consensus.quorum import majority
 from gridpact.consensus.sdbft.messages import Approval
 from gridpact.consensus.sdbft.records import Decided
 from gridpact.consensus.state_machine import Verifier
-from gridpact.consensus.votes import Digest, Number, Signatures, Vouches, signers, vouching
+from gridpact.consensus.votes import Digest, Number, Signatures, Vouches, build_vouch_check, signers
 
 
 class Certificate(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
@@ -70,5 +70,5 @@ def proves(
     approval = Approval(certificate.height, certificate.turn, certificate.digest, subject)
     delegates = [voter.name for voter in members.voters]
     return is_approved(
-        approval, certificate.approvals, delegates, vouching(chain, verifier), enough
+        approval, certificate.approvals, delegates, build_vouch_check(chain, verifier), enough
     )

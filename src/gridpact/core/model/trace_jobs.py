@@ -108,7 +108,7 @@ class TraceRun(Wire, frozen=True):
     """1 if no result arrived in time, or if the provider was blacklisted when its turn came."""
 
 
-class TraceSame(Wire, frozen=True):
+class TraceComparison(Wire, frozen=True):
     """Whether two providers' results agree; their runs are given as indices into the job's runs."""
 
     one: Natural
@@ -117,7 +117,7 @@ class TraceSame(Wire, frozen=True):
     same: Annotated[int, Meta(ge=0, le=1)]
 
 
-class TraceRight(Wire, frozen=True):
+class TraceResidualCheck(Wire, frozen=True):
     """Whether one provider's result passed the residual check."""
 
     run: Natural
@@ -152,8 +152,8 @@ class TraceJob(Wire, frozen=True):
     """Package hash of each substation."""
     runs: list[TraceRun]
     """Runs in the order in which the providers were hired."""
-    same: list[TraceSame]
-    right: list[TraceRight]
+    same: list[TraceComparison]
+    right: list[TraceResidualCheck]
     steps: Natural
     """Number of arbitration effects that have been applied."""
     payments: list[TracePayment]

@@ -51,7 +51,7 @@ def _list_candidates(folder: Path) -> list[Path]:
     )
 
 
-def listed(paths: Sequence[Path], besides: Path | None = None) -> list[Path]:
+def expand_folders(paths: Sequence[Path], besides: Path | None = None) -> list[Path]:
     """Replace each folder in `paths` by its meter files.
 
     Args:

@@ -11,7 +11,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.settings import read_policy
-from gridpact.energy.metering.substitutes import mend
+from gridpact.energy.metering.substitutes import substitute_missing
 from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import local_text, parse_zone, slots_of_days, wall_clock
 
@@ -107,7 +107,9 @@ def fill_gaps(data: MeterData, options: ReadOptions) -> MeterData:
             if clock is None:
                 slots = slots_of_days(data.days[0], len(data.days), zone, data.slot_length_s)
                 clock = wall_clock(slots, zone)
-            unfilled = mend(series.energy_wh, series.flags.copy(), missing, clock) & gaps
+            unfilled = (
+                substitute_missing(series.energy_wh, series.flags.copy(), missing, clock) & gaps
+            )
             series.energy_wh[missing & ~gaps] = 0
             series.flags[gaps & ~unfilled] = Flag.FILLED
         count, filled = int(gaps.sum()), int((gaps & ~unfilled).sum())

@@ -29,7 +29,7 @@ def number_of(count: int, one: str, many: str) -> str:
     return f"{count:,} {one if count == 1 else many}"
 
 
-def file_remarks(
+def list_file_warnings(
     file: str, *, missing: int, empty: int, absurd: int, repeated: int, repeats: Repeats
 ) -> tuple[str, ...]:
     """Return a warning that counts a file's faulty readings which the data policy tolerated."""
@@ -52,7 +52,7 @@ def file_remarks(
     return (f"{file}: {summary}",) if summary else ()
 
 
-def quality_remarks(quality: IntArray) -> tuple[str, ...]:
+def list_quality_warnings(quality: IntArray) -> tuple[str, ...]:
     """Report how many slots are estimated or substituted, given the `Quality` of each."""
     words = {
         Quality.ESTIMATED: ("is an estimate", "are estimates"),
@@ -82,7 +82,7 @@ def more_fed_in(
     )
 
 
-def uncertified_remarks(members: Iterable[Member], scheme: Scheme) -> tuple[str, ...]:
+def list_uncertified_warnings(members: Iterable[Member], scheme: Scheme) -> tuple[str, ...]:
     """Warn about plants that get no certificates because their technology is missing or excluded.
 
     A member with the technology `other` has opted out, and is not named.
@@ -108,7 +108,7 @@ def uncertified_remarks(members: Iterable[Member], scheme: Scheme) -> tuple[str,
     return tuple(remarks)
 
 
-def network_remarks(
+def list_network_warnings(
     reference: str, unsupported: Sequence[str], unsupplied: Sequence[str]
 ) -> tuple[str, ...]:
     """Report the unsupported and the disconnected elements of a network."""

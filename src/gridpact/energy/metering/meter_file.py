@@ -13,7 +13,7 @@ from gridpact.core.model import IntervalLabel
 from gridpact.core.text.translation import Message, Plain
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY
 from gridpact.energy.metering.channels import ALWAYS, ChannelReader
-from gridpact.energy.metering.import_warnings import file_remarks
+from gridpact.energy.metering.import_warnings import list_file_warnings
 from gridpact.energy.metering.slots import (
     SlotEnergy,
     add_terms,
@@ -125,7 +125,7 @@ class MeterFile:
                 )
                 for hour in sorted(self._timeline.guessed_hours)
             ),
-            *file_remarks(
+            *list_file_warnings(
                 self.problems.file,
                 missing=self._timeline.gaps * counts_gaps,
                 empty=reader.skipped["empty"] * counts_gaps,

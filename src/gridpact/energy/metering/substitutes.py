@@ -25,7 +25,7 @@ LOOK_BACK_DAYS = 7
 """Number of days before a run that are read as a source of substitutes."""
 
 
-def mend(
+def substitute_missing(
     wh: IntArray, quality: NDArray[np.uint8], missing: NDArray[np.bool_], clock: WallClock
 ) -> NDArray[np.bool_]:
     """Fill missing slots in place, and mark them as substituted.
@@ -92,7 +92,7 @@ def substitute_in_window(
             energy.flags[ended] = Flag.MEASURED
             end = wall_text(int(wall_ends_s[covered[-1]]))
             note = f"{energy.name}: its readings end at {end}; nothing is counted after that day"
-        unfilled = mend(energy.wh, energy.flags.copy(), missing, clock)
+        unfilled = substitute_missing(energy.wh, energy.flags.copy(), missing, clock)
         energy.flags[missing] = Flag.FILLED
         if not policy.substitute_gaps:
             # Only absurd values may be substituted, and none lies outside the readings.

@@ -20,7 +20,7 @@ CACHED_PATHS_MAX = 500_000
 NOTHING_FULL: frozenset[int] = frozenset()
 
 
-class Way(NamedTuple):
+class ArcPath(NamedTuple):
     """A path as a sequence of arcs; tuple comparison gives routing's order of preference."""
 
     loss_ppm_per_mw: int
@@ -34,7 +34,7 @@ class Way(NamedTuple):
     """
 
 
-EMPTY_PATH = Way(0, 0, ())
+EMPTY_PATH = ArcPath(0, 0, ())
 """The path from a busbar to itself."""
 
 
@@ -53,7 +53,7 @@ class Ways:
                 self._adjacency.setdefault(begin, []).append((arc, end))
         self.has_rings = _has_rings(network)
         """Whether the network is meshed, so that some busbars have several paths between them."""
-        self._trees: dict[tuple[int, frozenset[int]], dict[int, Way]] = {}
+        self._trees: dict[tuple[int, frozenset[int]], dict[int, ArcPath]] = {}
         """Cached shortest-path trees, keyed by start busbar and set of saturated arcs."""
         self._cached_count = 0
 
@@ -65,11 +65,11 @@ class Ways:
         )
         return [arc_wh for branch_wh in capacities_wh for arc_wh in (branch_wh, branch_wh)]
 
-    def branch_ids(self, way: Way) -> list[str]:
+    def branch_ids(self, way: ArcPath) -> list[str]:
         """Return the branch ids along a path, from its start."""
         return [self.network.branches[arc // 2].branch_id for arc in way.arcs]
 
-    def cheapest(self, begin: int, end: int, full: frozenset[int]) -> Way | None:
+    def cheapest(self, begin: int, end: int, full: frozenset[int]) -> ArcPath | None:
         """Return the path with the lowest loss; ties go to fewer branches, then smaller ids.
 
         Args:
@@ -85,7 +85,7 @@ class Ways:
             return way  # An unconstrained optimum that avoids all saturated arcs is still optimal.
         return self._cached_tree(begin, full).get(end)
 
-    def _cached_tree(self, begin: int, full: frozenset[int]) -> dict[int, Way]:
+    def _cached_tree(self, begin: int, full: frozenset[int]) -> dict[int, ArcPath]:
         """Return the shortest-path tree from `begin`, using the cache if possible."""
         key = begin, full
         # One lookup only: a node's duties share this cache with its replica, in another thread.
@@ -98,13 +98,13 @@ class Ways:
             self._cached_count += len(tree)
         return tree
 
-    def _build_tree(self, begin: int, full: frozenset[int]) -> dict[int, Way]:
+    def _build_tree(self, begin: int, full: frozenset[int]) -> dict[int, ArcPath]:
         """Compute the cheapest path to each reachable busbar with Dijkstra's algorithm.
 
         Each arc increases the path length, so the sort key grows strictly even along lossless
         branches. The first path popped for a busbar is therefore its cheapest.
         """
-        settled: dict[int, Way] = {}
+        settled: dict[int, ArcPath] = {}
         heap: list[tuple[int, int, tuple[int, ...], int, int]] = []
         path, busbar = EMPTY_PATH, begin
         while True:
@@ -119,7 +119,7 @@ class Ways:
             if not heap:
                 return settled
             loss, length, prefix, arc, busbar = heapq.heappop(heap)
-            path = Way(loss, length, (*prefix, arc))
+            path = ArcPath(loss, length, (*prefix, arc))
 
 
 def _has_rings(network: RouteNetwork) -> bool:

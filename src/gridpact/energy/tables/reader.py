@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.plugins import added
+from gridpact.core.plugins import list_plugins
 from gridpact.core.registry import load
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables import limits
@@ -59,7 +59,7 @@ def open_tables(
                 for title, table in sheets.items():
                     table.name = f"{path.name} [{title}]"
             return list(sheets.values())
-        if (plugin := added("meter_formats").get(path.suffix.lower())) is not None:
+        if (plugin := list_plugins("meter_formats").get(path.suffix.lower())) is not None:
             return [FrameTable(path, load(plugin)(path))]
         if magic.startswith(b"PAR1"):
             return [read_parquet(path)]

@@ -72,7 +72,7 @@ class TableReader:
         self._faulty.add(key)
         self._findings.add(self.where(key), message)
 
-    def remark(self, *sentences: str) -> None:
+    def warn(self, *sentences: str) -> None:
         """Record warnings that need no fix."""
         self._findings.remarks.extend(sentences)
 
@@ -81,7 +81,7 @@ class TableReader:
         return not self._faulty.isdisjoint(keys)
 
     @property
-    def sound(self) -> bool:
+    def is_valid(self) -> bool:
         """Whether no key of this table has a problem; those of tables inside it do not count."""
         return not self._faulty
 

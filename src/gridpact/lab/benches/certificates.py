@@ -108,9 +108,9 @@ class _Fleet:
         slots = _slots(day)
         tariff = msgspec.structs.replace(TARIFF, billing_day=_name(day))
         priced = SetDayTariff(MARKET, slots[0].start_s, len(slots), SLOT_LENGTH_S, tariff, 0)
-        await self.outbox.send_sound([self.outbox.by(PRICE_AUTHORITY, Kind.DAY_TARIFF, priced)])
+        await self.outbox.submit_checked([self.outbox.by(PRICE_AUTHORITY, Kind.DAY_TARIFF, priced)])
         await self.outbox.move(slots, Phase.OPEN, Phase.CLOSED, Phase.CLEARED, Phase.DELIVERED)
-        await self.outbox.send_sound(
+        await self.outbox.submit_checked(
             self.outbox.by(
                 reporter_of(home, name),
                 Kind.READING_BATCH,
@@ -134,14 +134,14 @@ class _Fleet:
             )
             body, payload = IssueCertificates(ZONE, _name(day), 0), IssuePayload([], energy_wh)
             sent.append(self.outbox.by(ISSUER, Kind.ISSUE_CERTIFICATES, body, payload))
-        await self.outbox.send_sound(sent)
+        await self.outbox.submit_checked(sent)
         await self.outbox.move(_slots(0), Phase.FINAL)
 
     async def retire(self, days: int) -> None:
         """Retire all eligible certificates, with one transaction per member."""
         picks = [Pick(_name(day), None, []) for day in range(days)]
         payload = RetirePayload(picks, [], None)
-        await self.outbox.send_sound(
+        await self.outbox.submit_checked(
             self.outbox.by(name, Kind.RETIRE_CERTIFICATES, RetireCertificates(0), payload)
             for name in self.names
         )
@@ -157,7 +157,7 @@ async def _measure(devices: int, days: int) -> Figures:
             load.wallet.genesis_hash = engine.genesis_hash
             fleet = _Fleet(load.members, Outbox(engine, load.wallet, MARKET))
             started = time.perf_counter()
-            await fleet.outbox.send_sound([*load.registrations(), *fleet.opening()])
+            await fleet.outbox.submit_checked([*load.registrations(), *fleet.opening()])
             for day in range(days):
                 await fleet.trade(day)
             traded = time.perf_counter()

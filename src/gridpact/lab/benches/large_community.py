@@ -10,7 +10,7 @@ from pathlib import Path
 import numpy as np
 
 from gridpact.community.actions.bookings import book
-from gridpact.community.actions.issuance.close import drafts, end_days
+from gridpact.community.actions.issuance.close import end_days, preview_closed_bills
 from gridpact.community.actions.issuance.issue import record_bills
 from gridpact.community.actions.issuance.period_facts import plan_facts
 from gridpact.community.actions.registration.update import apply_update, update_of
@@ -19,7 +19,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import INTERVAL_S, KEY, Office
 from gridpact.community.payments.balances import payable_items
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings
-from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.community.settings import example
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
@@ -53,7 +53,7 @@ def write_community(folder: Path, days: int, members: int, today: date) -> None:
     for period, group in groupby(all_days, office.settings.period):
         month = list(group)
         energies, _ = find_updates(office, people, _generate(points, month, rng), estimates=False)
-        tasks = settling(office, people, month, energies).tasks
+        tasks = plan_settlement(office, people, month, energies).tasks
         office.write([*plan_reports(energies), *tasks], key)
         if month[-1] == office.settings.days_of(period)[1]:
             _invoice(office, period, key, month[-1] + timedelta(days=1))
@@ -62,7 +62,7 @@ def write_community(folder: Path, days: int, members: int, today: date) -> None:
 def _invoice(office: Office, period: str, key: SigningKey, today: date) -> None:
     """Close a period, and book a bank statement in which most members settle their accounts."""
     facts = plan_facts(office, period).changed
-    record_bills(office, period, drafts(office, period, today), key, facts)
+    record_bills(office, period, preview_closed_bills(office, period, today), key, facts)
     end_days(office, key, today)
     rows = (
         f"{today};{item.reference};{item.open_cents / 100:+.2f};EUR"

@@ -137,7 +137,7 @@ async def _latency(network: Devnet, name: str) -> Figures:
         leader = await _leader(network)
         other = next(home for home in network.homes if home != leader)
         figures: Figures = {}
-        for title, validator in (("leader's door", leader), ("another's door", other)):
+        for title, validator in (("sent to the leader", leader), ("sent to a follower", other)):
             await network.until_equal()  # CometBFT reads come from one ledger, which may lag.
             engine = await network.connect(validator)
             workload = await workload_of(network, engine)

@@ -36,7 +36,7 @@ from gridpact.lab.benches.timer import processor_ms
 from gridpact.lab.benches.tracing import NOON, feeder
 from gridpact.ledger.settlement.provider_reputation import Standings
 from gridpact.simulation.outsourcing.providers import Provider, outsource
-from gridpact.simulation.outsourcing.providers.protocol import framed, result_of, task_of
+from gridpact.simulation.outsourcing.providers.protocol import encode_frame, result_of, task_of
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, SolvedFlow
@@ -101,8 +101,8 @@ def _time_masked(
     none = np.zeros(0)
     return {
         "entries_ratio": task.matrix.nnz / problem.matrix.nnz,
-        "task_kb": len(framed(task_of(1, task, nothing))) / 1000,
-        "result_kb": len(framed(result_of(1, solved, none, none))) / 1000,
+        "task_kb": len(encode_frame(task_of(1, task, nothing))) / 1000,
+        "result_kb": len(encode_frame(result_of(1, solved, none, none))) / 1000,
         "draw_ms": draw_ms,
         "mask_ms": mask_ms,
         "cloud_ms": cloud_ms,

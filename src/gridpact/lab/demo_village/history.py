@@ -16,7 +16,7 @@ from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.mail import hand_over, letters_of
 from gridpact.community.readings.estimates import with_estimates
-from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.updates import plan_reports
 from gridpact.energy.tables.calendar import days_between
 from gridpact.lab.demo_village.founding import build_iban
@@ -56,7 +56,7 @@ def _share_days(office: Office, first: date, last: date, key: SigningKey) -> Non
     energies = {place: energy for place, energy in measured.items() if place not in OUTAGE}
     if energies.keys() != measured.keys():
         energies = with_estimates(office, people, energies, days)
-    settlement = settling(office, people, days, energies)
+    settlement = plan_settlement(office, people, days, energies)
     office.write([*plan_reports(energies), *settlement.tasks], key)
 
 

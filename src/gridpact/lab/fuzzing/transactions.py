@@ -55,8 +55,8 @@ from gridpact.lab.workload import (
     start_of,
 )
 from gridpact.ledger.accounts.erasures import NameErasure
-from gridpact.ledger.app.application import Application, Candidate, Unreadable
-from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.application import Application, Candidate, UndecodableTransaction
+from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.governance.types import NO_CHANGES, Enact, Propose, RoleChange, Vote
 from gridpact.ledger.kernel import Entry
@@ -419,16 +419,16 @@ class _Run:
         else:
             application.commit(result)
 
-    def _candidate(self, mutant: Mutant) -> Candidate | Unreadable:
+    def _candidate(self, mutant: Mutant) -> Candidate | UndecodableTransaction:
         """Decode a mutant and check its signature, as a host does for a committed block."""
         candidate = CandidateCache(lambda: self._mirror).candidate(mutant.envelope, mutant.sealed)
-        if isinstance(candidate, Unreadable):
+        if isinstance(candidate, UndecodableTransaction):
             return candidate
-        verdict = judge_payload(candidate.transaction, mutant.sealed, self._mirror.rules)
+        verdict = verify_payload_hash(candidate.transaction, mutant.sealed, self._mirror.rules)
         return (
             candidate
             if verdict == Verdict.ACCEPTED
-            else Unreadable(candidate.transaction.id, verdict)
+            else UndecodableTransaction(candidate.transaction.id, verdict)
         )
 
 

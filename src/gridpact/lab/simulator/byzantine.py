@@ -17,14 +17,14 @@ from gridpact.consensus.raft import RaftMessage
 from gridpact.consensus.raft.messages import Append
 from gridpact.consensus.state_machine import Effect, Event, Replica, Send
 from gridpact.lab.simulator.faults import Action
-from gridpact.lab.simulator.schedule import BEARS_LIARS, KEYS_NAME, SEATS_NAME, Plan
+from gridpact.lab.simulator.schedule import KEYS_NAME, SEATS_NAME, TOLERATES_BYZANTINE, Plan
 
 Message = TypeVar("Message")
 Lie = Callable[[Send], Iterable[Send]]
 """Maps one outgoing message to the messages that are sent instead."""
 
 
-class Liar:
+class ByzantineReplica:
     """A Byzantine replica: an honest one whose outgoing messages pass through a `Lie`.
 
     All other attributes are delegated to the honest replica.
@@ -105,7 +105,9 @@ def with_twins(plan: Plan, count: int = 1) -> Plan:
     indices = [*hosts, *hosts[:count]]
     tables = [[plan.network.tables[sender][index] for index in indices] for sender in indices]
     # A Byzantine replica may answer reads arbitrarily in any protocol, so disable them.
-    reads = plan.reads if plan.protocol not in (*BEARS_LIARS, SEATS_NAME, KEYS_NAME) else 0.0
+    reads = (
+        plan.reads if plan.protocol not in (*TOLERATES_BYZANTINE, SEATS_NAME, KEYS_NAME) else 0.0
+    )
     return replace(
         plan,
         network=replace(plan.network, tables=tables),

@@ -47,7 +47,7 @@ def _without_votes(records: Iterable[bytes], blocks: Mapping[int, bytes]) -> Ite
             yield data
 
 
-class HidingChanging(ViewChanger):
+class HidingViewChanger(ViewChanger):
     """Omits the prepared certificate from view-change messages."""
 
     def _send_view_change(self) -> None:
@@ -57,7 +57,7 @@ class HidingChanging(ViewChanger):
         state.locked = locked
 
 
-class CarelessChanging(ViewChanger):
+class CarelessViewChanger(ViewChanger):
     """Starts a new view without the prepared block, although the view changes reported it."""
 
     def _enter(self, message: NewView) -> None:
@@ -99,7 +99,7 @@ class HastyVoting(SynchronousVoting):
         self._settled = self._settling
 
 
-class AbruptChanging(SynchronousViewChanger):
+class AbruptViewChanger(SynchronousViewChanger):
     """Mutant: delegates send view changes at once, before they can learn of prepared blocks."""
 
     def leave(self, view: int) -> None:
@@ -107,10 +107,10 @@ class AbruptChanging(SynchronousViewChanger):
         ViewChanger.leave(self, view)
 
 
-HidingReplica = with_parts(PbftReplica, changing_kind=HidingChanging)
-CarelessReplica = with_parts(PbftReplica, changing_kind=CarelessChanging)
+HidingReplica = with_parts(PbftReplica, changing_kind=HidingViewChanger)
+CarelessReplica = with_parts(PbftReplica, changing_kind=CarelessViewChanger)
 WaitingReplica = with_parts(PbftReplica, voting_kind=WaitingLeader)
 MajorityReplica = with_parts(PbftReplica, members_kind=MajorityMembers)
 HalfReplica = with_parts(ScoreReplica, members_kind=HalfProposers)
 HastyDelegate = with_parts(DelegateReplica, voting_kind=HastyVoting)
-AbruptDelegate = with_parts(DelegateReplica, changing_kind=AbruptChanging)
+AbruptDelegate = with_parts(DelegateReplica, changing_kind=AbruptViewChanger)

@@ -203,7 +203,7 @@ def simulate(
 def _record_finding(report: Report, outcome: TrialOutcome) -> None:
     request, plan = report.request, report.request.plan(outcome.seed)
     forks_late = traits_of(request.protocol, request.profile).forks_late
-    if (request.twins and not plan.bears_liar) or (forks_late and plan.is_late):
+    if (request.twins and not plan.tolerates_byzantine) or (forks_late and plan.is_late):
         findings = report.outside_model
     elif outcome.rule == LIVENESS:
         findings = report.liveness_failures

@@ -8,7 +8,7 @@ timed-out request remains unknown.
 from __future__ import annotations
 
 from gridpact.consensus.state_machine import Decide, Propose, ReadReady, ReadRequest, Refused
-from gridpact.lab.simulator.commit_invariants import DecisionWatch
+from gridpact.lab.simulator.commit_invariants import DecisionChecker
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.linearizability import Operation, check_linearizable
 from gridpact.lab.simulator.world import World
@@ -32,7 +32,7 @@ class ClosedClients:
     def __init__(
         self,
         world: World,
-        watch: DecisionWatch,
+        watch: DecisionChecker,
         *,
         count: int,
         think_us: int,

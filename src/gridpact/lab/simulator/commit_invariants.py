@@ -1,6 +1,6 @@
 """Invariants for the commits of every protocol: one total order, and no duplicates.
 
-Protocols with further invariants, for example on their log records, subclass `DecisionWatch`.
+Protocols with further invariants, for example on their log records, subclass `DecisionChecker`.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from gridpact.consensus.state_machine import Decide, Persist, Restore
 from gridpact.lab.simulator.host import Host, Violation
 
 
-class DecisionWatch:
+class DecisionChecker:
     """Black-box invariant checker for the decisions that hosts execute; raises `Violation`."""
 
     def __init__(self) -> None:
@@ -88,7 +88,7 @@ class DecisionWatch:
         return self._chain[-1].hex()
 
 
-class ProofWatch(DecisionWatch):
+class ProofChecker(DecisionChecker):
     """Also verifies the proof of each decision, using only the member list.
 
     Args:

@@ -31,7 +31,7 @@ from gridpact.lab.simulator.subjects import MakeReplica
 
 
 @dataclass(frozen=True, slots=True)
-class BrokenTwin:
+class ProtocolMutant:
     """A protocol mutant and the violation that it must cause."""
 
     protocol: str
@@ -58,58 +58,58 @@ class BrokenTwin:
 
 
 BROKEN = {
-    "vote not persisted": BrokenTwin(
+    "vote not persisted": ProtocolMutant(
         "raft", {"votes are durable", "one leader per term"}, 3, ForgetfulVoter
     ),
-    "nothing but entries persisted": BrokenTwin("raft", {"votes are durable"}, 3, Amnesiac),
-    "old-term entries counted": BrokenTwin(
+    "nothing but entries persisted": ProtocolMutant("raft", {"votes are durable"}, 3, Amnesiac),
+    "old-term entries counted": ProtocolMutant(
         "raft", {"own-term commits", "leader completeness"}, 40, OldTermCounter
     ),
-    "matching entries truncated": BrokenTwin(
+    "matching entries truncated": ProtocolMutant(
         "raft", {"conflict-only truncation"}, 5, EagerTruncater
     ),
-    "sent before durable": BrokenTwin(
+    "sent before durable": ProtocolMutant(
         "raft", {"votes are durable", "durable on a quorum"}, 10, HastyReplica
     ),
-    "votes for whoever asks": BrokenTwin("raft", {"leader completeness"}, 40, TrustfulVoter),
-    "own entries counted too early": BrokenTwin(
+    "votes for whoever asks": ProtocolMutant("raft", {"leader completeness"}, 40, TrustfulVoter),
+    "own entries counted too early": ProtocolMutant(
         "raft", {"durable on a quorum"}, 15, BoastfulLeader
     ),
-    "reads without asking": BrokenTwin(
+    "reads without asking": ProtocolMutant(
         "raft", {"linearizability"}, 5, HastyReader, cuts=((4, 12), (14, 22))
     ),
-    "weights count when applied": BrokenTwin(
+    "weights count when applied": ProtocolMutant(
         "weighted-raft",
         {"quorums meet", "leader completeness"},
         15,
         with_rules(change=ChangeAtApply()),
     ),
-    "weights change in one step": BrokenTwin(
+    "weights change in one step": ProtocolMutant(
         "weighted-raft",
         {"quorums meet", "leader completeness"},
         15,
         with_rules(change=OneStepChange()),
     ),
-    "half is enough": BrokenTwin(
+    "half is enough": ProtocolMutant(
         "raft",
         {"quorums meet", "leader completeness", "one leader per term"},
         20,
         with_rules(quorum=HalfQuorum()),
     ),
-    "few commit and a majority elects": BrokenTwin(
+    "few commit and a majority elects": ProtocolMutant(
         "flexible-raft",
         {"quorums meet", "leader completeness"},
         15,
         with_rules(quorum=CarelessFlexibleQuorum(1)),
     ),
-    "one liar too many": BrokenTwin("pbft", {"state machine agreement"}, 5, liars=(2, 4)),
-    "more than half decides": BrokenTwin(
+    "one liar too many": ProtocolMutant("pbft", {"state machine agreement"}, 5, liars=(2, 4)),
+    "more than half decides": ProtocolMutant(
         "pbft", {"decisions are proved"}, 5, MajorityReplica, liars=(1, 5)
     ),
-    "half of the delegates decide": BrokenTwin(
+    "half of the delegates decide": ProtocolMutant(
         "score-dpos", {"decisions are proved"}, 5, HalfReplica, liars=(1, 4)
     ),
-    "blocks committed at once": BrokenTwin(
+    "blocks committed at once": ProtocolMutant(
         "sdbft", {"state machine agreement"}, 20, HastyDelegate, liars=(1, 3)
     ),
 }

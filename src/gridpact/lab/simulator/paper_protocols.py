@@ -15,7 +15,7 @@ from gridpact.consensus.sdbft.certificates import proves
 from gridpact.consensus.state_machine import Finality, Signer, Verifier
 
 
-class Unbound:
+class NoSignState:
     """Signing rules without double-sign protection, under which every message is signed."""
 
     none = None
@@ -52,7 +52,7 @@ class PaperSdbft:
 
     name = "sdbft"
     finality = Finality.SYNCHRONOUS
-    promises = Unbound()
+    promises = NoSignState()
     view = PaperView
     proves = staticmethod(proves)
     replica_kind = SdbftReplica

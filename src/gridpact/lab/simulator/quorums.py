@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 from gridpact.lab.simulator.host import Violation
 
 
-class QuorumWatch:
+class QuorumChecker:
     """Records all quorums of a run and checks that they intersect."""
 
     def __init__(self, names: Sequence[str]) -> None:

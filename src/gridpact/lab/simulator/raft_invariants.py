@@ -17,9 +17,9 @@ from gridpact.consensus.raft import Membership, RaftReplica, Role
 from gridpact.consensus.raft.leader import UNDECIDED_MAX
 from gridpact.consensus.raft.records import Entries, RaftRecord, Snapshot, Vote
 from gridpact.consensus.state_machine import Persist
-from gridpact.lab.simulator.commit_invariants import DecisionWatch
+from gridpact.lab.simulator.commit_invariants import DecisionChecker
 from gridpact.lab.simulator.host import Host, Violation
-from gridpact.lab.simulator.quorums import QuorumWatch
+from gridpact.lab.simulator.quorums import QuorumChecker
 
 UNKNOWN = -1
 _LEADER = Role.LEADER
@@ -45,7 +45,7 @@ class HostShadow:
     """Membership after the previous step."""
 
 
-class RaftWatch(DecisionWatch):
+class RaftChecker(DecisionChecker):
     """Invariant checker for the replicas, log records and commits of Raft.
 
     Args:
@@ -64,7 +64,7 @@ class RaftWatch(DecisionWatch):
         """(term of the predecessor, payload) by index << 40 | term."""
         self._decided_in: dict[int, int] = {}
         """Highest index committed by the leader of each term."""
-        self._quorums = QuorumWatch(list(by_name))
+        self._quorums = QuorumChecker(list(by_name))
 
     # Steps
 

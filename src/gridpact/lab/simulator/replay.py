@@ -46,7 +46,7 @@ from gridpact.consensus.trace import (
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.version import __version__
 from gridpact.lab.simulator.host import Host, Violation
-from gridpact.lab.simulator.raft_invariants import RaftWatch
+from gridpact.lab.simulator.raft_invariants import RaftChecker
 
 Make = Callable[[Origin, Signer, Verifier], Replica]
 _NAME = re.compile(rf"{TRACE}(?:-([0-9]+))?")
@@ -234,10 +234,12 @@ class _Stage:
                 raise InputError([Problem(trace.played.where, text)])
             actor = self._actors.setdefault(name, _Actor(name, len(self._actors)))
             actor.traces.append(trace)
-        self._watch: _Watch | None = None
+        self._watch: _ReplayChecker | None = None
         self._replay.unwatched = self._missing()
         if not self._replay.unwatched:
-            self._watch = _Watch({name: [actor.host] for name, actor in self._actors.items()})
+            self._watch = _ReplayChecker(
+                {name: [actor.host] for name, actor in self._actors.items()}
+            )
 
     def _missing(self) -> str:
         """Return why some properties cannot be checked, or an empty string if all can."""
@@ -289,7 +291,7 @@ class _Stage:
             host.replica, host.alive = trace.replica, True
             host.count = host.height = 0
             host.effects.clear()
-            self._notify_checker(_Watch.on_start, host)
+            self._notify_checker(_ReplayChecker.on_start, host)
         if isinstance(event, Received):
             key = (event.peer, host.name, event.data)
             left = self._sent.pop(key, 0) - 1
@@ -297,16 +299,16 @@ class _Stage:
                 self._sent[key] = left
         elif isinstance(event, Persisted) and host.effects:
             host.effects.popleft()
-            self._notify_checker(_Watch.on_sync, host)
+            self._notify_checker(_ReplayChecker.on_sync, host)
         effects = trace.play(step)
         if effects is None:
             if trace.played.difference:
                 self._stop_checking(f"{host.name} deviates from its trace")
             return
-        self._notify_checker(_Watch.on_step, host)
+        self._notify_checker(_ReplayChecker.on_step, host)
         for effect in effects:
             if isinstance(effect, Persist):
-                self._notify_checker(_Watch.on_write, host, effect)
+                self._notify_checker(_ReplayChecker.on_write, host, effect)
         host.effects.extend(effects)
         while host.effects and not isinstance(host.effects[0], Persist):
             self._do(host, trace.played, host.effects.popleft())
@@ -322,9 +324,9 @@ class _Stage:
                     f"{host.name} decides a different block than the others at height "
                     f"{effect.height}"
                 )
-            self._notify_checker(_Watch.on_decide, host, effect)
+            self._notify_checker(_ReplayChecker.on_decide, host, effect)
         elif isinstance(effect, Restore):
-            self._notify_checker(_Watch.on_restore, host, effect)
+            self._notify_checker(_ReplayChecker.on_restore, host, effect)
 
     # Invariant checking
 
@@ -345,7 +347,7 @@ class _Stage:
         self._replay.unwatched = self._replay.unwatched or why
 
 
-class _Watch(RaftWatch):
+class _ReplayChecker(RaftChecker):
     """Checker for real validators: snapshots are ledger heights, and blocks may repeat."""
 
     def on_decide(self, host: Host, effect: Decide) -> None:

@@ -23,10 +23,10 @@ from gridpact.lab.simulator.network import LATENCIES, NetworkPlan, delays, slowe
 
 PBFT_NAME, IMPROVED_NAME, SDBFT_NAME = "pbft", "improved-pbft", "sdbft"
 SCORE_NAME, AGENTS_NAME, DPOS_NAME = "score-dpos", "ea-dpos", "dpos"
-BEARS_LIARS = (PBFT_NAME, IMPROVED_NAME, SDBFT_NAME, SCORE_NAME, AGENTS_NAME)
+TOLERATES_BYZANTINE = (PBFT_NAME, IMPROVED_NAME, SDBFT_NAME, SCORE_NAME, AGENTS_NAME)
 ONE_PROFILE = (PBFT_NAME, IMPROVED_NAME, AGENTS_NAME, DPOS_NAME, "chains", "seats", "keys")
 """Protocols without a `paper` profile, because no paper specifies them in detail."""
-PROTOCOLS = ("raft", "weighted-raft", "flexible-raft", *BEARS_LIARS, DPOS_NAME)
+PROTOCOLS = ("raft", "weighted-raft", "flexible-raft", *TOLERATES_BYZANTINE, DPOS_NAME)
 CHAINS_NAME = "chains"
 """Name of the two-level simulation, a PBFT parent chain with child chains; see `levels`."""
 SEATS_NAME = "seats"
@@ -54,7 +54,7 @@ class Traits:
     """Fault kinds that do not apply to the protocol."""
     groups: tuple[int, ...] = GROUPS
     weight_max: int = 1
-    liar_needs: int = 0
+    byzantine_group_min: int = 0
     """Smallest group that tolerates one Byzantine member; 0 if none does."""
     needs_time: bool = False
     """Whether Byzantine tolerance requires timely messages."""
@@ -76,23 +76,23 @@ TRAITS = {
     "raft": Traits(("weights",)),
     "flexible-raft": Traits(("weights",)),
     "weighted-raft": Traits(weight_max=40),
-    PBFT_NAME: Traits(("transfer",), BYZANTINE_GROUPS, 3, liar_needs=4, live_units=80),
+    PBFT_NAME: Traits(("transfer",), BYZANTINE_GROUPS, 3, byzantine_group_min=4, live_units=80),
     IMPROVED_NAME: Traits(
         ("weights", "members", "transfer"),
         RESERVED_GROUPS,
-        liar_needs=4,
+        byzantine_group_min=4,
         live_units=80,
         compact_every=(3, 3, 5, 10),
     ),
     SDBFT_NAME: Traits(
-        ("transfer",), BYZANTINE_GROUPS, 3, liar_needs=3, needs_time=True, live_units=80
+        ("transfer",), BYZANTINE_GROUPS, 3, byzantine_group_min=3, needs_time=True, live_units=80
     ),
 }
 TRAITS[SCORE_NAME] = TRAITS[CHAINS_NAME] = TRAITS[PBFT_NAME]
 TRAITS[SEATS_NAME] = Traits(
     ("weights", "members", "transfer"),
     (4, 4, 4, 5),
-    liar_needs=4,
+    byzantine_group_min=4,
     live_units=80,
     compact_every=(0, 3, 3, 10),
     newcomers=(1, 2, 3, 4, 4),
@@ -158,13 +158,16 @@ class Plan:
         return [*names, *names[: self.twins]]
 
     @property
-    def bears_liar(self) -> bool:
+    def tolerates_byzantine(self) -> bool:
         """Whether the protocol must tolerate one Byzantine replica in this run."""
         traits = traits_of(self.protocol, self.profile)
         groups = [
             sum(map(bool, action.arguments)) for action in self.actions if action.kind == "members"
         ]
-        if not traits.liar_needs or min(groups, default=traits.liar_needs) < traits.liar_needs:
+        if (
+            not traits.byzantine_group_min
+            or min(groups, default=traits.byzantine_group_min) < traits.byzantine_group_min
+        ):
             return False
         return not (traits.needs_time and self.is_late)
 

@@ -21,11 +21,11 @@ from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.raft import Profile, RaftMessage, RaftReplica, Rules, recover
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.state_machine import Replica, Signer, Verifier
-from gridpact.lab.simulator.commit_invariants import DecisionWatch, ProofWatch
+from gridpact.lab.simulator.commit_invariants import DecisionChecker, ProofChecker
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.paper_protocols import PAPERS
-from gridpact.lab.simulator.raft_invariants import RaftWatch
+from gridpact.lab.simulator.raft_invariants import RaftChecker
 from gridpact.lab.simulator.schedule import DPOS_NAME, SCORE_NAME, SDBFT_NAME, Plan
 
 MakeReplica = Callable[..., Any]
@@ -68,9 +68,9 @@ class Subject(ABC):
         """Signers that replace a replica's plain key at its next start, by name."""
         self.watch = self._watch(by_name)
 
-    def _watch(self, _: Mapping[str, Sequence[Host]]) -> DecisionWatch:
+    def _watch(self, _: Mapping[str, Sequence[Host]]) -> DecisionChecker:
         """Create the protocol's invariant checker."""
-        return DecisionWatch()
+        return DecisionChecker()
 
     @abstractmethod
     def replica(self, host: Host, random: Random) -> Replica:
@@ -91,8 +91,8 @@ class RaftSubject(Subject):
     must_be_told = False
     replica_kind = RaftReplica
 
-    def _watch(self, by_name: Mapping[str, Sequence[Host]]) -> DecisionWatch:
-        return RaftWatch(by_name)
+    def _watch(self, by_name: Mapping[str, Sequence[Host]]) -> DecisionChecker:
+        return RaftChecker(by_name)
 
     def replica(self, host: Host, random: Random) -> Replica:
         """Recover a Raft replica from the host's disk."""
@@ -125,8 +125,8 @@ class PbftSubject(Subject):
         self._changes: dict[int, Answer] = {}
         """Membership changes by height; a proof omits those that earlier proofs contained."""
 
-    def _watch(self, _: Mapping[str, Sequence[Host]]) -> DecisionWatch:
-        return ProofWatch(self._is_proved)
+    def _watch(self, _: Mapping[str, Sequence[Host]]) -> DecisionChecker:
+        return ProofChecker(self._is_proved)
 
     def _is_proved(self, proof: bytes, payload: bytes) -> bool:
         decoded = read_proof(proof)

@@ -2,7 +2,7 @@
 
 Time is in integer microseconds, all randomness comes from one seeded generator, and replicas
 exchange only bytes, so the same seed gives the same run. The world knows no protocol invariants;
-the protocol's `DecisionWatch` observes it and raises violations.
+the protocol's `DecisionChecker` observes it and raises violations.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from gridpact.consensus.state_machine import (
     SetTimer,
     TimerFired,
 )
-from gridpact.lab.simulator.commit_invariants import DecisionWatch
+from gridpact.lab.simulator.commit_invariants import DecisionChecker
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.network import Link, NetworkPlan
 
@@ -92,7 +92,7 @@ class World:
             for other, link in zip(self.hosts, host.links, strict=True):
                 if other is not host:
                     host.routes.setdefault(other.name, []).append((other, link))
-        self.watch: DecisionWatch | None = None
+        self.watch: DecisionChecker | None = None
         self.clients: Clients | None = None
         self.sent: Callable[[int, str, str, bytes], None] | None = None
         """Called with each message: time in microseconds, sender, receiver, bytes."""

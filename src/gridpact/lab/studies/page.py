@@ -16,7 +16,13 @@ from gridpact.core.files import write_atomically
 from gridpact.core.text.markup import Html, joined, tag, text_of
 from gridpact.lab.studies.plots import Plot
 from gridpact.simulation.reports.page.document import document
-from gridpact.simulation.reports.page.elements import Heading, Section, pairs, plotted, wide_table
+from gridpact.simulation.reports.page.elements import (
+    Heading,
+    Section,
+    build_plot_section,
+    pairs,
+    wide_table,
+)
 
 PAGE = "index.html"
 MINUS, SPACE = "\N{MINUS SIGN}", "\N{NO-BREAK SPACE}"
@@ -161,7 +167,7 @@ class Study:
 
     def _section(self, name: str, part: Part) -> Section:
         if isinstance(part, Plot):
-            return plotted(name, part.title, part.caption, part.figure, self.name)
+            return build_plot_section(name, part.title, part.caption, part.figure, self.name)
         # The stylesheet's phone layout for claims selects on this id.
         return Section("claims" if isinstance(part, Claims) else name, part.title, part.html)
 

@@ -24,7 +24,7 @@ from gridpact.consensus.state_machine import (
     Replica,
     Signer,
 )
-from gridpact.lab.simulator.commit_invariants import DecisionWatch, ProofWatch
+from gridpact.lab.simulator.commit_invariants import DecisionChecker, ProofChecker
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.network import NetworkPlan
 from gridpact.lab.simulator.paper_protocols import PaperSdbft
@@ -138,7 +138,7 @@ def world_of(
     network = NetworkPlan("constant", tables, ordered=True, lost=0.0, duplicated=0.0)
     world = World(names, make, network, Random(seed), disk_us=disk_us)
     is_crash_tolerant = kind.finality is Finality.CRASH
-    world.watch = DecisionWatch() if is_crash_tolerant else ProofWatch(is_proved)
+    world.watch = DecisionChecker() if is_crash_tolerant else ProofChecker(is_proved)
     return world
 
 

@@ -11,7 +11,7 @@ from gridpact.ledger.accounts.money import BANK, post_transfer
 from gridpact.ledger.kernel import Account, Draft, Leg, Privacy, account_key, owner_of, secret_key
 from gridpact.ledger.kernel.trees import leaf_hash, merkle_root
 from gridpact.ledger.rules.essential_roles import ESSENTIAL_ROLES
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, rules_version
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules, rules_version
 from gridpact.ledger.rules.keys import closure_key, metering_key, party_key
 from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
@@ -28,7 +28,7 @@ def close_account(call: Call, body: CloseAccount, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_close_account(claimed: Claimed, body: CloseAccount, _: None) -> Verdict:
+def apply_close_account(claimed: DeferredContext, body: CloseAccount, _: None) -> Verdict:
     """Pay out the balance and remove all the member's personal data from the state.
 
     The member and its meters remain as parties without roles, so their ids cannot be reused.

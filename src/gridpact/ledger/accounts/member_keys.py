@@ -17,7 +17,7 @@ from gridpact.ledger.days.types import MemberKey, SetMemberKey, member_key_key, 
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.policy.office import list_office_validators
 from gridpact.ledger.rules.genesis import Genesis
-from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.keys import CLOCK, metering_key, party_key
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.suspension import is_suspended
@@ -73,7 +73,7 @@ def request_key(call: Call, body: RequestKey, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_request(claimed: Claimed, body: RequestKey, _: None) -> Verdict:
+def apply_request(claimed: DeferredContext, body: RequestKey, _: None) -> Verdict:
     """Store the request in place of the sender's earlier one. Rejections: UNKNOWN_PARTY."""
     draft, member = claimed.draft, body.participant
     if draft.entry(metering_key(member)) is None:
@@ -160,7 +160,7 @@ def set_member_key(call: Call, body: SetMemberKey, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_member_key(claimed: Claimed, body: SetMemberKey, _: None) -> Verdict:
+def apply_member_key(claimed: DeferredContext, body: SetMemberKey, _: None) -> Verdict:
     """Replace the key and record its custody. Rejections: UNKNOWN_PARTY, KEY_FOREIGN."""
     draft, member = claimed.draft, body.participant
     any_market = rules_version(claimed.rules, draft) >= ANY_MARKET_SINCE

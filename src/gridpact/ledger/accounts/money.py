@@ -17,7 +17,7 @@ from gridpact.ledger.kernel import (
 )
 from gridpact.ledger.kernel.salts import hmac_of
 from gridpact.ledger.limits.check import begin_check
-from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.keys import Leaf
 from gridpact.ledger.rules.transactions import Deposit, MoneyPayload, Withdraw
 
@@ -41,7 +41,7 @@ def deposit(call: Call, body: Deposit, _: MoneyPayload) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_deposit(claimed: Claimed, body: Deposit, payload: MoneyPayload) -> Verdict:
+def apply_deposit(claimed: DeferredContext, body: Deposit, payload: MoneyPayload) -> Verdict:
     """Credit the participant against the bank. Rejections: those of `_book`."""
     account, amount = account_key(body.participant), payload.amount_nano
     legs = Leg(BANK, -amount, 0), Leg(account, amount, 0)
@@ -53,7 +53,7 @@ def pay_out(call: Call, body: Deposit, _: MoneyPayload) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_payout(claimed: Claimed, body: Deposit, payload: MoneyPayload) -> Verdict:
+def apply_payout(claimed: DeferredContext, body: Deposit, payload: MoneyPayload) -> Verdict:
     """Debit the participant, even below zero. Rejections: those of `_book`."""
     account, amount = account_key(body.participant), payload.amount_nano
     legs = Leg(account, -amount, 0), Leg(BANK, amount, 0)
@@ -61,7 +61,7 @@ def apply_payout(claimed: Claimed, body: Deposit, payload: MoneyPayload) -> Verd
 
 
 def _book(
-    claimed: Claimed, member: str, amount_nano: int, reference: str, legs: tuple[Leg, Leg]
+    claimed: DeferredContext, member: str, amount_nano: int, reference: str, legs: tuple[Leg, Leg]
 ) -> Verdict:
     """Post a bank transfer, unless its reference was booked in the same direction before.
 
@@ -83,7 +83,11 @@ def _book(
 
 
 def post_transfer(
-    claimed: Claimed, member: str, amount_nano: int, legs: tuple[Leg, Leg], reference: str = ""
+    claimed: DeferredContext,
+    member: str,
+    amount_nano: int,
+    legs: tuple[Leg, Leg],
+    reference: str = "",
 ) -> Verdict:
     """Post money between a member and the bank, positive if the member is credited.
 
@@ -121,7 +125,7 @@ def withdraw(call: Call, body: Withdraw, payload: MoneyPayload) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_withdraw(claimed: Claimed, body: Withdraw, payload: MoneyPayload) -> Verdict:
+def apply_withdraw(claimed: DeferredContext, body: Withdraw, payload: MoneyPayload) -> Verdict:
     """Pay out the escrowed amount, or refund it.
 
     The limit applies here too, because the office holds the keys of most members.

@@ -13,7 +13,7 @@ from gridpact.core.model import AccountMode, Meter, Metering, Party, Role, Verdi
 from gridpact.ledger.kernel import Account, Draft, Secret, account_key, secret_key
 from gridpact.ledger.policy.office import get_policy
 from gridpact.ledger.rules.essential_roles import find_vacated_role, read_parties
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, rules_version
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules, rules_version
 from gridpact.ledger.rules.keys import metering_key, party_key
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats, needs_proposal
 from gridpact.ledger.rules.terms import is_real_market
@@ -47,7 +47,7 @@ def _may_join(rules: Rules, draft: Draft, body: RegisterParticipant) -> bool:
 
 
 def apply_register_participant(
-    claimed: Claimed, body: RegisterParticipant, payload: ParticipantPayload
+    claimed: DeferredContext, body: RegisterParticipant, payload: ParticipantPayload
 ) -> Verdict:
     """Create the member with its account and secret.
 
@@ -86,7 +86,7 @@ def register_meter(call: Call, body: RegisterMeter, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_register_meter(claimed: Claimed, body: RegisterMeter, _: None) -> Verdict:
+def apply_register_meter(claimed: DeferredContext, body: RegisterMeter, _: None) -> Verdict:
     """Make the meter a party of its own and list it with its owner.
 
     Rejections: UNKNOWN_PARTY, ALREADY_REGISTERED.
@@ -116,7 +116,7 @@ def grant_role(call: Call, body: GrantRole, _: None) -> Verdict:
     return Verdict.PROPOSAL_REQUIRED if needs_proposal(call.rules, call.draft) else Verdict.ACCEPTED
 
 
-def apply_grant_role(claimed: Claimed, body: GrantRole, _: None) -> Verdict:
+def apply_grant_role(claimed: DeferredContext, body: GrantRole, _: None) -> Verdict:
     """Grant or revoke the role. Rejections: UNKNOWN_PARTY, and from rules 6 ROLE_VACANT."""
     draft, genesis = claimed.draft, claimed.rules.genesis
     if draft.get(party_key(body.party), Party) is None:
@@ -148,7 +148,7 @@ def rotate_key(call: Call, body: RotateKey, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_rotate_key(claimed: Claimed, body: RotateKey, _: None) -> Verdict:
+def apply_rotate_key(claimed: DeferredContext, body: RotateKey, _: None) -> Verdict:
     """Replace the key; the id stays. Rejections: from rules 6 ALREADY_REGISTERED."""
     draft, rules = claimed.draft, claimed.rules
     seats = get_seats(rules.genesis, draft)

@@ -63,7 +63,7 @@ from gridpact.ledger.days.goods import BookingDay, find_booking_day
 from gridpact.ledger.goods.books import empty_book
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.policy.allowances import AllowanceTerms
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 
 
 def advance_cycle(call: Call, _body: AdvanceCycle, _: None) -> Verdict:
@@ -71,7 +71,7 @@ def advance_cycle(call: Call, _body: AdvanceCycle, _: None) -> Verdict:
     return Verdict.ACCEPTED if _find_due_step(call) else Verdict.NOTHING_DUE
 
 
-def apply_advance_cycle(claimed: Claimed, _body: AdvanceCycle, _: None) -> Verdict:
+def apply_advance_cycle(claimed: DeferredContext, _body: AdvanceCycle, _: None) -> Verdict:
     """Take the step that is due. Rejections: NOTHING_DUE, OVERFLOW of an account."""
     draft, market = claimed.draft, claimed.rules.genesis.markets[0]
     if (step := _find_due_step(claimed)) is None:
@@ -112,7 +112,7 @@ def apply_advance_cycle(claimed: Claimed, _body: AdvanceCycle, _: None) -> Verdi
     return Verdict.ACCEPTED
 
 
-def _find_due_step(call: Call | Claimed) -> Step | None:
+def _find_due_step(call: Call | DeferredContext) -> Step | None:
     step, due_s = find_step(call.draft, call.rules.genesis.markets[0].market) or (None, 0)
     # A fine must not be posted without a day on whose bill it appears.
     if step is Step.CLOSE and find_booking_day(call.rules, call.draft) is None:
@@ -154,7 +154,7 @@ def _open(draft: Draft, following: DatedTerms) -> None:
 
 
 def _close(
-    claimed: Claimed, terms: AllowanceTerms, current: NumberedCycle, booking: BookingDay
+    claimed: DeferredContext, terms: AllowanceTerms, current: NumberedCycle, booking: BookingDay
 ) -> None:
     """Surrender for all members, and put their fines and shares on the bills."""
     draft = claimed.draft

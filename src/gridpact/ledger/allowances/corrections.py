@@ -49,11 +49,11 @@ from gridpact.ledger.days.types import MemberDay, day_key, member_day_key
 from gridpact.ledger.goods.books import mark_changed, orders_key, release_orders
 from gridpact.ledger.goods.types import GoodsOrders
 from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.interfaces import DeferredContext
 from gridpact.ledger.rules.keys import carbon_key
 
 
-def count_members(claimed: Claimed, market: str, day: str) -> dict[str, Count]:
+def count_members(claimed: DeferredContext, market: str, day: str) -> dict[str, Count]:
     """Return each member's allocation and emissions of a day; empty if no scheme covers it."""
     draft = claimed.draft
     if (counter := _find_counter(claimed, market, day)) is None:
@@ -64,7 +64,9 @@ def count_members(claimed: Claimed, market: str, day: str) -> dict[str, Count]:
     }
 
 
-def follow_billed_day(claimed: Claimed, market: str, day: str, before: Mapping[str, Count]) -> None:
+def follow_billed_day(
+    claimed: DeferredContext, market: str, day: str, before: Mapping[str, Count]
+) -> None:
     """Count a day again by the imports and the certificates with which it was just billed.
 
     Args:
@@ -95,7 +97,7 @@ def follow_billed_day(claimed: Claimed, market: str, day: str, before: Mapping[s
         restate_closed_cycles(claimed, market, day)
 
 
-def schedule_recount(claimed: Claimed, market: str) -> None:
+def schedule_recount(claimed: DeferredContext, market: str) -> None:
     """Count the watched days again tomorrow, as long as an amount can still follow from them.
 
     A member whose agent is switched off retires its new certificates only days later.
@@ -185,7 +187,7 @@ def drop_old_corrections(draft: Draft, market: str, closed: NumberedCycle) -> No
         store_corrections(draft, member, AllowanceCorrections(imports, records))
 
 
-def _find_counter(claimed: Claimed, market: str, day: str) -> Counter | None:
+def _find_counter(claimed: DeferredContext, market: str, day: str) -> Counter | None:
     if (terms := get_plan(claimed.draft).find_terms(day)) is None:
         return None
     return Counter(claimed.draft, cast("CarbonRules", claimed.rules.markets[market].carbon), terms)
@@ -205,7 +207,7 @@ def _store_billed_import(draft: Draft, market: str, member: str, day: str) -> No
     store_corrections(draft, member, replace(get_corrections(draft, member), days=days))
 
 
-def _cancel_offers(claimed: Claimed, member: str) -> None:
+def _cancel_offers(claimed: DeferredContext, member: str) -> None:
     """Unlock a member's allowances, so that they can be taken back. Its agent offers the rest."""
     draft, key = claimed.draft, orders_key(member, REGISTER, SCHEME)
     if (orders := draft.get(key, GoodsOrders)) and orders.side == Side.OFFER:

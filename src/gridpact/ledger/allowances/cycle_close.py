@@ -36,7 +36,7 @@ from gridpact.ledger.allowances.types import (
 )
 from gridpact.ledger.goods.books import empty_book
 from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of, system_key
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.settlement.score_parts import first_parts
 from gridpact.ledger.settlement.scores import CarbonPosition, after_cycle
 
@@ -50,7 +50,7 @@ def close_cycle(call: Call, body: CloseCycle, _: None) -> Verdict:
     return validate_cycle(call.draft, body.scheme, body.cycle, CycleState.VERIFIED)
 
 
-def apply_close_cycle(claimed: Claimed, body: CloseCycle, _: None) -> Verdict:
+def apply_close_cycle(claimed: DeferredContext, body: CloseCycle, _: None) -> Verdict:
     """Settle a verified cycle for all members and cancel all open orders.
 
     Rejections: those of `close_cycle`, OVERFLOW.
@@ -80,7 +80,7 @@ def read_holdings(draft: Draft, scheme: str) -> dict[str, AllowanceHolding]:
 
 
 def settle_cycle(
-    claimed: Claimed,
+    claimed: DeferredContext,
     scheme: str,
     number: int,
     outcomes: Mapping[str, CycleOutcome],

@@ -38,7 +38,7 @@ from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
 from gridpact.ledger.rules.archived_days import ArchivedDays
 from gridpact.ledger.rules.calendar import Calendar, calendar_key
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules
 from gridpact.ledger.rules.keys import carbon_key, slot_key, tariff_key
 from gridpact.ledger.settlement.carbon import contractual_of_day_ug
 
@@ -50,7 +50,7 @@ EPOCH = date(1970, 1, 1)
 
 
 def apply_state_emissions(
-    claimed: Claimed, body: StateEmissions, payload: EmissionsPayload
+    claimed: DeferredContext, body: StateEmissions, payload: EmissionsPayload
 ) -> Verdict:
     """Store a member's emissions, replacing any earlier value, until the cycle is verified.
 
@@ -62,7 +62,9 @@ def apply_state_emissions(
     return verdict
 
 
-def state_emissions(call: Call | Claimed, body: StateEmissions, _: EmissionsPayload) -> Verdict:
+def state_emissions(
+    call: Call | DeferredContext, body: StateEmissions, _: EmissionsPayload
+) -> Verdict:
     """Declare a member's emissions.
 
     Rejections: UNKNOWN_PARTY, UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG, SCHEME_WRONG.
@@ -97,7 +99,7 @@ def verify_cycle(call: Call, body: VerifyCycle, _: None) -> Verdict:
     return validate_cycle(call.draft, body.scheme, body.cycle, CycleState.OPEN)
 
 
-def apply_verify_cycle(claimed: Claimed, body: VerifyCycle, _: None) -> Verdict:
+def apply_verify_cycle(claimed: DeferredContext, body: VerifyCycle, _: None) -> Verdict:
     """Fix each member's emissions and surrender obligation, which opens the surrender period.
 
     Rejections: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG, DAYS_NOT_FINAL, EMISSIONS_MISSING.

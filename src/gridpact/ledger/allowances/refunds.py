@@ -43,11 +43,11 @@ from gridpact.ledger.days.goods import BookingDay, find_booking_day
 from gridpact.ledger.days.memberships import takes_part
 from gridpact.ledger.kernel import Draft, Leg, account_key
 from gridpact.ledger.policy.allowances import AllowanceTerms
-from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.interfaces import DeferredContext
 from gridpact.ledger.rules.postings import FUND
 
 
-def restate_closed_cycles(claimed: Claimed, market: str, day: str | None = None) -> None:
+def restate_closed_cycles(claimed: DeferredContext, market: str, day: str | None = None) -> None:
     """Compute the closed cycles again, oldest first, and book what has changed.
 
     Args:

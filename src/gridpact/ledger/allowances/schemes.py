@@ -37,14 +37,14 @@ from gridpact.ledger.allowances.types import (
     SetAllowanceRules,
 )
 from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.terms import is_date
 
 RATED = {Basis.OUTPUT, Basis.USE, Basis.HISTORY}
 """Allocation bases that use a rate and reference days."""
 
 
-def apply_set_rules(claimed: Claimed, body: SetAllowanceRules, _: None) -> Verdict:
+def apply_set_rules(claimed: DeferredContext, body: SetAllowanceRules, _: None) -> Verdict:
     """Write the policy. Rejections: CYCLE_STATE_WRONG while a cycle runs, SCHEME_WRONG."""
     verdict = set_rules(claimed, body, None)
     if verdict == Verdict.ACCEPTED:
@@ -54,7 +54,7 @@ def apply_set_rules(claimed: Claimed, body: SetAllowanceRules, _: None) -> Verdi
     return verdict
 
 
-def set_rules(call: Call | Claimed, body: SetAllowanceRules, _: None) -> Verdict:
+def set_rules(call: Call | DeferredContext, body: SetAllowanceRules, _: None) -> Verdict:
     """Request a new scheme or a change of policy. Rejections: CYCLE_STATE_WRONG, SCHEME_WRONG."""
     rules, draft = call.rules, call.draft
     if is_automatic(draft, body.scheme):
@@ -77,7 +77,9 @@ def _has_active_cycle(draft: Draft, scheme: str, stored: Scheme) -> bool:
     return last is not None and last.state != CycleState.CLOSED
 
 
-def allocate(call: Call | Claimed, body: AllocateAllowances, _: AllocationPayload) -> Verdict:
+def allocate(
+    call: Call | DeferredContext, body: AllocateAllowances, _: AllocationPayload
+) -> Verdict:
     """Submit a member's allocation for the next cycle.
 
     Rejections: UNKNOWN_PARTY, UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG.
@@ -88,7 +90,7 @@ def allocate(call: Call | Claimed, body: AllocateAllowances, _: AllocationPayloa
 
 
 def apply_allocate(
-    claimed: Claimed, body: AllocateAllowances, payload: AllocationPayload
+    claimed: DeferredContext, body: AllocateAllowances, payload: AllocationPayload
 ) -> Verdict:
     """Store a member's allocation, replacing any earlier one, until the cycle opens.
 
@@ -112,7 +114,7 @@ def _validate_next_cycle(draft: Draft, scheme: str, number: int) -> Verdict:
     )
 
 
-def open_cycle(call: Call | Claimed, body: OpenCycle, _: None) -> Verdict:
+def open_cycle(call: Call | DeferredContext, body: OpenCycle, _: None) -> Verdict:
     """Request the next cycle; members' allocations may arrive later in the same phase.
 
     Rejections: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG, CYCLE_DAYS_WRONG, ALLOCATION_WRONG.
@@ -129,7 +131,7 @@ def open_cycle(call: Call | Claimed, body: OpenCycle, _: None) -> Verdict:
     return Verdict.ACCEPTED if _is_valid_allocation(body.allocation) else Verdict.ALLOCATION_WRONG
 
 
-def apply_open_cycle(claimed: Claimed, body: OpenCycle, _: None) -> Verdict:
+def apply_open_cycle(claimed: DeferredContext, body: OpenCycle, _: None) -> Verdict:
     """Allocate allowances to members, which obliges them to surrender for their emissions.
 
     Rejections: those of `open_cycle`, DAYS_NOT_FINAL for the reference days, OVERFLOW if allocation
@@ -183,7 +185,7 @@ def _is_valid_allocation(allocation: Allocation) -> bool:
     return rated == (allocation.rate > 0) and days[0] <= days[1] and all(map(is_date, days))
 
 
-def _shares(claimed: Claimed, body: OpenCycle) -> Mapping[str, int] | Verdict:
+def _shares(claimed: DeferredContext, body: OpenCycle) -> Mapping[str, int] | Verdict:
     """Return the allowances allocated to each member for a new cycle, or the rejection code."""
     draft, allocation = claimed.draft, body.allocation
     if allocation.basis == Basis.STATED:
@@ -209,7 +211,7 @@ def _shares(claimed: Claimed, body: OpenCycle) -> Mapping[str, int] | Verdict:
     return within_budget(wanted, allocation.budget) or Verdict.ALLOCATION_WRONG
 
 
-def _reference_ug(claimed: Claimed, body: OpenCycle) -> Mapping[str, int] | Verdict:
+def _reference_ug(claimed: DeferredContext, body: OpenCycle) -> Mapping[str, int] | Verdict:
     """Return each member's entitlement in micrograms, by benchmark or historical emissions."""
     draft, allocation = claimed.draft, body.allocation
     emissions = draft.require(scheme_key(body.scheme), Scheme).rules.emissions

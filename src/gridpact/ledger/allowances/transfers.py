@@ -32,7 +32,7 @@ from gridpact.ledger.allowances.types import (
 from gridpact.ledger.days.goods import find_booking_day
 from gridpact.ledger.goods.registry import Register
 from gridpact.ledger.kernel import Account, Draft, account_key
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules
 
 TURNOVER_MAX_NANO = 2**62
 """Cap on recorded turnover; sales beyond it change neither the average price nor `paid_nano`."""
@@ -82,7 +82,7 @@ def transfer(call: Call, body: TransferAllowances, payload: AllowancesPayload) -
 
 
 def apply_transfer(
-    claimed: Claimed, body: TransferAllowances, payload: AllowancesPayload
+    claimed: DeferredContext, body: TransferAllowances, payload: AllowancesPayload
 ) -> Verdict:
     """Deliver the allowances, or unlock them if rejected. Rejections: UNKNOWN_PARTY."""
     draft, sender, quantity = claimed.draft, claimed.sender, payload.quantity

@@ -29,7 +29,7 @@ from gridpact.ledger.anchoring.types import (
     SlaveChain,
 )
 from gridpact.ledger.kernel import Account, Draft, Leg, Privacy, account_key, system_key
-from gridpact.ledger.rules.interfaces import Call, Claimed, KindRule
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, KindRule
 from gridpact.ledger.rules.keys import CLOCK, Leaf, of_kind
 from gridpact.ledger.rules.tracing_steps import cycle_of
 from gridpact.ledger.rules.transactions import Kind
@@ -58,7 +58,7 @@ def register_chain(call: Call, body: RegisterChain, _: None) -> Verdict:
     return verdict
 
 
-def apply_register_chain(claimed: Claimed, body: RegisterChain, _: None) -> Verdict:
+def apply_register_chain(claimed: DeferredContext, body: RegisterChain, _: None) -> Verdict:
     """Register the chain and escrow the deposit. Rejections: INSUFFICIENT_FUNDS, CHAIN_KNOWN."""
     draft, sender = claimed.draft, claimed.sender
     verdict = _may_register(draft, sender, body)
@@ -147,7 +147,7 @@ def report_fork(call: Call, body: ReportFork, payload: ForkPayload) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_report_fork(claimed: Claimed, body: ReportFork, payload: ForkPayload) -> Verdict:
+def apply_report_fork(claimed: DeferredContext, body: ReportFork, payload: ForkPayload) -> Verdict:
     """Mark the chain as forked and forfeit its deposit to the market fund.
 
     Rejections: CHAIN_FORKED if an earlier report was applied; OVERFLOW of the fund.

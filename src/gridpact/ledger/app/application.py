@@ -22,7 +22,7 @@ from gridpact.core.errors import invariant
 from gridpact.core.model import AccountMode, Clock, Party, Verdict
 from gridpact.ledger.accounts.erasures import is_about_erased
 from gridpact.ledger.anchoring.communities import is_parent_chain
-from gridpact.ledger.app.decoder import judge_payload, read_envelope
+from gridpact.ledger.app.decoder import read_envelope, verify_payload_hash
 from gridpact.ledger.app.executor import Candidate, Executor, SignatureCheck
 from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.governance.support import check_support
@@ -62,7 +62,14 @@ from gridpact.ledger.rules.tracing_accuracy import CarbonChecks, accuracy_key, c
 from gridpact.ledger.rules.transactions import MovePhase, RaiseRules
 from gridpact.ledger.succession.types import IMPORT, PendingImport
 
-__all__ = ["Application", "BlockResult", "Candidate", "Info", "SignatureCheck", "Unreadable"]
+__all__ = [
+    "Application",
+    "BlockResult",
+    "Candidate",
+    "Info",
+    "SignatureCheck",
+    "UndecodableTransaction",
+]
 
 _ACCEPTED = Verdict.ACCEPTED
 """Alias that avoids the slow enum attribute lookup on the hot path."""
@@ -78,7 +85,7 @@ class Info:
 
 
 @dataclass(frozen=True, slots=True)
-class Unreadable:
+class UndecodableTransaction:
     """Undecodable bytes in a committed block; only a faulty proposer includes them."""
 
     transaction_id: bytes
@@ -228,7 +235,7 @@ class Application(Executor):
 
     def validate_candidate(self, candidate: Candidate, last_nonce: int | None) -> Verdict:
         """Validate a candidate for the next block: first its payload, then `check_tx`."""
-        verdict = judge_payload(candidate.transaction, candidate.sealed, self.rules)
+        verdict = verify_payload_hash(candidate.transaction, candidate.sealed, self.rules)
         return verdict if verdict != _ACCEPTED else self.check_tx(candidate, last_nonce)
 
     def is_early(self, transaction: Transaction, time_s: int) -> bool:
@@ -272,7 +279,7 @@ class Application(Executor):
         return Proposal(FORMAT_VERSION, self.height + 1, time_s, self.last_hash, raws), chosen
 
     def process_proposal(
-        self, proposal: Proposal, candidates: Sequence[Candidate | Unreadable]
+        self, proposal: Proposal, candidates: Sequence[Candidate | UndecodableTransaction]
     ) -> bool:
         """Return whether an honest replica may vote for the proposal in the current state."""
         if (
@@ -286,7 +293,7 @@ class Application(Executor):
             return False
         nonces: dict[str, int] = {}
         for candidate in candidates:
-            if isinstance(candidate, Unreadable) or self.is_early(
+            if isinstance(candidate, UndecodableTransaction) or self.is_early(
                 candidate.transaction, proposal.time_s
             ):
                 return False
@@ -297,7 +304,7 @@ class Application(Executor):
         return True
 
     def finalize_block(
-        self, proposal: Proposal, candidates: Sequence[Candidate | Unreadable]
+        self, proposal: Proposal, candidates: Sequence[Candidate | UndecodableTransaction]
     ) -> BlockResult:
         """Execute a committed block on the working state; `commit` then advances the chain.
 
@@ -321,10 +328,10 @@ class Application(Executor):
         return OpenBlock(self.engine_state, time_s)
 
     def execute_in(
-        self, block: OpenBlock, candidate: Candidate | Unreadable
+        self, block: OpenBlock, candidate: Candidate | UndecodableTransaction
     ) -> Mapping[str, Entry | None]:
         """Execute a transaction as the next one of a block, and return its writes."""
-        if isinstance(candidate, Unreadable):
+        if isinstance(candidate, UndecodableTransaction):
             block.receipts.append(Receipt(candidate.transaction_id, int(candidate.verdict), b""))
             block.payload_hashes.append(b"")
             return {}
@@ -392,7 +399,9 @@ class Application(Executor):
         return self.genesis.app_version
 
 
-def _match_proposal(candidates: Sequence[Candidate | Unreadable], proposal: Proposal) -> bool:
+def _match_proposal(
+    candidates: Sequence[Candidate | UndecodableTransaction], proposal: Proposal
+) -> bool:
     """Return whether the candidates correspond one-to-one to the proposal's transactions."""
     return len(candidates) == len(proposal.transactions) and all(
         candidate.transaction.raw == raw

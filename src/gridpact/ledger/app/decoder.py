@@ -49,7 +49,7 @@ def read_envelope(
     return Transaction(raw, envelope, sha256(raw).digest(), body, signing_digest(genesis_hash, raw))
 
 
-def judge_payload(transaction: Transaction, sealed: bytes, rules: Rules) -> Verdict:
+def verify_payload_hash(transaction: Transaction, sealed: bytes, rules: Rules) -> Verdict:
     """Check that `sealed` matches the envelope's payload hash; execution checks its content.
 
     Rejections: OVERSIZED, PAYLOAD_MISMATCH.

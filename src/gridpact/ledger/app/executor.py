@@ -10,7 +10,7 @@ import msgspec
 from gridpact.core.codec import CodecError
 from gridpact.core.errors import InvariantError, StoreError
 from gridpact.core.model import Clock, Party, Role, Verdict, uses_nonce
-from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES, rules_of
 from gridpact.ledger.execution.duty_keys import Submission, check_duty_key
@@ -145,7 +145,7 @@ class Executor:
     def _handle(self, candidate: Candidate, draft: Draft, roles: Role, time_s: int) -> Verdict:
         transaction = candidate.transaction
         envelope = transaction.envelope
-        if judge_payload(transaction, candidate.sealed, self.rules) != _ACCEPTED:
+        if verify_payload_hash(transaction, candidate.sealed, self.rules) != _ACCEPTED:
             raise InvariantError(f"executed {transaction.id.hex()} without its payload")
         rule = KINDS[envelope.kind]
         payload = None

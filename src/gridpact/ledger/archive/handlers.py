@@ -33,7 +33,7 @@ from gridpact.ledger.kernel.archive import ARCHIVE, Archive, ArchivedEntry, arch
 from gridpact.ledger.kernel.trees import Frontier
 from gridpact.ledger.rules.archived_days import ArchivedDays, archived_days_key, is_day_archived
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, KindRule, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, KindRule, Rules
 from gridpact.ledger.rules.keys import Leaf, of_kind, slot_carbon_key, slot_key
 from gridpact.ledger.rules.rounds import list_nearby_slots
 from gridpact.ledger.rules.terms import is_date
@@ -75,7 +75,7 @@ def check_period(draft: Draft, period: str) -> Verdict:
     return Verdict.ACCEPTED if issued and billed <= issued else Verdict.PERIOD_NOT_INVOICED
 
 
-def apply_archive_period(claimed: Claimed, body: ArchivePeriod, _: None) -> Verdict:
+def apply_archive_period(claimed: DeferredContext, body: ArchivePeriod, _: None) -> Verdict:
     """Archive a period's bills, after which it cannot be billed.
 
     Rejections: those of `check_period`.
@@ -128,7 +128,7 @@ def check_day(rules: Rules, draft: Draft, market: str, day: str) -> Verdict:
     return Verdict.DAY_IN_USE if is_in_use else Verdict.ACCEPTED
 
 
-def apply_archive_day(claimed: Claimed, body: ArchiveDay, _: None) -> Verdict:
+def apply_archive_day(claimed: DeferredContext, body: ArchiveDay, _: None) -> Verdict:
     """Archive a day.
 
     Rejections: PERIOD_NOT_INVOICED without an archive, then those of `check_day`.

@@ -55,7 +55,7 @@ from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.fulfilment import FULFILMENT_SINCE
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.keys import bill_key, credit_key, slot_key
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.terms import is_real_market
@@ -88,7 +88,7 @@ def bill_day(call: Call, body: BillDay, _: None) -> Verdict:
     return Verdict.RANGE_WRONG if _DATE.fullmatch(body.period) else Verdict.ACCEPTED
 
 
-def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
+def apply_bill_day(claimed: DeferredContext, body: BillDay, _: None) -> Verdict:
     """Put a day on the period's bills, or only its corrections if it was billed before.
 
     From rules 7, it also makes the day's certificates match the readings that are billed.

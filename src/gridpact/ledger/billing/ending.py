@@ -13,7 +13,7 @@ from gridpact.ledger.days.pairs import PAIRED_DAY
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import CommunityDay, EndDay, day_key
 from gridpact.ledger.grid.handlers import delete_grid_day
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.terms import get_terms_on
 
 
@@ -22,7 +22,7 @@ def end_day(call: Call, body: EndDay, _: None) -> Verdict:
     return Verdict.ACCEPTED if keeps_days(call, body.market) else Verdict.UNKNOWN_MARKET
 
 
-def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
+def apply_end(claimed: DeferredContext, body: EndDay, _: None) -> Verdict:
     """Make a day final, and remove its members' readings and results from the state.
 
     A day before a real market's first day is never billed. Its readings only serve forecasts, and

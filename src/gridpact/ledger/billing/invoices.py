@@ -14,7 +14,7 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel import account_key
 from gridpact.ledger.limits.check import begin_check
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.supply.bills import parse_seller
@@ -29,7 +29,7 @@ def issue_documents(call: Call, body: IssueDocuments, payload: Issued) -> Verdic
     return Verdict.ACCEPTED
 
 
-def apply_documents(claimed: Claimed, body: IssueDocuments, payload: Issued) -> Verdict:
+def apply_documents(claimed: DeferredContext, body: IssueDocuments, payload: Issued) -> Verdict:
     """Post the charges to the bill and close it with its invoices and credit notes.
 
     A bill from a seller counts in that seller's own sequence of documents.

@@ -52,7 +52,7 @@ from gridpact.ledger.certificates.zones import (
 )
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules
 from gridpact.ledger.rules.keys import CLOCK, slot_key
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.readings import may_correct
@@ -113,7 +113,9 @@ def _find(
     return _ReadingLocation(body.market, day, final.starts_s.index(body.slot_start_s), register)
 
 
-def apply_correction(claimed: Claimed, body: CorrectReading, payload: CorrectionPayload) -> Verdict:
+def apply_correction(
+    claimed: DeferredContext, body: CorrectReading, payload: CorrectionPayload
+) -> Verdict:
     """Write the corrected reading and adjust the bill, certificates and usage statement.
 
     Rejections: UNKNOWN_DEVICE, DAY_NOT_FINAL, CORRECTION_LATE, OVERFLOW.
@@ -296,7 +298,9 @@ def report_official(call: Call, body: ReportOfficial, payload: OfficialPayload) 
     return result if isinstance(result, Verdict) else Verdict.ACCEPTED
 
 
-def apply_official(claimed: Claimed, body: ReportOfficial, payload: OfficialPayload) -> Verdict:
+def apply_official(
+    claimed: DeferredContext, body: ReportOfficial, payload: OfficialPayload
+) -> Verdict:
     """Record the official certificates and withdraw local ones for the same energy.
 
     Rejections: UNKNOWN_ZONE, ISSUER_FOREIGN, UNKNOWN_DEVICE, DAY_NOT_FINAL, OFFICIAL_CERTIFICATE.

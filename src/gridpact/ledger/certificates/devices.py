@@ -19,7 +19,7 @@ from gridpact.ledger.certificates.transactions import (
 from gridpact.ledger.certificates.zones import may_issue, require_zone, zone_of
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.device_limits import limit_active_w
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import metering_key, power_key
 
 STORAGE, LOAD = "storage", "load"
@@ -31,7 +31,7 @@ OVERRUN_PERMILLE = 100
 
 
 def apply_register_device(
-    claimed: Claimed, body: RegisterDevice, payload: DevicePayload
+    claimed: DeferredContext, body: RegisterDevice, payload: DevicePayload
 ) -> Verdict:
     """Store the device as private data of its owner, and list its id publicly.
 
@@ -51,7 +51,9 @@ def apply_register_device(
     return verdict
 
 
-def register_device(call: Call | Claimed, body: RegisterDevice, payload: DevicePayload) -> Verdict:
+def register_device(
+    call: Call | DeferredContext, body: RegisterDevice, payload: DevicePayload
+) -> Verdict:
     """Request a device's registration; its owner, meter and zone may be pending too.
 
     Rejections: ALREADY_REGISTERED, ISSUER_FOREIGN, DEVICE_WRONG.
@@ -75,7 +77,7 @@ def register_device(call: Call | Claimed, body: RegisterDevice, payload: DeviceP
 
 
 def enlarge_device(
-    call: Call | Claimed, body: EnlargeDevice, payload: EnlargementPayload
+    call: Call | DeferredContext, body: EnlargeDevice, payload: EnlargementPayload
 ) -> Verdict:
     """Request a larger capacity for a plant.
 
@@ -96,7 +98,7 @@ def enlarge_device(
 
 
 def apply_enlargement(
-    claimed: Claimed, body: EnlargeDevice, payload: EnlargementPayload
+    claimed: DeferredContext, body: EnlargeDevice, payload: EnlargementPayload
 ) -> Verdict:
     """Store the capacity for all certificates that are issued from now on.
 

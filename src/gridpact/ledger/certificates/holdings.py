@@ -16,7 +16,7 @@ from gridpact.ledger.certificates.trade_records import may_give, record_trade
 from gridpact.ledger.certificates.transactions import Pick, TransferCertificates, TransferPayload
 from gridpact.ledger.certificates.zones import certified_market, require_zone
 from gridpact.ledger.kernel import Account, Draft, account_key
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules
 from gridpact.ledger.rules.keys import CLOCK
 
 
@@ -65,7 +65,9 @@ def _lock(call: Call, pick: Pick) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_transfer(claimed: Claimed, _: TransferCertificates, payload: TransferPayload) -> Verdict:
+def apply_transfer(
+    claimed: DeferredContext, _: TransferCertificates, payload: TransferPayload
+) -> Verdict:
     """Deliver the locked certificates, or unlock them if rejected.
 
     Corrections at the same barrier apply later, so the receiver keeps the certificates.

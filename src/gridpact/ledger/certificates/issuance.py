@@ -29,7 +29,7 @@ from gridpact.ledger.certificates.devices import LOAD, STORAGE, devices_by_owner
 from gridpact.ledger.certificates.holdings import bundles_of, put_bundles
 from gridpact.ledger.certificates.keys import device_key, final_slots_key, measured_key
 from gridpact.ledger.certificates.measurements import active_wh, openings, register_of
-from gridpact.ledger.certificates.sales import Takers
+from gridpact.ledger.certificates.sales import CertificateRecipients
 from gridpact.ledger.certificates.storage import certifiable_output, is_closed
 from gridpact.ledger.certificates.transactions import IssueCertificates, IssuePayload
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
@@ -37,7 +37,7 @@ from gridpact.ledger.certificates.zones import certified_market, may_issue, requ
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules
 from gridpact.ledger.rules.terms import StateReader
 
 _AMOUNT_REJECTIONS = (Verdict.ALREADY_CERTIFIED, Verdict.BEYOND_METERED, Verdict.BEYOND_CAPACITY)
@@ -93,7 +93,7 @@ def _may_charge(draft: Draft, payload: IssuePayload) -> bool:
 
 
 def apply_issue_certificates(
-    claimed: Claimed, body: IssueCertificates, payload: IssuePayload
+    claimed: DeferredContext, body: IssueCertificates, payload: IssuePayload
 ) -> Verdict:
     """Issue the certificates to the devices' owners or their buyers.
 
@@ -124,7 +124,7 @@ def issue_outputs(
     """
     zone, takers = require_zone(rules, draft, zone_name), None
     if zone.scheme.with_trades:
-        takers = Takers.of(rules, draft, certified_market(rules, draft) or "", day)
+        takers = CertificateRecipients.of(rules, draft, certified_market(rules, draft) or "", day)
     for output in outputs:
         _issue(draft, zone_name, zone, day, output, takers, is_reissue=is_reissue)
     if takers is not None:
@@ -258,7 +258,7 @@ def _issue(
     zone: Zone,
     day: str,
     due: PendingOutput,
-    takers: Takers | None,
+    takers: CertificateRecipients | None,
     *,
     is_reissue: bool,
 ) -> None:
@@ -287,7 +287,13 @@ def _issue(
 
 
 def _deliver(
-    draft: Draft, owner: str, day: str, new: Bundle, takers: Takers | None, *, is_reissue: bool
+    draft: Draft,
+    owner: str,
+    day: str,
+    new: Bundle,
+    takers: CertificateRecipients | None,
+    *,
+    is_reissue: bool,
 ) -> None:
     """Deliver new certificates for sold energy to their recipients; the producer gets the rest."""
     rest: Bundle | None = new

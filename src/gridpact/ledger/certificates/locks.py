@@ -18,7 +18,7 @@ from gridpact.ledger.certificates.transactions import (
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.certificates.zones import may_issue, zone_of
 from gridpact.ledger.kernel import owner_of
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 
 
 def lock_certificates(call: Call, _: LockCertificates, payload: LockPayload) -> Verdict:
@@ -52,7 +52,7 @@ def free_certificates(call: Call, _: FreeCertificates, payload: FreePayload) -> 
     return Verdict.ACCEPTED if unlocked else Verdict.CERTIFICATES_NOT_HELD
 
 
-def apply_expiry(claimed: Claimed, body: ExpireCertificates, _: None) -> Verdict:
+def apply_expiry(claimed: DeferredContext, body: ExpireCertificates, _: None) -> Verdict:
     """Remove a day's expired certificates from all holdings and from the order book.
 
     Rejections: those of `expire_certificates`.
@@ -74,7 +74,7 @@ def apply_expiry(claimed: Claimed, body: ExpireCertificates, _: None) -> Verdict
     return Verdict.ACCEPTED
 
 
-def expire_certificates(call: Call | Claimed, body: ExpireCertificates, _: None) -> Verdict:
+def expire_certificates(call: Call | DeferredContext, body: ExpireCertificates, _: None) -> Verdict:
     """Request the expiry of a day. Rejections: UNKNOWN_ZONE, ISSUER_FOREIGN, NOT_EXPIRED."""
     rules, draft = call.rules, call.draft
     zone = zone_of(rules, draft, body.zone)

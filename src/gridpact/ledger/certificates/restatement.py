@@ -72,7 +72,7 @@ from gridpact.ledger.certificates.withdrawal import withdraw
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.interfaces import DeferredContext
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.postings import SlotPostings
 
@@ -115,7 +115,9 @@ def restate(draft: Draft, plan: Restatement, premiums: Mapping[str, Sequence[Bil
         _repeat_trades(draft, plan, retirers)
     for member in retirers:
         payload = RetirePayload([Pick(day, None, [])], [], None)
-        retire_certificates(Claimed(rules, draft, member, b""), RetireCertificates(0), payload)
+        retire_certificates(
+            DeferredContext(rules, draft, member, b""), RetireCertificates(0), payload
+        )
 
 
 def _can_reissue(

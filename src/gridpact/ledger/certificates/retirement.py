@@ -41,7 +41,7 @@ from gridpact.ledger.certificates.usage import write_use
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.certificates.zones import certified_market
 from gridpact.ledger.kernel import Draft
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 
 
 class _Coverage(NamedTuple):
@@ -89,7 +89,7 @@ class _UncoveredUse:
 
 
 def retire_certificates(
-    call: Call | Claimed, _: RetireCertificates, payload: RetirePayload
+    call: Call | DeferredContext, _: RetireCertificates, payload: RetirePayload
 ) -> Verdict:
     """Remove certificates from the sender's holding and add them to its usage statements.
 
@@ -110,7 +110,7 @@ def retire_certificates(
 
 
 def _retire(
-    call: Call | Claimed, pick: Pick, payload: RetirePayload, uncovered_use: _UncoveredUse
+    call: Call | DeferredContext, pick: Pick, payload: RetirePayload, uncovered_use: _UncoveredUse
 ) -> Verdict:
     draft, held = call.draft, bundles_of(call.draft, call.sender, pick.day)
     taken, left = take(held, pick.device, pick.counts)
@@ -178,7 +178,7 @@ def _over_days(
 
 
 def _write(
-    call: Call | Claimed,
+    call: Call | DeferredContext,
     bundle: Bundle,
     produced: str,
     day: str,
@@ -215,7 +215,7 @@ def _write(
     )
 
 
-def _charge(call: Call | Claimed, storage: str, day: str, energies_wh: list[int]) -> None:
+def _charge(call: Call | DeferredContext, storage: str, day: str, energies_wh: list[int]) -> None:
     """Record that a storage device was charged with certified energy."""
     register = storage_register(call.draft, call.sender, storage, day)
     if register is not None:

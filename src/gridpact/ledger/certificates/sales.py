@@ -98,7 +98,7 @@ MembersByPart = dict[tuple[int, int], str]
 
 
 @dataclass(frozen=True, slots=True)
-class Takers:
+class CertificateRecipients:
     """The recipients of the certificates for one day's sales."""
 
     takers: MembersByPart
@@ -107,7 +107,7 @@ class Takers:
     postings: PremiumPostings
 
     @classmethod
-    def of(cls, rules: Rules, draft: Draft, market: str, day: str) -> Takers:
+    def of(cls, rules: Rules, draft: Draft, market: str, day: str) -> CertificateRecipients:
         """Load the day's buyers and recipients from the state."""
         takers, buyers = MembersByPart(), MembersByPart()
         for key in draft.group(f"measured/{day}"):

@@ -8,12 +8,12 @@ from gridpact.core.model.certificates import Scheme, Zone
 from gridpact.ledger.certificates.keys import zone_key
 from gridpact.ledger.certificates.transactions import OpenZone
 from gridpact.ledger.kernel import Draft
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.terms import is_real_market
 
 
-def apply_open_zone(claimed: Claimed, body: OpenZone, _: None) -> Verdict:
+def apply_open_zone(claimed: DeferredContext, body: OpenZone, _: None) -> Verdict:
     """Store the zone.
 
     Rejections: ALREADY_REGISTERED, ZONE_WRONG (also if the party lacks the issuer role).
@@ -29,7 +29,7 @@ def apply_open_zone(claimed: Claimed, body: OpenZone, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def open_zone(call: Call | Claimed, body: OpenZone, _: None) -> Verdict:
+def open_zone(call: Call | DeferredContext, body: OpenZone, _: None) -> Verdict:
     """Request a new zone.
 
     Only one market can have zones, because meters report to every market and each Wh would

@@ -7,7 +7,7 @@ from collections import defaultdict
 from gridpact.core.model import Verdict
 from gridpact.ledger.days.types import Membership, SetMembership, membership_key, midnight_s
 from gridpact.ledger.kernel import Account, Draft, account_key
-from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.terms import StateReader
 
 EVERY_MARKET_SINCE = 6
@@ -38,7 +38,7 @@ def set_membership(call: Call, body: SetMembership, _: Membership) -> Verdict:
     return Verdict.ACCEPTED if keeps_days(call, body.market) else Verdict.UNKNOWN_MARKET
 
 
-def apply_membership(claimed: Claimed, body: SetMembership, payload: Membership) -> Verdict:
+def apply_membership(claimed: DeferredContext, body: SetMembership, payload: Membership) -> Verdict:
     """Apply the terms, which also cover non-final days that are settled again.
 
     Rejections: UNKNOWN_PARTY, MEMBERSHIP_WRONG.

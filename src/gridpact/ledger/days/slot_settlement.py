@@ -48,15 +48,15 @@ from gridpact.ledger.rules.keys import shared_key, slot_key, tariff_key
 from gridpact.ledger.rules.metered_settlement import (
     Divide,
     Division,
+    MeteredSettlement,
     Readings,
-    Settling,
     add_grid_lines,
     latest_readings,
     sales_of,
 )
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.preferences import standings
-from gridpact.ledger.rules.slots import archived, readings_of
+from gridpact.ledger.rules.slots import archive_slot, readings_of
 from gridpact.ledger.rules.tariffs import leaves_room
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.ledger.settlement import NO_BILL, add_lines, registers_of
@@ -88,7 +88,7 @@ def has_terms(draft: Draft, market: str, start_s: int) -> bool:
 class RealSettlement:
     """The `settled` and `final` transitions of a mechanism in a real market."""
 
-    positions: Settling
+    positions: MeteredSettlement
     """The mechanism's default settlement, which defines the escrow and the entries to archive."""
     confirm: Divide
     """Returns the lines of the trades, as far as the readings of both sides confirm them."""
@@ -165,7 +165,7 @@ class RealSettlement:
         postings.close()
         _store(draft, market.market, start_s, day, after)
         self._store_pairs(draft, market, start_s, day.prices.day)
-        return archived(draft, market, start_s, slot, postings, self.positions.archived)
+        return archive_slot(draft, market, start_s, slot, postings, self.positions.archived)
 
     def compute_purchases_wh(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState

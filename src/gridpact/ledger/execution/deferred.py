@@ -11,7 +11,7 @@ from gridpact.core.errors import InvariantError
 from gridpact.core.model import Verdict
 from gridpact.ledger.execution.duty_keys import Submission, check_duty_key
 from gridpact.ledger.kernel import AmountOverflowError, Draft, Event
-from gridpact.ledger.rules.interfaces import Claimed, Rules
+from gridpact.ledger.rules.interfaces import DeferredContext, Rules
 from gridpact.ledger.rules.transactions import Claim
 
 Place = tuple[int, int, str, int]
@@ -36,13 +36,13 @@ def apply_claims(draft: Draft, rules: Rules, time_s: int) -> None:
     for (_, _, sender, nonce), key, claim in sorted(pending, key=lambda row: row[0]):
         entry = draft.entry(key)
         salt = entry.salt if entry is not None else b""
-        claimed = Claimed(rules, draft, sender, salt, nonce, time_s)
+        claimed = DeferredContext(rules, draft, sender, salt, nonce, time_s)
         verdict = _apply(claimed, key, claim)
         draft.delete(key)
         draft.events.append(Event(key, int(verdict)))
 
 
-def _apply(claimed: Claimed, key: str, claim: Claim) -> Verdict:
+def _apply(claimed: DeferredContext, key: str, claim: Claim) -> Verdict:
     rule = claimed.rules.kinds[claim.kind]
     if rule.effect is None:
         raise InvariantError(f"{key} is deferred, but its transaction type has no effect")

@@ -30,7 +30,7 @@ from gridpact.ledger.goods.registry import Register
 from gridpact.ledger.goods.turnover import add_turnover, compute_headroom_nano
 from gridpact.ledger.goods.types import Books, GoodsOrder, GoodsOrders, GoodsTrades
 from gridpact.ledger.kernel import AmountOverflowError, Draft, Leg, account_key, owner_of
-from gridpact.ledger.rules.interfaces import Claimed, rules_version
+from gridpact.ledger.rules.interfaces import DeferredContext, rules_version
 from gridpact.ledger.rules.seats import separates_duties
 
 if TYPE_CHECKING:
@@ -88,7 +88,7 @@ class BookOutcome(NamedTuple):
 _Book = dict[Side, list[_RestingOrder]]
 
 
-def match_books(claimed: Claimed, register: Register) -> None:
+def match_books(claimed: DeferredContext, register: Register) -> None:
     """Match the next books of a round, and publish their lowest asking prices.
 
     A round takes the books that had changed when it began, so that a book that keeps changing
@@ -117,7 +117,9 @@ def match_books(claimed: Claimed, register: Register) -> None:
     draft.put(books_key(register.name), after)
 
 
-def match_book(claimed: Claimed, register: Register, good: str, tie: TieRule) -> BookOutcome:
+def match_book(
+    claimed: DeferredContext, register: Register, good: str, tie: TieRule
+) -> BookOutcome:
     """Match a book, or empty it if the good is no longer tradable. Unfilled orders remain."""
     # The order book needs numpy, which `verify` must not load.
     from gridpact.ledger.orderbook.orders import ENERGY_TOTAL_MAX
@@ -159,7 +161,7 @@ def _read_book(draft: Draft, register: Register, good: str) -> _Book:
 
 
 def _clear_within_limits(
-    claimed: Claimed, book: _Book, unit_nano: int, tie: TieRule, barred: Sequence[str]
+    claimed: DeferredContext, book: _Book, unit_nano: int, tie: TieRule, barred: Sequence[str]
 ) -> tuple[_Clearing, bool]:
     """Clear a book so that no member exceeds its limit; also return whether any was reduced.
 
@@ -222,7 +224,7 @@ def _build_columns(
 
 
 def _settle(
-    claimed: Claimed, register: Register, good: str, clearing: _Clearing, unit_nano: int
+    claimed: DeferredContext, register: Register, good: str, clearing: _Clearing, unit_nano: int
 ) -> None:
     """Move the money and the units of a book's trades, and reduce the orders."""
     rules, draft, cost_nano = claimed.rules, claimed.draft, clearing.price_micro * unit_nano
@@ -255,7 +257,11 @@ def _settle(
 
 
 def _record(
-    claimed: Claimed, register: str, clearing: _Clearing, unit_nano: int, booking: BookingDay | None
+    claimed: DeferredContext,
+    register: str,
+    clearing: _Clearing,
+    unit_nano: int,
+    booking: BookingDay | None,
 ) -> None:
     """Count a book's trades against the members' limits, and note them for their bills."""
     for (member, side), quantity in sorted(clearing.sum_quantities().items()):

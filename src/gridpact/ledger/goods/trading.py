@@ -35,7 +35,7 @@ from gridpact.ledger.goods.types import (
     StandingOrders,
 )
 from gridpact.ledger.kernel import Account, Draft, Leg, account_key
-from gridpact.ledger.rules.interfaces import Call, Claimed, KindRule, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, KindRule, Rules
 from gridpact.ledger.rules.transactions import Kind
 
 
@@ -95,7 +95,7 @@ def book_kinds(registers: Mapping[str, Register]) -> dict[int, KindRule]:
             return Verdict.UNKNOWN_GOOD
         return Verdict.ACCEPTED
 
-    def match(claimed: Claimed, body: MatchGoods, _: None) -> Verdict:
+    def match(claimed: DeferredContext, body: MatchGoods, _: None) -> Verdict:
         """Match the book, or empty it if the good is no longer tradable.
 
         Rejections: OVERFLOW of an account or of one side's total quantity.
@@ -110,7 +110,7 @@ def book_kinds(registers: Mapping[str, Register]) -> dict[int, KindRule]:
         is_known = call.draft.entry(books_key(body.register)) is not None
         return Verdict.ACCEPTED if is_known else Verdict.UNKNOWN_GOOD
 
-    def match_round(claimed: Claimed, body: MatchBooks, _: None) -> Verdict:
+    def match_round(claimed: DeferredContext, body: MatchBooks, _: None) -> Verdict:
         """Match up to 128 books, and fill equal orders pro rata. Rejections: none."""
         match_books(claimed, registers[body.register])
         return Verdict.ACCEPTED

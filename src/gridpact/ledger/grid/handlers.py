@@ -29,7 +29,7 @@ from gridpact.ledger.rules.grid_limits import (
     grid_rules_key,
     limits_key,
 )
-from gridpact.ledger.rules.interfaces import Call, Claimed, KindRule
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, KindRule
 from gridpact.ledger.rules.keys import Leaf, of_slot
 from gridpact.ledger.rules.paths import paths_key
 from gridpact.ledger.rules.seats import get_seats
@@ -127,7 +127,7 @@ def publish_limits(call: Call, body: PublishLimits, payload: LimitsPayload) -> V
     return Verdict.ACCEPTED if _is_valid(payload, plan, rules) else Verdict.GRID_LIMITS_WRONG
 
 
-def apply_limits(claimed: Claimed, body: PublishLimits, payload: LimitsPayload) -> Verdict:
+def apply_limits(claimed: DeferredContext, body: PublishLimits, payload: LimitsPayload) -> Verdict:
     """Store each member's limits and the day's congestion, for the slots that have not begun.
 
     Rejections: GRID_CHECK_NOT_DUE.

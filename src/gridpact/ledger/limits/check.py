@@ -47,7 +47,7 @@ from gridpact.ledger.policy.office import (
     get_limit_nano,
 )
 from gridpact.ledger.rules.genesis import Genesis
-from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.interfaces import DeferredContext
 from gridpact.ledger.rules.seats import separates_duties
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.supply.bills import parse_seller
@@ -226,7 +226,7 @@ class LimitCheck:
         return FeeRoom(add_vat(1000 * bound.recurring_micro), add_vat(1000 * bound.one_off_micro))
 
 
-def begin_check(claimed: Claimed) -> LimitCheck | None:
+def begin_check(claimed: DeferredContext) -> LimitCheck | None:
     """Return the check for a deferred transaction, or None if the ledger has no limit."""
     draft = claimed.draft
     if not separates_duties(claimed.rules, draft):

@@ -133,7 +133,7 @@ def match_quotes(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     """
     matching = _match(bids, offers, tie, by_turn=False)
     # No matched offer is above any matched bid, so any re-pairing among them is valid.
-    return replace(matching, trades=preferred(bids, offers, matching.trades))
+    return replace(matching, trades=match_preferences(bids, offers, matching.trades))
 
 
 def match_by_turn(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
@@ -145,10 +145,10 @@ def match_by_turn(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     """
     matching = _match(bids, offers, tie, by_turn=True)
     posted = offers.price_micro_per_kwh[matching.trades.offer]
-    return replace(matching, trades=preferred(bids, offers, matching.trades, posted))
+    return replace(matching, trades=match_preferences(bids, offers, matching.trades, posted))
 
 
-def preferred(
+def match_preferences(
     bids: Orders, offers: Orders, trades: Trades, alike: IntArray | None = None
 ) -> Trades:
     """Re-pair trades according to the buyers' seller preferences.

@@ -31,7 +31,7 @@ from gridpact.core.model import (
 )
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, slots_of_range
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, slots_of_range
 from gridpact.ledger.rules.keys import (
     carbon_key,
     carbon_store_key,
@@ -87,7 +87,7 @@ def allot_member_carbon(
 
 
 def apply_member_carbon(
-    claimed: Claimed, body: AllotMemberCarbon, payload: MemberCarbonPayload
+    claimed: DeferredContext, body: AllotMemberCarbon, payload: MemberCarbonPayload
 ) -> Verdict:
     """Store the part, replacing any earlier one, until the slot totals arrive.
 
@@ -119,7 +119,7 @@ def allot_slot_carbon(call: Call, body: AllotSlotCarbon, _: None) -> Verdict:
     return _validate_slots(call.draft, market, body)
 
 
-def apply_slot_carbon(claimed: Claimed, body: AllotSlotCarbon, _: None) -> Verdict:
+def apply_slot_carbon(claimed: DeferredContext, body: AllotSlotCarbon, _: None) -> Verdict:
     """Write every member's carbon statement and the slot totals, and delete the parts.
 
     This ends the correction period of these slots: later readings are rejected.
@@ -236,7 +236,11 @@ def _emissions_match(rules: CarbonRules, slot: SlotCarbon) -> bool:
 
 
 def _validate_parts(
-    claimed: Claimed, market: Market, starts: range, slots: Sequence[SlotCarbon], parts: _Parts
+    claimed: DeferredContext,
+    market: Market,
+    starts: range,
+    slots: Sequence[SlotCarbon],
+    parts: _Parts,
 ) -> Verdict:
     """Check that members' carbon figures are complete, match readings and sum to slot totals."""
     draft = claimed.draft
@@ -271,7 +275,7 @@ def _sum_fields(parts: Sequence[MemberCarbon], names: Sequence[str]) -> tuple[in
     return tuple(sum(map(attrgetter(name), parts)) for name in names)
 
 
-def _net_wh(claimed: Claimed, market: Market, start_s: int, owner: str) -> int:
+def _net_wh(claimed: DeferredContext, market: Market, start_s: int, owner: str) -> int:
     """Return a member's net injection: metered energy plus contracted unmetered energy."""
     draft, name = claimed.draft, market.market
     stored = draft.require(position_key("readings", owner, name, start_s), SlotReadings)

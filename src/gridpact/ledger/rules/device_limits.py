@@ -19,7 +19,7 @@ from gridpact.core.units import PERMILLE, QUANTITY_MAX, SECONDS_PER_HOUR, ceil_d
 from gridpact.ledger.kernel import Draft, Privacy, account_key
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import Leaf, power_key
 from gridpact.ledger.rules.terms import StateReader
 
@@ -144,7 +144,7 @@ def set_unit_limits(call: Call, body: SetUnitLimits, limits: UnitLimits) -> Verd
     return Verdict.RANGE_WRONG if compute_output_range(limits) is None else Verdict.ACCEPTED
 
 
-def apply_unit_limits(claimed: Claimed, body: SetUnitLimits, limits: UnitLimits) -> Verdict:
+def apply_unit_limits(claimed: DeferredContext, body: SetUnitLimits, limits: UnitLimits) -> Verdict:
     """Replace a member's unit limits. Contracts in force stay. Rejections: UNKNOWN_PARTY."""
     if claimed.draft.entry(account_key(body.owner)) is None:
         return Verdict.UNKNOWN_PARTY
@@ -157,7 +157,7 @@ def set_rating(call: Call, body: SetRating, rating: Rating) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_rating(claimed: Claimed, body: SetRating, rating: Rating) -> Verdict:
+def apply_rating(claimed: DeferredContext, body: SetRating, rating: Rating) -> Verdict:
     """Replace a member's rated power, and remove unit limits that have another maximum.
 
     Contracts in force stay.

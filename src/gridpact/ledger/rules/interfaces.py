@@ -116,7 +116,7 @@ class Call(msgspec.Struct):
 
 
 @dataclass(frozen=True, slots=True)
-class Claimed:
+class DeferredContext:
     """The execution context of a deferred transaction at its barrier."""
 
     rules: Rules
@@ -136,7 +136,7 @@ ScorePart = Callable[[Draft, Rules, Board], Mapping[str, ScoreParts]]
 """Hook that returns all members' scores with the registry's own component updated."""
 Handler = Callable[[Call, Any, Any], Verdict]
 """Function that validates a transaction's body and payload and stages its writes."""
-Effect = Callable[[Claimed, Any, Any], Verdict]
+Effect = Callable[[DeferredContext, Any, Any], Verdict]
 """Function that applies or rejects a deferred transaction; its writes are never rolled back."""
 Entering = Callable[[Draft, str, Any], None]
 """Function that applies an accepted deferred transaction's public changes to parties and meters."""

@@ -30,7 +30,7 @@ from gridpact.ledger.rules.interfaces import Sale, Step, Steps
 from gridpact.ledger.rules.keys import shared_key
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.preferences import standings
-from gridpact.ledger.rules.slots import advance, archived, readings_of
+from gridpact.ledger.rules.slots import advance, archive_slot, readings_of
 from gridpact.ledger.settlement import choose_readings, registers_of, trade_number
 from gridpact.ledger.settlement.partners import partners
 from gridpact.ledger.settlement.readings import reading_reference
@@ -57,7 +57,7 @@ Divide = Callable[[Draft, Market, int, SlotState, Readings], Division]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Settling(ABC):
+class MeteredSettlement(ABC):
     """Base class for the `settled` and `final` transitions of markets billed by readings."""
 
     archived: tuple[str, ...]
@@ -121,11 +121,11 @@ class Settling(ABC):
             if shared is not None:
                 draft.put(shared_key(market.market, start_s), shared)
         postings.close()
-        return archived(draft, market, start_s, slot, postings, self.archived)
+        return archive_slot(draft, market, start_s, slot, postings, self.archived)
 
 
 @dataclass(frozen=True, slots=True)
-class MeteredMarket(Settling):
+class MeteredMarket(MeteredSettlement):
     """Settlement that shares metered energy among members and settles the rest with the grid."""
 
     divide: Divide

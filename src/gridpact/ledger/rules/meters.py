@@ -14,7 +14,7 @@ from msgspec import Meta
 from gridpact.core.codec import Name, Natural, Wire
 from gridpact.core.model import Meter, Metering, Party, SlotState, Verdict
 from gridpact.ledger.kernel import Draft, Privacy
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import Leaf, metering_key, party_key
 from gridpact.ledger.rules.terms import Date, StateReader
 from gridpact.ledger.rules.transactions import RegisterMeter
@@ -107,7 +107,7 @@ def set_service(call: Call, body: SetMeterService, payload: ServiceDays) -> Verd
     return Verdict.ACCEPTED
 
 
-def apply_service(claimed: Claimed, body: SetMeterService, payload: ServiceDays) -> Verdict:
+def apply_service(claimed: DeferredContext, body: SetMeterService, payload: ServiceDays) -> Verdict:
     """Record the days of service for slots that open from now on. Rejections: UNKNOWN_PARTY."""
     draft = claimed.draft
     if find_meter(draft, body.owner, body.meter) is None:
@@ -123,7 +123,7 @@ def replace_meter(call: Call, body: RegisterMeter, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_replacement(claimed: Claimed, body: RegisterMeter, _: None) -> Verdict:
+def apply_replacement(claimed: DeferredContext, body: RegisterMeter, _: None) -> Verdict:
     """Replace the meter's key and reporter. Its id, nonce, readings and plants stay.
 
     Rejections: UNKNOWN_PARTY.

@@ -16,7 +16,7 @@ from gridpact.core.codec import Name, Natural, PositiveQuantity, Wire, encode, t
 from gridpact.core.model import Party, Verdict
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules
 from gridpact.ledger.rules.keys import (
     VOTING,
     Participation,
@@ -87,7 +87,9 @@ def report_participation(call: Call, body: ReportParticipation, _: None) -> Verd
     return Verdict.ACCEPTED
 
 
-def apply_report_participation(claimed: Claimed, body: ReportParticipation, _: None) -> Verdict:
+def apply_report_participation(
+    claimed: DeferredContext, body: ReportParticipation, _: None
+) -> Verdict:
     """Store the report until the next round ends. Rejections: ROUND_WRONG, PARTICIPATION_KNOWN."""
     draft = claimed.draft
     verdict = _validate(claimed.rules, draft, body)
@@ -128,21 +130,21 @@ def _scores_participation(market: Market) -> bool:
     return market.scores is not None and market.scores.participation_permille > 0
 
 
-class TookPart(NamedTuple):
+class RoundParticipants(NamedTuple):
     """The validators credited for participation at the end of a round."""
 
     leader: str
     acknowledged: list[str]
 
 
-def end_of_round(draft: Draft, rules: Rules, market: Market, number: int) -> TookPart:
+def end_of_round(draft: Draft, rules: Rules, market: Market, number: int) -> RoundParticipants:
     """Return the validators credited for the previous round, and start this round's record.
 
     The block that ends a round is committed before its participation can be reported, so the report
     counts one round later.
     """
     if not _scores_participation(market):
-        return TookPart("", [])
+        return RoundParticipants("", [])
     key = participation_key(market.market)
     stored = draft.get(key, Participation)
     voting = draft.get(VOTING, VotingWeights)
@@ -155,4 +157,8 @@ def end_of_round(draft: Draft, rules: Rules, market: Market, number: int) -> Too
             number, sorted(genesis_weights) if voting is None else voting.weights, "", []
         ),
     )
-    return TookPart("", []) if stored is None else TookPart(stored.leader, stored.acknowledged)
+    return (
+        RoundParticipants("", [])
+        if stored is None
+        else RoundParticipants(stored.leader, stored.acknowledged)
+    )

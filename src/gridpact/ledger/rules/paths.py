@@ -18,7 +18,7 @@ from gridpact.energy.routing import Ways, queue_hash, route_greedily
 from gridpact.ledger.kernel import Draft, Privacy, account_key, owner_of
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules
 from gridpact.ledger.rules.keys import Leaf, of_slot, position_group, slot_key
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.transactions import Curtail
@@ -100,7 +100,7 @@ def set_routes(call: Call, body: SetRoutes, payload: RoutesPayload) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_set_routes(claimed: Claimed, body: SetRoutes, payload: RoutesPayload) -> Verdict:
+def apply_set_routes(claimed: DeferredContext, body: SetRoutes, payload: RoutesPayload) -> Verdict:
     """Replace the market's branches and connections. Rejections: UNKNOWN_PARTY."""
     draft, market = claimed.draft, body.market
     if any(draft.entry(account_key(name)) is None for name in members_of(payload)):
@@ -118,7 +118,7 @@ def state_paths(call: Call, body: Curtail, payload: PathsPayload) -> Verdict:
     return _validate(call.draft, call.rules, body, payload)
 
 
-def apply_state_paths(claimed: Claimed, body: Curtail, payload: PathsPayload) -> Verdict:
+def apply_state_paths(claimed: DeferredContext, body: Curtail, payload: PathsPayload) -> Verdict:
     """Store the path hash.
 
     Rejections: UNKNOWN_SLOT, NOT_DELIVERED, ROUTES_MISSING, PATHS_KNOWN, PATHS_WRONG.

@@ -13,7 +13,7 @@ from gridpact.core.model import Role, Verdict
 from gridpact.core.model.certificates import Device
 from gridpact.core.model.preferences import NO_PREFERENCE, Preference, SellerChoice
 from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import PREFERENCE, preference_key
 
 
@@ -32,7 +32,7 @@ def state_preference(call: Call, body: StatePreference, _: Preference) -> Verdic
 
 
 def apply_state_preference(
-    claimed: Claimed, body: StatePreference, preference: Preference
+    claimed: DeferredContext, body: StatePreference, preference: Preference
 ) -> Verdict:
     """Replace a member's preference.
 

@@ -52,7 +52,7 @@ def readings_of(draft: Draft, market: str, start_s: int) -> dict[str, SlotReadin
     return {owner_of(key): draft.require(key, SlotReadings) for key in keys}
 
 
-def archived(
+def archive_slot(
     draft: Draft,
     market: Market,
     start_s: int,

@@ -8,7 +8,7 @@ from gridpact.ledger.kernel import Account, system_key
 from gridpact.ledger.rules.calendar import Run, calendar_key, with_run
 from gridpact.ledger.rules.exclusive_billing import are_slots_taken
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, slots_of_range
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules, slots_of_range
 from gridpact.ledger.rules.keys import slot_key, tariff_key
 from gridpact.ledger.rules.schedule import DAY_MIN_S, schedule_tariff
 from gridpact.ledger.rules.seats import needs_proposal
@@ -78,7 +78,7 @@ def _last_length_s(market: Market, body: SetTariff | SetDayTariff) -> int:
     return body.last_length_s if isinstance(body, SetDayTariff) else market.slot_length_s
 
 
-def apply_set_tariff(claimed: Claimed, body: SetTariff | SetDayTariff, _: None) -> Verdict:
+def apply_set_tariff(claimed: DeferredContext, body: SetTariff | SetDayTariff, _: None) -> Verdict:
     """Put the prices in force for slots that have not opened.
 
     Rejections: TARIFF_WRONG, SLOTS_OVERLAP, and in a real market RANGE_WRONG if the billing day is

@@ -8,7 +8,7 @@ from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.rules.calendar import Calendar, calendar_key, compute_calendar_end_s
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, Mechanism
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Mechanism
 from gridpact.ledger.rules.keys import Leaf
 from gridpact.ledger.rules.seats import needs_proposal
 from gridpact.ledger.rules.tariffs import leaves_room
@@ -109,7 +109,7 @@ def set_terms(call: Call, body: SetTerms, _: None) -> Verdict:
     return validate_start(call.draft, market, body.terms)
 
 
-def apply_set_terms(claimed: Claimed, body: SetTerms, _: None) -> Verdict:
+def apply_set_terms(claimed: DeferredContext, body: SetTerms, _: None) -> Verdict:
     """Put the terms in force from their first day. Rejections: TERMS_WRONG, TERMS_TOO_LATE."""
     verdict = validate_start(claimed.draft, claimed.rules.markets[body.terms.market], body.terms)
     if verdict == Verdict.ACCEPTED:

@@ -19,7 +19,7 @@ from gridpact.core.codec import Name, Natural, Wire
 from gridpact.core.model import SlotCarbon, Verdict
 from gridpact.core.units import PPB
 from gridpact.ledger.kernel import Privacy
-from gridpact.ledger.rules.interfaces import Call, Claimed, slots_of_range
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, slots_of_range
 from gridpact.ledger.rules.keys import Leaf, slot_carbon_key
 from gridpact.ledger.rules.terms import terms_key
 
@@ -99,7 +99,7 @@ def report_carbon(call: Call, body: ReportCarbon, _: None) -> Verdict:
     return Verdict.CARBON_UNRULED if market.carbon is None or is_real else Verdict.ACCEPTED
 
 
-def apply_carbon_report(claimed: Claimed, body: ReportCarbon, _: None) -> Verdict:
+def apply_carbon_report(claimed: DeferredContext, body: ReportCarbon, _: None) -> Verdict:
     """Compare the results with the allocations in force; only a slot's first result counts.
 
     Rejections: UNKNOWN_SLOT, if one of the slots has no carbon allocated.

@@ -36,13 +36,13 @@ from gridpact.ledger.rules.keys import CLOCK, ended_job_key, provider_key
 from gridpact.ledger.settlement.arbitration import (
     CENTRE,
     GRID,
-    Answered,
     Effect,
     Hire,
     Job,
     Mode,
-    NotAnswered,
     Pay,
+    ProviderResponse,
+    ProviderTimeout,
     Stage,
     Strike,
     exposure,
@@ -64,7 +64,7 @@ _STATES = {
 }
 
 
-class Now(NamedTuple):
+class BarrierState(NamedTuple):
     """The market time and provider standings at a barrier."""
 
     closed_s: int
@@ -124,7 +124,7 @@ def move_jobs(draft: Draft, rules: Rules) -> None:
         job = draft.require(key, TraceJob)
         standings = standings_of(draft, job.terms.providers)
         closed_s = clock.closed_s[rules.places[job.market]]
-        moved = advance(job, Now(closed_s, draft.phase, standings, cycle))
+        moved = advance(job, BarrierState(closed_s, draft.phase, standings, cycle))
         if moved == job:
             continue
         _, grid_company, nonce = key.split("/")
@@ -145,7 +145,7 @@ def move_jobs(draft: Draft, rules: Rules) -> None:
             draft.put(key, moved)
 
 
-def advance(job: TraceJob, now: Now) -> TraceJob:
+def advance(job: TraceJob, now: BarrierState) -> TraceJob:
     """Return the job after a barrier; the caller applies the appended payments and strikes."""
     late = now.closed_s > job.due_s
     match job.need:
@@ -178,7 +178,7 @@ def replay_arbitration(job: TraceJob) -> ReplayResult:
         if _is_open(run):
             break
         name = run.provider
-        event = NotAnswered(name) if run.absent else Answered(name, index)
+        event = ProviderTimeout(name) if run.absent else ProviderResponse(name, index)
         try:
             machine, more = step(machine, event, judge)
         except _UnjudgedError:
@@ -212,7 +212,7 @@ class _RecordedJudge:
         return judgement
 
 
-def _arbitrate(job: TraceJob, now: Now) -> TraceJob:
+def _arbitrate(job: TraceJob, now: BarrierState) -> TraceJob:
     """Execute the arbitration's new effects (hires, payments, strikes) and set the next state."""
     while True:
         replay_result = replay_arbitration(job)
@@ -224,16 +224,16 @@ def _arbitrate(job: TraceJob, now: Now) -> TraceJob:
         if state is TraceState.NO_RESULT:
             return _end_job(job, state, now)
         if state is TraceState.ACCEPTED:
-            stands = -1 if replay_result.job.stands is None else replay_result.job.stands
+            accepted = -1 if replay_result.job.accepted is None else replay_result.job.accepted
             accepted = replace(
-                job, need=TraceNeed.RATES, due_s=_next_deadline_s(job, now), stands=stands
+                job, need=TraceNeed.RATES, due_s=_next_deadline_s(job, now), stands=accepted
             )
             return replace(accepted, escrow_nano=0)
         if any(map(_is_open, job.runs)):
             return replace(job, need=TraceNeed.RESULTS, due_s=_next_deadline_s(job, now))
 
 
-def _apply_effects(job: TraceJob, effects: Sequence[Effect], now: Now) -> TraceJob:
+def _apply_effects(job: TraceJob, effects: Sequence[Effect], now: BarrierState) -> TraceJob:
     runs, payments, strikes = list(job.runs), list(job.payments), list(job.strikes)
     for effect in effects:
         match effect:
@@ -259,12 +259,12 @@ def _pay_unjudged(job: TraceJob) -> TraceJob:
     return replace(job, payments=[*job.payments, *owed])
 
 
-def _end_job(job: TraceJob, state: TraceState, now: Now) -> TraceJob:
+def _end_job(job: TraceJob, state: TraceState, now: BarrierState) -> TraceJob:
     need = TraceNeed.NOTHING
     return replace(job, state=state, need=need, ended_phase=now.phase, escrow_nano=0)
 
 
-def _next_deadline_s(job: TraceJob, now: Now) -> int:
+def _next_deadline_s(job: TraceJob, now: BarrierState) -> int:
     """Return a trace job's next deadline, with as much time as providers had for first results."""
     length_s = job.terms.results_by_s - job.terms.packages_by_s
     return min(max(job.terms.results_by_s, now.closed_s + length_s), INT64_MAX)

@@ -33,7 +33,12 @@ from gridpact.core.model import (
     SlotTariff,
 )
 from gridpact.core.model.microgrids import SteppedBid
-from gridpact.core.model.trace_jobs import SUBSTATIONS_MAX, TraceRight, TraceSame, TraceTerms
+from gridpact.core.model.trace_jobs import (
+    SUBSTATIONS_MAX,
+    TraceComparison,
+    TraceResidualCheck,
+    TraceTerms,
+)
 from gridpact.ledger.rules.kinds import Kind as Kind  # noqa: PLC0414 (a released name)
 
 
@@ -402,8 +407,8 @@ class JudgeResults(Wire, frozen=True):
     """The grid operator's verification of the results of its job."""
 
     job: Natural
-    same: Annotated[list[TraceSame], Meta(max_length=64)]
-    right: Annotated[list[TraceRight], Meta(max_length=32)]
+    same: Annotated[list[TraceComparison], Meta(max_length=64)]
+    right: Annotated[list[TraceResidualCheck], Meta(max_length=32)]
 
 
 class PublishRates(Wire, frozen=True):

@@ -9,7 +9,7 @@ from __future__ import annotations
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.versions import version_problem
-from gridpact.ledger.rules.interfaces import KNOWN_RULES, Call, Claimed, rules_version
+from gridpact.ledger.rules.interfaces import KNOWN_RULES, Call, DeferredContext, rules_version
 from gridpact.ledger.rules.keys import RULES, RulesInForce
 from gridpact.ledger.rules.seats import needs_proposal
 from gridpact.ledger.rules.transactions import RaiseRules
@@ -24,7 +24,7 @@ def raise_rules(call: Call, body: RaiseRules, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def apply_raise_rules(claimed: Claimed, body: RaiseRules, _: None) -> Verdict:
+def apply_raise_rules(claimed: DeferredContext, body: RaiseRules, _: None) -> Verdict:
     """Put the version in force. Rejections: RULES_VERSION_WRONG, when it was raised twice."""
     if body.version != rules_version(claimed.rules, claimed.draft) + 1:
         return Verdict.RULES_VERSION_WRONG

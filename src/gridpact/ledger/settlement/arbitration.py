@@ -1,8 +1,8 @@
 """A pure state machine that arbitrates between providers' results and assigns payments.
 
 `start` and `step` consume events and return ordered effects. Results are opaque and are compared by
-a `Judge`. A provider whose last result is accepted earns one fee for each of its results that
-agrees with it; no other provider is paid.
+a `ResultVerifier`. A provider whose last result is accepted earns one fee for each of its results
+that agrees with it; no other provider is paid.
 
 Stages of the double check, [SUN23], section 4.3:
 
@@ -49,7 +49,7 @@ A = TypeVar("A")
 A_contra = TypeVar("A_contra", contravariant=True)
 
 
-class Judge(Protocol[A_contra]):
+class ResultVerifier(Protocol[A_contra]):
     """Checks and compares the providers' results."""
 
     def same(self, one: A_contra, other: A_contra) -> bool:
@@ -78,7 +78,7 @@ class Stage(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Answered(Generic[A]):
+class ProviderResponse(Generic[A]):
     """Event: a provider returned a result."""
 
     provider: str
@@ -86,7 +86,7 @@ class Answered(Generic[A]):
 
 
 @dataclass(frozen=True, slots=True)
-class NotAnswered:
+class ProviderTimeout:
     """Event: a provider missed its deadline or is unavailable."""
 
     provider: str
@@ -137,7 +137,7 @@ class Job(Generic[A]):
     """Each provider's results, in the order received."""
     absent: frozenset[str] = frozenset()
     """Providers that failed to respond."""
-    stands: A | None = None
+    accepted: A | None = None
     """The accepted result, once the stage is ACCEPTED."""
 
 
@@ -173,13 +173,15 @@ def start(mode: Mode, providers: Sequence[str], fee: int, centre_cost: int) -> S
     return _hire(job, 2 if mode is Mode.DOUBLE else 1)
 
 
-def step(job: Job[A], event: Answered[A] | NotAnswered, judge: Judge[A]) -> Step[A]:
+def step(
+    job: Job[A], event: ProviderResponse[A] | ProviderTimeout, judge: ResultVerifier[A]
+) -> Step[A]:
     """Apply an event to a job. An event from a provider that is not pending is ignored."""
     name = event.provider
     if name not in job.waiting:
         return job, ()
     job = replace(job, waiting=job.waiting - {name})
-    if isinstance(event, NotAnswered):
+    if isinstance(event, ProviderTimeout):
         job = replace(job, absent=job.absent | {name})
     elif name == CENTRE:
         return _step_centre(job, event.answer, judge)
@@ -195,7 +197,7 @@ def step(job: Job[A], event: Answered[A] | NotAnswered, judge: Judge[A]) -> Step
     return _step_again(job, judge) if job.stage is Stage.AGAIN else _step_third(job, name, judge)
 
 
-def _step_first(job: Job[A], judge: Judge[A]) -> Step[A]:
+def _step_first(job: Job[A], judge: ResultVerifier[A]) -> Step[A]:
     missing = 2 - len(job.results) - len(job.waiting)
     if missing and job.reserve:
         return _hire(job, missing)
@@ -210,7 +212,7 @@ def _step_first(job: Job[A], judge: Judge[A]) -> Step[A]:
     return replace(job, stage=Stage.AGAIN, waiting=asked), (Hire(first), Hire(second))
 
 
-def _step_again(job: Job[A], judge: Judge[A]) -> Step[A]:
+def _step_again(job: Job[A], judge: ResultVerifier[A]) -> Step[A]:
     if job.waiting:
         return job, ()
     pair = first, second = _pair(job)
@@ -224,7 +226,7 @@ def _step_again(job: Job[A], judge: Judge[A]) -> Step[A]:
     return job, (*strikes, *hired)
 
 
-def _step_third(job: Job[A], name: str, judge: Judge[A]) -> Step[A]:
+def _step_third(job: Job[A], name: str, judge: ResultVerifier[A]) -> Step[A]:
     if name not in job.results:
         return _hire(job, 1)
     pair, third = _pair(job), _last(job, name)
@@ -241,7 +243,7 @@ def _step_third(job: Job[A], name: str, judge: Judge[A]) -> Step[A]:
     return job, (*effects, *_payment(payer, name, job.fee), *strikes)
 
 
-def _step_residual(job: Job[A], name: str, judge: Judge[A]) -> Step[A]:
+def _step_residual(job: Job[A], name: str, judge: ResultVerifier[A]) -> Step[A]:
     if name not in job.results:
         return _hire(job, 1)
     if judge.right(_last(job, name)):
@@ -250,7 +252,7 @@ def _step_residual(job: Job[A], name: str, judge: Judge[A]) -> Step[A]:
     return job, (Strike(name), *effects)
 
 
-def _step_centre(job: Job[A], answer: A, judge: Judge[A]) -> Step[A]:
+def _step_centre(job: Job[A], answer: A, judge: ResultVerifier[A]) -> Step[A]:
     double = job.mode is Mode.DOUBLE  # in RESIDUAL mode, all respondents already have a strike
     right = tuple(name for name in job.results if double and judge.same(_last(job, name), answer))
     wrong = tuple(name for name in job.results if name not in right)
@@ -287,7 +289,7 @@ def _to_centre(job: Job[A]) -> Step[A]:
 
 
 def _accept(
-    job: Job[A], answer: A, right: tuple[str, ...], judge: Judge[A]
+    job: Job[A], answer: A, right: tuple[str, ...], judge: ResultVerifier[A]
 ) -> tuple[Job[A], tuple[Pay, ...]]:
     """Accept a result and pay the providers in `right` for each result that agrees with it."""
     invariant(not job.waiting, "a result was accepted while providers are pending")
@@ -298,7 +300,7 @@ def _accept(
             GRID, name, job.fee * sum(judge.same(result, answer) for result in job.results[name])
         )
     )
-    return replace(job, stage=Stage.ACCEPTED, stands=answer), fees
+    return replace(job, stage=Stage.ACCEPTED, accepted=answer), fees
 
 
 def _payment(payer: str, payee: str, amount: int) -> tuple[Pay, ...]:

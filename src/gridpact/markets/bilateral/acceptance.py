@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from gridpact.core.codec import Name, Natural, Quantity, Wire, tagged_hash
 from gridpact.core.model import Side, Verdict
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import position_key
 from gridpact.markets.bilateral.contracts import (
     deals_of,
@@ -112,7 +112,10 @@ def publish_binding_offer(call: Call, body: ContractOffer, offered: OfferedEnerg
 
 
 def _fit_sales_wh(
-    call: Call | Claimed, body: ContractOffer | ContractBody, seller: str, energy_wh: list[int]
+    call: Call | DeferredContext,
+    body: ContractOffer | ContractBody,
+    seller: str,
+    energy_wh: list[int],
 ) -> list[int]:
     """Return the energy per slot that the seller can still sell within its unit's power limits."""
     market, fitted_wh = call.rules.markets[body.market], []
@@ -157,7 +160,9 @@ def draw_lot(buyer: str, body: ContractBody) -> int:
     return int.from_bytes(digest[:7], "big")
 
 
-def apply_acceptance(claimed: Claimed, body: ContractBody, acceptance: Acceptance) -> Verdict:
+def apply_acceptance(
+    claimed: DeferredContext, body: ContractBody, acceptance: Acceptance
+) -> Verdict:
     """Contract the overlap of an acceptance and the unsold energy of its offer.
 
     The buyer cannot see the seller's unit limits, so the overlap is reduced to fit them.

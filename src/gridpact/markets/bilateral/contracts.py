@@ -14,7 +14,7 @@ from gridpact.core.units import money_nano
 from gridpact.ledger.kernel import Account, Draft, Leg, account_key
 from gridpact.ledger.rules.admission import is_gate_open
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, slots_of_range
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, slots_of_range
 from gridpact.ledger.rules.keys import party_key, position_key, slot_key
 from gridpact.ledger.rules.order_limits import check_total
 from gridpact.ledger.rules.suspension import is_suspended
@@ -125,7 +125,7 @@ def _is_countersigned(call: Call, signed: SignedTerms, statement: bytes) -> bool
     return call.verify_countersignature(other.public_key, statement, signed.signature)
 
 
-def apply_contract(claimed: Claimed, body: ContractBody, signed: SignedTerms) -> Verdict:
+def apply_contract(claimed: DeferredContext, body: ContractBody, signed: SignedTerms) -> Verdict:
     """Put a countersigned contract in force.
 
     Rejections: those of `put_in_force`.
@@ -133,7 +133,7 @@ def apply_contract(claimed: Claimed, body: ContractBody, signed: SignedTerms) ->
     return put_in_force(claimed, body, signed.terms)
 
 
-def put_in_force(claimed: Claimed, body: ContractBody, terms: ContractTerms) -> Verdict:
+def put_in_force(claimed: DeferredContext, body: ContractBody, terms: ContractTerms) -> Verdict:
     """Put a contract in force: escrow both parties' worst case and charge the handling fee.
 
     Rejections: UNKNOWN_PARTY, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS of either side, CONTRACT_KNOWN,
@@ -183,7 +183,7 @@ def put_in_force(claimed: Claimed, body: ContractBody, terms: ContractTerms) -> 
 
 
 def _check_slot_limits(
-    claimed: Claimed, market: Market, owner: str, start_s: int, new: Deal
+    claimed: DeferredContext, market: Market, owner: str, start_s: int, new: Deal
 ) -> set[Verdict]:
     """Return the reasons, other than funds, why a member cannot add a deal to a slot."""
     stored = deals_of(claimed.draft, owner, market.market, start_s)
@@ -263,7 +263,7 @@ def _is_in_force(draft: Draft, body: ContractBody, owner: str, contract: bytes) 
     return any(deal.contract == contract for deal in stored.deals)
 
 
-def apply_end(claimed: Claimed, body: ContractBody, signed: SignedTerms) -> Verdict:
+def apply_end(claimed: DeferredContext, body: ContractBody, signed: SignedTerms) -> Verdict:
     """Terminate a contract in all its slots and release its escrow, but not the handling fee.
 
     Rejections: UNKNOWN_CONTRACT, when it was ended twice, and BEYOND_DEVICES if the seller's
@@ -290,7 +290,9 @@ def apply_end(claimed: Claimed, body: ContractBody, signed: SignedTerms) -> Verd
     return Verdict.ACCEPTED
 
 
-def _drops_below_minimum(claimed: Claimed, market: Market, seller: str, ended: _Delivery) -> bool:
+def _drops_below_minimum(
+    claimed: DeferredContext, market: Market, seller: str, ended: _Delivery
+) -> bool:
     """Return whether ending a delivery would put the seller's sales below its minimum power."""
     sold_wh = sum_deals_wh(
         deals_of(claimed.draft, seller, market.market, ended.start_s), Side.OFFER

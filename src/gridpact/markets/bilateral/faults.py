@@ -9,7 +9,7 @@ import msgspec
 
 from gridpact.core.model import Phase, Side, SlotState, Verdict
 from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.transactions import Curtail, CurtailmentPayload
 from gridpact.ledger.settlement import deliverable_wh
@@ -18,7 +18,7 @@ from gridpact.markets.bilateral.rules import BilateralRules
 from gridpact.markets.order_book.ledger.curtailment import copies_of, record_curtailment
 
 
-def apply_fault(claimed: Claimed, body: Curtail, payload: CurtailmentPayload) -> Verdict:
+def apply_fault(claimed: DeferredContext, body: Curtail, payload: CurtailmentPayload) -> Verdict:
     """Record the lost energy and the line in both contracts, and the fault in the seller's deals.
 
     Rejections: those of `report_fault`.
@@ -42,7 +42,9 @@ def _mark_failed(draft: Draft, seller: str, body: Curtail, trade: int) -> None:
     draft.put(key, msgspec.structs.replace(deals, failed=sorted([*deals.failed, trade])))
 
 
-def report_fault(call: Call | Claimed, body: Curtail, payload: CurtailmentPayload) -> Verdict:
+def report_fault(
+    call: Call | DeferredContext, body: Curtail, payload: CurtailmentPayload
+) -> Verdict:
     """Validate a request to curtail contracts by the energy that a failed line did not carry.
 
     Rejections: UNKNOWN_SLOT, NOT_DELIVERED, READING_CLOSED once the slot is settled, UNKNOWN_TRADE,

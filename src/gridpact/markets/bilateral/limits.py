@@ -6,7 +6,7 @@ from gridpact.core.model import Side
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.device_limits import UNIT_LIMITS_SINCE, PowerRange, read_power_range
 from gridpact.ledger.rules.genesis import Genesis, Market
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.order_limits import cap_total_wh
 from gridpact.ledger.rules.terms import StateReader
 
@@ -28,7 +28,12 @@ def read_contract_range(
 
 
 def fit_total_wh(
-    call: Call | Claimed, market: Market, member: str, start_s: int, side: Side, total_wh: int
+    call: Call | DeferredContext,
+    market: Market,
+    member: str,
+    start_s: int,
+    side: Side,
+    total_wh: int,
 ) -> int:
     """Reduce a member's total contracted energy in a slot to the maximum that its limits allow."""
     power = read_contract_range(call.draft, call.rules.genesis, member, side)

@@ -12,15 +12,15 @@ from gridpact.ledger.days.pairs import PairedSide, PairedSlot, PairedTrade
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_group, position_key
-from gridpact.ledger.rules.metered_settlement import Division, Readings, Settling
+from gridpact.ledger.rules.metered_settlement import Division, MeteredSettlement, Readings
 from gridpact.ledger.rules.obligations import Allocation
 from gridpact.ledger.settlement import reading_reference
 from gridpact.ledger.settlement.sharing import exchanged_wh
 from gridpact.markets.microgrid.confirmation import confirmed_lines, sum_agreement
-from gridpact.markets.microgrid.settlement import Metered, bargain_lines
+from gridpact.markets.microgrid.settlement import MicrogridReading, bargain_lines
 
 
-class BargainSettlement(Settling):
+class BargainSettlement(MeteredSettlement):
     """Settlement with transfers, compensation, fees and the residual exchange with the grid.
 
     A seller's corrected reading may change the compensation of its buyers.
@@ -77,9 +77,9 @@ def agreements_of(draft: Draft, market: str, start_s: int) -> dict[str, Agreemen
     return {owner_of(key): draft.require(key, Agreement) for key in keys}
 
 
-def metered_in(readings: Sequence[Reading]) -> Metered:
+def metered_in(readings: Sequence[Reading]) -> MicrogridReading:
     """Return a microgrid's total export and import in a slot, over all its meters."""
-    return Metered(
+    return MicrogridReading(
         sum(reading.export_wh for reading in readings),
         sum(reading.import_wh for reading in readings),
         reading_reference(readings),

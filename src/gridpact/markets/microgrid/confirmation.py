@@ -14,7 +14,7 @@ from typing import NamedTuple
 from gridpact.core.model import Agreement, BillLine, Flow, LineKind, SlotTariff
 from gridpact.core.units import money_nano, split_by_largest_remainder
 from gridpact.ledger.settlement.transfers import AgreedTransfer, split_transfers
-from gridpact.markets.microgrid.settlement import Metered, SlotBill, deliver_export
+from gridpact.markets.microgrid.settlement import MicrogridReading, SlotBill, deliver_export
 
 
 class MeteredFlow(NamedTuple):
@@ -28,7 +28,7 @@ class MeteredFlow(NamedTuple):
 
 
 def meter_flows(
-    agreements: Mapping[str, Agreement], metered: Mapping[str, Metered]
+    agreements: Mapping[str, Agreement], metered: Mapping[str, MicrogridReading]
 ) -> Iterator[MeteredFlow]:
     """Yield all sales of a slot, by buyer and then by seller. Both meters are split pro rata."""
     incoming: dict[str, list[tuple[str, Flow, int]]] = {owner: [] for owner in agreements}
@@ -50,7 +50,7 @@ def confirmed_lines(
     slot_start_s: int,
     tariff: SlotTariff,
     agreements: Mapping[str, Agreement],
-    metered: Mapping[str, Metered],
+    metered: Mapping[str, MicrogridReading],
 ) -> dict[str, list[BillLine]]:
     """Return each member's bill lines for the agreed energy that its meter readings confirm."""
     reference = f"{market}.{slot_start_s}"

@@ -49,7 +49,7 @@ class Site:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Bargaining:
+class BargainSettings:
     """`Scenario.settings` of the microgrid market."""
 
     end_micro_per_kwh: int = MICRO_PER_CURRENCY
@@ -62,9 +62,11 @@ class Bargaining:
     """Standard deviation of the error that each further slot of lead time adds."""
 
 
-def bargaining_of(scenario: Scenario) -> Bargaining:
+def bargaining_of(scenario: Scenario) -> BargainSettings:
     """Return the settings of all microgrids; defaults for a scenario of another market."""
-    return scenario.settings if isinstance(scenario.settings, Bargaining) else Bargaining()
+    return (
+        scenario.settings if isinstance(scenario.settings, BargainSettings) else BargainSettings()
+    )
 
 
 def site_of(member: Member) -> Site:

@@ -20,7 +20,7 @@ NO_AGREEMENT = Agreement(0, 0, 0, 0, 0, [], [], 0)
 
 
 @dataclass(frozen=True, slots=True)
-class Metered:
+class MicrogridReading:
     """Metered energy of one microgrid in a slot."""
 
     generated_wh: int
@@ -38,7 +38,7 @@ class Delivery:
     """Delivered energy of each sale."""
 
 
-def deliver(agreement: Agreement, metered: Metered) -> Delivery:
+def deliver(agreement: Agreement, metered: MicrogridReading) -> Delivery:
     """Allocate green energy to planned own use first, then to buyers pro rata, then to the grid.
 
     Source: [AEPS22], section 4.3. Ours: own use is the planned amount, because serving the whole
@@ -53,7 +53,7 @@ def deliver(agreement: Agreement, metered: Metered) -> Delivery:
     return Delivery(charge_wh, split_by_largest_remainder(sent_wh, sold_wh))
 
 
-def deliver_export(agreement: Agreement, metered: Metered) -> Delivery:
+def deliver_export(agreement: Agreement, metered: MicrogridReading) -> Delivery:
     """Allocate a real connection's export, which is net of own use, to the buyers pro rata."""
     sold_wh = [flow.energy_wh for flow in agreement.sales]
     return Delivery(0, split_by_largest_remainder(min(metered.generated_wh, sum(sold_wh)), sold_wh))
@@ -69,7 +69,7 @@ def charged_wh(agreement: Agreement, generated_wh: int) -> int:
 
 
 def exchange_wh(
-    agreement: Agreement, metered: Metered, delivery: Delivery, received_wh: int
+    agreement: Agreement, metered: MicrogridReading, delivery: Delivery, received_wh: int
 ) -> int:
     """Return the net exchange with the grid after trade, in Wh; + is export."""
     made_wh = metered.generated_wh + agreement.discharge_wh + agreement.turbine_wh
@@ -83,7 +83,7 @@ def bargain_lines(
     slot_start_s: int,
     tariff: SlotTariff,
     agreements: Mapping[str, Agreement],
-    metered: Mapping[str, Metered],
+    metered: Mapping[str, MicrogridReading],
 ) -> dict[str, list[BillLine]]:
     """Return the bill lines of every metered microgrid, by its id.
 

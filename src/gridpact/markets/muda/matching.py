@@ -11,8 +11,8 @@ from gridpact.ledger.orderbook.lots import lots
 from gridpact.ledger.orderbook.matching import (
     Matching,
     Trades,
+    match_preferences,
     match_quotes,
-    preferred,
 )
 from gridpact.ledger.orderbook.orders import Orders, check_books
 from gridpact.ledger.orderbook.uniform_price import clearing_price
@@ -107,5 +107,5 @@ def _trades(
         np.diff(ends, prepend=0),
         np.zeros(len(ends), np.int64),
     )
-    trades = preferred(bids, offers, made)
+    trades = match_preferences(bids, offers, made)
     return replace(trades, price_sum_micro_per_kwh=np.full(len(trades), 2 * price, np.int64))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING
 
-from gridpact.core.plugins import added
+from gridpact.core.plugins import list_plugins
 from gridpact.core.user_functions import FUNCTION_PREFIX
 from gridpact.markets.order_book.market import order_book
 
@@ -16,6 +16,6 @@ if TYPE_CHECKING:
 @cache
 def __getattr__(name: str) -> Mechanism:
     """Return the market of this name; `load` looks it up as a module attribute."""
-    if name not in added("markets") and not name.startswith(FUNCTION_PREFIX):
+    if name not in list_plugins("markets") and not name.startswith(FUNCTION_PREFIX):
         raise AttributeError(name)
     return order_book(name, since=5)

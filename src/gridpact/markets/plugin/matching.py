@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.plugins import added
+from gridpact.core.plugins import list_plugins
 from gridpact.core.registry import load
 from gridpact.core.user_functions import (
     FUNCTION_PREFIX,
@@ -44,7 +44,7 @@ def __getattr__(name: str) -> Match:
     """Return the matching function of this name; `load` looks it up as a module attribute."""
     if name.startswith(FUNCTION_PREFIX):
         return partial(_match_by_current_rule, name)
-    import_path = added("markets").get(name)
+    import_path = list_plugins("markets").get(name)
     if import_path is None:
         raise AttributeError(name)
     return partial(_match, name, import_path, load(import_path))
@@ -71,7 +71,7 @@ def _match_by_current_rule(market: str, bids: Orders, offers: Orders, tie: TieRu
     if (rule := current_rule.get()) is not None:
         return _match(market, name_function(rule), rule, bids, offers, tie)
     name = market.removeprefix(FUNCTION_PREFIX)
-    if name in added("markets"):
+    if name in list_plugins("markets"):
         return __getattr__(name)(bids, offers, tie)
     message = (
         f"is cleared by the Python function {name}, which a ledger does not store; call "

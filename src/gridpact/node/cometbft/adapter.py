@@ -25,8 +25,8 @@ from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.core.version import __version__
 from gridpact.ledger.accounts.erasures import is_about_erased
-from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
-from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.application import BlockResult, Candidate, UndecodableTransaction
+from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt, record_hash
 from gridpact.ledger.kernel.envelope import Transaction
@@ -60,7 +60,7 @@ class _Pending:
     height: int
     hash: bytes
     proposal: Proposal
-    candidates: list[Candidate | Unreadable]
+    candidates: list[Candidate | UndecodableTransaction]
     result: BlockResult | None
     """None for a block without transactions."""
     updates: tuple[abci.ValidatorUpdate, ...]
@@ -152,7 +152,7 @@ class Adapter(CometbftLedger):
         transaction = self._checked.readable(envelope)
         if isinstance(transaction, Verdict) or not sealed:
             return False
-        if judge_payload(transaction, sealed, self.application.rules) != Verdict.ACCEPTED:
+        if verify_payload_hash(transaction, sealed, self.application.rules) != Verdict.ACCEPTED:
             return False
         party = self.application.party(transaction.envelope.sender)
         if party is not None and transaction.envelope.nonce <= party.nonce:
@@ -199,7 +199,7 @@ class Adapter(CometbftLedger):
             return False
         candidate = self._candidate(transaction.raw)
         party = self.application.party(transaction.envelope.sender)
-        if isinstance(candidate, Unreadable) or party is None:
+        if isinstance(candidate, UndecodableTransaction) or party is None:
             return False
         before = max(party.nonce, transaction.envelope.nonce - 1)
         return self.application.check_tx(candidate, before) == Verdict.ACCEPTED
@@ -208,7 +208,7 @@ class Adapter(CometbftLedger):
         if request.tx in {make_tick(self.height + ahead) for ahead in range(1, PROOF_BLOCKS + 1)}:
             return abci.ResponseCheckTx()
         candidate = self._candidate(request.tx)
-        if isinstance(candidate, Unreadable):
+        if isinstance(candidate, UndecodableTransaction):
             self.refused(candidate.transaction_id, candidate.verdict)
             return abci.ResponseCheckTx(int(candidate.verdict), candidate.verdict.name)
         envelope = candidate.transaction.envelope
@@ -223,7 +223,7 @@ class Adapter(CometbftLedger):
             self.refused(candidate.transaction.id, verdict)
         return abci.ResponseCheckTx(int(verdict), verdict.name)
 
-    def _candidate(self, raw: bytes) -> Candidate | Unreadable:
+    def _candidate(self, raw: bytes) -> Candidate | UndecodableTransaction:
         """Return a transaction with its signature check, and its payload if available."""
         _, sealed = self.payloads.get(sha256(raw)) or (b"", b"")
         return self._checked.candidate(raw, sealed)
@@ -346,9 +346,11 @@ class Adapter(CometbftLedger):
         updates = tuple(weight_changes(before, self._weights()))
         return _Pending(request.height, request.hash, proposal, candidates, result, updates)
 
-    def _with_stored_payload(self, candidate: Candidate | Unreadable) -> Candidate | Unreadable:
+    def _with_stored_payload(
+        self, candidate: Candidate | UndecodableTransaction
+    ) -> Candidate | UndecodableTransaction:
         """Take the payload from the ledger if a faulty majority has replayed a transaction."""
-        if isinstance(candidate, Unreadable) or candidate.sealed:
+        if isinstance(candidate, UndecodableTransaction) or candidate.sealed:
             return candidate
         stored = self.find_payloads([candidate.transaction.id])
         return msgspec.structs.replace(candidate, sealed=stored[0][1]) if stored else candidate

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 from gridpact.core.codec import sha256
 from gridpact.core.model import Verdict
-from gridpact.ledger.app.application import Application, Candidate, Unreadable
+from gridpact.ledger.app.application import Application, Candidate, UndecodableTransaction
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.engine.signature_worker import verify_signature
 
@@ -29,11 +29,13 @@ class CandidateCache:
         known = self._known.get(sha256(raw))
         return known.transaction if known is not None else self._application().readable(raw)
 
-    def candidate(self, raw: bytes, sealed: bytes) -> Candidate | Unreadable:
+    def candidate(self, raw: bytes, sealed: bytes) -> Candidate | UndecodableTransaction:
         """Decode a transaction and `verify` it."""
         return self.candidates([(raw, sealed)])[0]
 
-    def candidates(self, items: Sequence[tuple[bytes, bytes]]) -> list[Candidate | Unreadable]:
+    def candidates(
+        self, items: Sequence[tuple[bytes, bytes]]
+    ) -> list[Candidate | UndecodableTransaction]:
         """Decode and `verify` envelopes with their payloads."""
         # Two passes are faster than one, because libsodium displaces the interpreter from the CPU's
         # caches.
@@ -41,7 +43,7 @@ class CandidateCache:
         return [
             self.verify(transaction, sealed)
             if isinstance(transaction, Transaction)
-            else Unreadable(sha256(raw), transaction)
+            else UndecodableTransaction(sha256(raw), transaction)
             for transaction, (raw, sealed) in zip(decoded, items, strict=True)
         ]
 

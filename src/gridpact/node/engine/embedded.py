@@ -78,7 +78,7 @@ class EmbeddedEngine(LocalEngine):
         """Load the application at the store's height and start accepting transactions.
 
         Raises:
-            StoreError: the stored state does not match the last record's root; run `ledger audit`.
+            StoreError: the stored state does not match the last block's root; run `ledger audit`.
         """
         try:
             engine = cls(store, header_time, resident)

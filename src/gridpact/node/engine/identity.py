@@ -28,7 +28,7 @@ def require_engine(store: LedgerTables, engine: str) -> None:
 
 
 def stored_engine(store: LedgerTables) -> str:
-    """Return the engine that the last record names; the embedded one before the first block.
+    """Return the engine that the last block names; the embedded one before the first block.
 
     Raises:
         StoreError: an engine that this release does not know, or a damaged record.

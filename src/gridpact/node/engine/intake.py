@@ -16,7 +16,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.app.application import Application
-from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.engine.clock import compute_tolerance_s
@@ -98,7 +98,7 @@ class Intake:
         transaction = application.readable(envelope)
         if isinstance(transaction, Verdict):
             return transaction
-        verdict = judge_payload(transaction, payload, application.rules)
+        verdict = verify_payload_hash(transaction, payload, application.rules)
         if verdict != Verdict.ACCEPTED:
             return verdict
         if application.is_early(transaction, time_s):

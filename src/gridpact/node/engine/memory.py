@@ -16,7 +16,7 @@ from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import LedgerResult, Verdict, uses_nonce
 from gridpact.ledger.app.application import Application, Candidate
-from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.kernel.envelope import SALT_BYTES
@@ -70,7 +70,7 @@ class MemoryEngine:
         transaction = application.readable(envelope)
         if isinstance(transaction, Verdict):
             return transaction
-        verdict = judge_payload(transaction, payload, application.rules)
+        verdict = verify_payload_hash(transaction, payload, application.rules)
         if verdict != Verdict.ACCEPTED:
             return verdict
         if application.is_early(transaction, 0):

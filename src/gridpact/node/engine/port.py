@@ -24,7 +24,7 @@ class Refusal:
 
 @dataclass(frozen=True, slots=True)
 class QueryResult:
-    """A state entry with its proof against the last record."""
+    """A state entry with its proof against the last block."""
 
     record: Record
     entry: Entry | None

@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from gridpact.consensus.frames import Frame, signed
+from gridpact.consensus.frames import Frame, build_signed_bytes
 from gridpact.consensus.pbft import messages as pbft
 from gridpact.consensus.pbft.sign_state import PbftPosition, PbftPromises
 from gridpact.consensus.pbft.views import term_of
@@ -41,12 +41,12 @@ class FrameReader(ABC):
             opened = _decode_frame(frame)
         except _UNREADABLE:
             return None
-        data = signed(self._chain, sender, receiver, opened.body)
+        data = build_signed_bytes(self._chain, sender, receiver, opened.body)
         return Statement(sender, data, opened.signature)
 
     def parse(self, signer: str, data: bytes) -> tuple[Any, Mark | None]:
         """Return the message in untrusted sign bytes and its meaning, or (None, None)."""
-        prefix = signed(self._chain, signer, "")[:-1]
+        prefix = build_signed_bytes(self._chain, signer, "")[:-1]
         if not data.startswith(prefix):
             return None, None
         receiver, _, body = data[len(prefix) :].partition(b"\x00")

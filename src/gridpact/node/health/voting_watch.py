@@ -55,7 +55,7 @@ def has_retired_key(signer_folder: Path, genesis: Genesis, state: StateReader) -
     )
 
 
-class VotingWatch:
+class VotingMonitor:
     """Samples whether a validator can vote, on the engine's event loop."""
 
     def __init__(

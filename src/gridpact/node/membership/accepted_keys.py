@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from gridpact.consensus.frames import body_of
 from gridpact.consensus.pbft.certificates import read_proof
 from gridpact.consensus.pbft.messages import Commit
-from gridpact.consensus.votes import signers, vouching
+from gridpact.consensus.votes import build_vouch_check, signers
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically
 from gridpact.core.log import get_logger
@@ -110,7 +110,7 @@ def close_rotations(
     except msgspec.MsgspecError:
         return  # a protocol from another package has proofs of its own
     vote = Commit(commit.view, commit.height, commit.digest, commit.subject)
-    vouches = vouching(chain, Ed25519Verifier(keys))
+    vouches = build_vouch_check(chain, Ed25519Verifier(keys))
     switched = signers(vote, commit.signatures, commit.holder, names, vouches)
     for index, item in enumerate(rotations):
         if item.until is None and item.name in switched:

@@ -61,7 +61,7 @@ class PeerCopies(msgspec.Struct, frozen=True):
     """Wall clock time since which the own copy has lacked a transaction of the office, or 0."""
 
 
-class Sealing(msgspec.Struct, frozen=True):
+class LastCopyNote(msgspec.Struct, frozen=True):
     """The office's note about the last copy that it made. No other validator has one."""
 
     heads: list[Position]
@@ -94,9 +94,9 @@ class CopyStore:
         """Return the stored record of the peers' copies."""
         return self.read_state(PEERS, PeerCopies) or PeerCopies()
 
-    def read_sealing(self) -> Sealing | None:
+    def read_sealing(self) -> LastCopyNote | None:
         """Return the office's note, or None if this folder has never made a copy."""
-        return self.read_state(SEALED, Sealing)
+        return self.read_state(SEALED, LastCopyNote)
 
     def drop_sealing(self) -> None:
         """Delete the office's note, so that only a person's decision replaces the copy."""

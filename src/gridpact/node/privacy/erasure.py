@@ -32,7 +32,7 @@ from gridpact.node.engine.embedded import simulated_time
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.privacy.personal_data import require_participant, scan_payloads
-from gridpact.node.storage.store import Forgetting, LedgerStore
+from gridpact.node.storage.store import ErasureScope, LedgerStore
 from gridpact.node.storage.tables import TOTALS
 from gridpact.node.transactions.keys import SimulatedKeys
 from gridpact.node.transactions.signing import (
@@ -251,7 +251,7 @@ def delete_rows(store: LedgerStore, participant: str, payloads: list[int]) -> No
     totals = _annual_totals(store, _read_documents(store, participant))
     height = store.height()
     tip = (height, record_hash(store.record(height)))
-    store.forget(Forgetting(participant, payloads, totals), tip)
+    store.forget(ErasureScope(participant, payloads, totals), tip)
 
 
 def _read_documents(store: LedgerStore, participant: str) -> list[Document]:

@@ -34,32 +34,32 @@ class Point(Wire, frozen=True):
     record: Hash
 
 
-class Offered(Wire, frozen=True):
+class ForwardedTransactions(Wire, frozen=True):
     """Transactions forwarded to the leader's mempool."""
 
     items: list[Item]
 
 
-class ReadAsked(Wire, frozen=True):
+class ReadIndexRequest(Wire, frozen=True):
     """Request for the height that a linearizable read must wait for."""
 
     token: Natural
 
 
-class ReadAnswered(Wire, frozen=True):
-    """Response to `ReadAsked`."""
+class ReadIndexResponse(Wire, frozen=True):
+    """Response to `ReadIndexRequest`."""
 
     token: Natural
     height: Natural
 
 
-class BlocksAsked(Wire, frozen=True):
+class BlocksRequest(Wire, frozen=True):
     """Request for the blocks from a height on; a large gap is answered with a snapshot."""
 
     first: Natural
 
 
-class BlocksSent(Wire, frozen=True):
+class BlocksResponse(Wire, frozen=True):
     """Blocks in order of height; empty if the requested block is not available."""
 
     blocks: list[Block]
@@ -72,7 +72,7 @@ class SnapshotBegun(Wire, frozen=True):
     """First height of the block request."""
 
 
-class SnapshotSent(Wire, frozen=True):
+class SnapshotChunk(Wire, frozen=True):
     """One chunk of a snapshot file."""
 
     height: Natural
@@ -81,52 +81,52 @@ class SnapshotSent(Wire, frozen=True):
     data: Annotated[bytes, Meta(max_length=2**22)]
 
 
-class PartAsked(Wire, frozen=True):
+class SnapshotChunkRequest(Wire, frozen=True):
     """Request for the next chunk of the snapshot at a height."""
 
     height: Natural
     part: Natural
 
 
-class RecordsAsked(Wire, frozen=True):
+class RecordsRequest(Wire, frozen=True):
     """Request for the records that authenticate a range of blocks."""
 
     first: Natural
     count: Natural
 
 
-class RecordsSent(Wire, frozen=True):
+class RecordsResponse(Wire, frozen=True):
     """Records in order of height; empty if one of those requested is not available."""
 
     records: list[Record]
 
 
-class ProofsAsked(Wire, frozen=True):
+class ProofsRequest(Wire, frozen=True):
     """Request for the commit proofs of consecutive blocks."""
 
     first: Natural
     count: Natural
 
 
-class ProofsSent(Wire, frozen=True):
+class ProofsResponse(Wire, frozen=True):
     """One commit proof per block, empty if it is not stored. The first one is self-contained."""
 
     proofs: list[bytes]
 
 
 _KINDS: tuple[type[Wire], ...] = (
-    Offered,
-    ReadAsked,
-    ReadAnswered,
-    BlocksAsked,
-    BlocksSent,
+    ForwardedTransactions,
+    ReadIndexRequest,
+    ReadIndexResponse,
+    BlocksRequest,
+    BlocksResponse,
     SnapshotBegun,
-    SnapshotSent,
-    PartAsked,
-    RecordsAsked,
-    RecordsSent,
-    ProofsAsked,
-    ProofsSent,
+    SnapshotChunk,
+    SnapshotChunkRequest,
+    RecordsRequest,
+    RecordsResponse,
+    ProofsRequest,
+    ProofsResponse,
 )
 
 

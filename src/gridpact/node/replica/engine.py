@@ -31,10 +31,10 @@ from gridpact.node.engine.intake import PendingTransaction
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.replica.blocks import (
     Block,
-    Offered,
+    ForwardedTransactions,
     Point,
-    ReadAnswered,
-    ReadAsked,
+    ReadIndexRequest,
+    ReadIndexResponse,
     decode_message,
 )
 from gridpact.node.replica.host import ReplicaOutput
@@ -235,12 +235,12 @@ class ReplicaEngine(LocalEngine):
         except CodecError as error:
             _log.warning("message dropped", peer=peer, reason=str(error))
             return
-        if isinstance(message, Offered):
+        if isinstance(message, ForwardedTransactions):
             self._proposals.take(message.items)
             self._ticks.notify()
-        elif isinstance(message, ReadAsked):
+        elif isinstance(message, ReadIndexRequest):
             self._reads.on_request(peer, message.token)
-        elif isinstance(message, ReadAnswered):
+        elif isinstance(message, ReadIndexResponse):
             self._reads.on_response(message.token, message.height)
         elif self.catch_up is not None:
             self.catch_up.on_message(peer, message)

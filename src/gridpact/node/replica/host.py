@@ -61,7 +61,7 @@ class Host:
         view: View,
         records: Records,
         send: Callable[[str, bytes], None],
-        tell: Callable[[ReplicaOutput], None],
+        emit: Callable[[ReplicaOutput], None],
     ) -> None:
         """Take over a replica that has not been started.
 
@@ -69,7 +69,7 @@ class Host:
             replica: the replica, recovered from its log records.
             records: persists further records.
             send: sends a frame to a peer, without a delivery guarantee.
-            tell: receives commits, responses and leadership changes.
+            emit: receives commits, responses and leadership changes.
         """
         self.replica = replica
         self.suspected = 0
@@ -83,7 +83,7 @@ class Host:
         """Holds back events while the validator must not vote."""
         self.before_write: Callable[[], None] = lambda: None
         """Called before the effects of a step that persists or commits something."""
-        self._view, self.records, self._send, self._tell = view, records, send, tell
+        self._view, self.records, self._send, self._emit = view, records, send, emit
         self._timers: dict[str, asyncio.TimerHandle] = {}
         weights = view.leadership().weights
         self._leadership = Leadership(0, "", ready=False, weights=weights)
@@ -94,7 +94,7 @@ class Host:
         self.wake()
         self._execute(self._step(None))
         if self.gate is not None and not self.gate.is_open:
-            self._tell(self._leadership)  # without a leader, but health needs the voters
+            self._emit(self._leadership)  # without a leader, but health needs the voters
 
     def wake(self) -> None:
         """Note that there is work, and fire the timers that were suspended for lack of it."""
@@ -195,7 +195,7 @@ class Host:
             elif isinstance(effect, Late):
                 self._note_late(effect)
             else:
-                self._tell(effect)
+                self._emit(effect)
         self._report_changes()
 
     def _persist(self, effect: Persist) -> None:
@@ -241,7 +241,7 @@ class Host:
         if leadership != self._leadership:
             self._leadership = leadership
             self.wake()
-            self._tell(leadership)
+            self._emit(leadership)
 
     def _announce(self) -> None:
         """Fire the heartbeat early to announce a commit, unless a sent message carries it."""

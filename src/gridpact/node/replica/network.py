@@ -115,7 +115,7 @@ async def make_network(
             if not is_withheld(data):
                 send_frame(peer, REPLICA, data)
 
-        host = Host(replica, protocol.view(replica), durable, send, thread.tell)
+        host = Host(replica, protocol.view(replica), durable, send, thread.emit)
         host.recorder = recorder
         host.idle_timers = IdleTimers(ENGINES[settings.engine].idle_timers)
         thread.statuses.on_news = host.wake

@@ -14,11 +14,11 @@ from gridpact.core.codec import encode
 from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import Candidate
-from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.engine.clock import read_header_time_s
 from gridpact.node.p2p.status import StatusExchange
-from gridpact.node.replica.blocks import Item, Offered, encode_message
+from gridpact.node.replica.blocks import ForwardedTransactions, Item, encode_message
 from gridpact.node.replica.keys import list_rotated_keys
 from gridpact.node.replica.mempool import Pool
 from gridpact.node.replica.peer_clocks import PeerClocks
@@ -160,7 +160,7 @@ class Proposals:
             if party is not None and transaction.envelope.nonce <= party.nonce:
                 continue
             # The id covers only the envelope, so a wrong payload would keep the right one out.
-            if judge_payload(transaction, sealed, application.rules) != Verdict.ACCEPTED:
+            if verify_payload_hash(transaction, sealed, application.rules) != Verdict.ACCEPTED:
                 continue
             if not self.pool.add(checked.verify(transaction, sealed)):
                 break
@@ -247,4 +247,6 @@ class Proposals:
     def send(self, peer: str, items: list[Item]) -> None:
         """Send transactions to a peer, split into messages within the frame limit."""
         for part in in_parts(items, item_bytes, OFFER_BYTES):
-            self._network.send(peer, APPLICATION_CHANNEL, encode_message(Offered(part)))
+            self._network.send(
+                peer, APPLICATION_CHANNEL, encode_message(ForwardedTransactions(part))
+            )

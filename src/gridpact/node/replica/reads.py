@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
 from gridpact.consensus.state_machine import Overdue, ReadRequest
-from gridpact.node.replica.blocks import ReadAnswered, ReadAsked, encode_message
+from gridpact.node.replica.blocks import ReadIndexRequest, ReadIndexResponse, encode_message
 from gridpact.node.replica.thread import NetworkThread
 
 APPLICATION_CHANNEL = 2
@@ -74,7 +74,7 @@ class Reads:
         if leader == self._name:
             self._network.feed(ReadRequest(token))
         else:
-            self._network.send(leader, APPLICATION_CHANNEL, encode_message(ReadAsked(token)))
+            self._network.send(leader, APPLICATION_CHANNEL, encode_message(ReadIndexRequest(token)))
         try:
             await asyncio.wait_for(read.woken, WAIT_S)
         except TimeoutError:
@@ -113,7 +113,9 @@ class Reads:
             _answer(waiting, height)
         elif waiting is not None:
             self._network.send(
-                waiting[0], APPLICATION_CHANNEL, encode_message(ReadAnswered(waiting[1], height))
+                waiting[0],
+                APPLICATION_CHANNEL,
+                encode_message(ReadIndexResponse(waiting[1], height)),
             )
 
     def on_response(self, token: int, height: int) -> None:

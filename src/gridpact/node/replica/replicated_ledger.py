@@ -15,8 +15,8 @@ from gridpact.core.codec import CodecError, decode
 from gridpact.core.files import sync_folder
 from gridpact.core.model import Verdict
 from gridpact.ledger.accounts.erasures import ERASURE_LEAF, ErasureRequest
-from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
-from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.application import BlockResult, Candidate, UndecodableTransaction
+from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.governance.types import Propose
 from gridpact.ledger.kernel.blocks import header_hash, header_of, proposal_hash, record_hash
 from gridpact.ledger.policy.office import DeclareFees, ProposePolicy
@@ -55,7 +55,7 @@ class ReplicatedLedger(LiveLedger):
         super()._load()
         self._opened = self.application.height
         self._is_unproved = store.is_unproved()
-        self._validated: tuple[Block, list[Candidate | Unreadable]] | None = None
+        self._validated: tuple[Block, list[Candidate | UndecodableTransaction]] | None = None
         """The last block that `judge` accepted, with its candidates, until a block is executed."""
 
     def begin_with(self, folder: Path) -> None:
@@ -143,7 +143,7 @@ class ReplicatedLedger(LiveLedger):
         return complete_from(self.engine, proofs, height) or proof
 
     def closing_block(self, time_s: int) -> Block | None:
-        """Return an empty block whose commit proves the last record, or None if none is needed.
+        """Return an empty block whose commit proves the last block, or None if none is needed.
 
         None is needed if the last block is itself empty, or if the engine produces no proofs.
         """
@@ -186,12 +186,14 @@ class ReplicatedLedger(LiveLedger):
         height = self.application.height
         return height > 0 and self.store.record(height).transactions > 0
 
-    def _has_payload(self, candidate: Candidate | Unreadable) -> bool:
+    def _has_payload(self, candidate: Candidate | UndecodableTransaction) -> bool:
         """Return whether a transaction comes with the payload that its envelope commits to."""
-        if isinstance(candidate, Unreadable):
+        if isinstance(candidate, UndecodableTransaction):
             return True
         rules = self.application.rules
-        return judge_payload(candidate.transaction, candidate.sealed, rules) == Verdict.ACCEPTED
+        return (
+            verify_payload_hash(candidate.transaction, candidate.sealed, rules) == Verdict.ACCEPTED
+        )
 
     def blocks(self, first: int, count_max: int, bytes_max: int) -> list[Block]:
         """Return committed blocks, stopping at the first one with an erased payload.

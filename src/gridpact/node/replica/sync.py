@@ -22,16 +22,16 @@ from gridpact.ledger.kernel.blocks import header_of
 from gridpact.node.replica import sync_server
 from gridpact.node.replica.blocks import (
     Block,
-    BlocksAsked,
-    BlocksSent,
-    PartAsked,
+    BlocksRequest,
+    BlocksResponse,
     Point,
-    ProofsAsked,
-    ProofsSent,
-    RecordsAsked,
-    RecordsSent,
+    ProofsRequest,
+    ProofsResponse,
+    RecordsRequest,
+    RecordsResponse,
     SnapshotBegun,
-    SnapshotSent,
+    SnapshotChunk,
+    SnapshotChunkRequest,
     proposal_of,
 )
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
@@ -56,7 +56,7 @@ A transfer is also abandoned once it lags this far behind one chunk per `ANSWER_
 RETRY_S = 0.1
 """Delay before all peers are tried again, after none of them helped."""
 
-_Response = BlocksSent | RecordsSent | ProofsSent | SnapshotSent
+_Response = BlocksResponse | RecordsResponse | ProofsResponse | SnapshotChunk
 _log = get_logger(__name__)
 
 
@@ -152,12 +152,12 @@ class LedgerSync:
     async def _fetch_from(self, peer: str, point: Point) -> bool:
         """Fetch blocks or a snapshot from a peer; return whether to ask the same peer again."""
         before = self._ledger.application.height
-        answer = await self._ask(peer, BlocksAsked(before + 1))
-        if isinstance(answer, SnapshotSent):
+        answer = await self._ask(peer, BlocksRequest(before + 1))
+        if isinstance(answer, SnapshotChunk):
             await self._restore_snapshot(peer, answer, point)
-        elif isinstance(answer, BlocksSent) and self._signed is not None:
+        elif isinstance(answer, BlocksResponse) and self._signed is not None:
             return await self._execute_authentic(peer, answer.blocks, point, self._signed)
-        elif isinstance(answer, BlocksSent):
+        elif isinstance(answer, BlocksResponse):
             for block in answer.blocks:
                 if not await self._execute(block):
                     break
@@ -194,8 +194,8 @@ class LedgerSync:
 
     async def _fetch_proofs(self, peer: str, blocks: list[Block]) -> dict[int, bytes]:
         """Return valid commit proofs by height. Only `prove` needs them, so any may be missing."""
-        answer = await self._ask(peer, ProofsAsked(blocks[0].height, len(blocks)))
-        if not isinstance(answer, ProofsSent) or self._trusted is None:
+        answer = await self._ask(peer, ProofsRequest(blocks[0].height, len(blocks)))
+        if not isinstance(answer, ProofsResponse) or self._trusted is None:
             return {}
         headers = (header_of(proposal_of(block)) for block in blocks)
         proofs = select_valid_proofs(zip(headers, answer.proofs, strict=False), self._trusted)
@@ -208,8 +208,8 @@ class LedgerSync:
     ) -> bool:
         """Fetch and verify block records from `point` back to `first`; return whether all came."""
         while gap := signed.find_gap(first, point.height)[-sync_server.RECORDS_MAX :]:
-            answer = await self._ask(peer, RecordsAsked(gap.start, len(gap)))
-            if not isinstance(answer, RecordsSent):
+            answer = await self._ask(peer, RecordsRequest(gap.start, len(gap)))
+            if not isinstance(answer, RecordsResponse):
                 return False
             if [record.height for record in answer.records] != list(gap):
                 return False
@@ -217,7 +217,7 @@ class LedgerSync:
                 raise _BadResponseError(f"its records do not lead to block {point.height}")
         return True
 
-    async def _restore_snapshot(self, peer: str, first: SnapshotSent, point: Point) -> None:
+    async def _restore_snapshot(self, peer: str, first: SnapshotChunk, point: Point) -> None:
         if first.height <= self._ledger.application.height:
             return
         root = b""
@@ -243,7 +243,7 @@ class LedgerSync:
         _log.info("restored from a snapshot", height=first.height, peer=peer)
 
     async def _find_signed_hash(
-        self, peer: str, offer: SnapshotSent, point: Point, signed: SignedHashes
+        self, peer: str, offer: SnapshotChunk, point: Point, signed: SignedHashes
     ) -> bytes:
         """Return the block hash that an offered snapshot must have, or b"" to decline it."""
         self._offered_parts[peer] = offer.parts
@@ -261,7 +261,7 @@ class LedgerSync:
             return root
         raise _BadResponseError(f"no commit confirms its snapshot of block {offer.height}")
 
-    async def _fetch_chunks(self, peer: str, first: SnapshotSent) -> bytes | None:
+    async def _fetch_chunks(self, peer: str, first: SnapshotChunk) -> bytes | None:
         """Return a snapshot's file, or None if the transfer breaks off."""
         parts, loop = [first.data], asyncio.get_running_loop()
         # One slow block on the peer must not restart a transfer of a thousand chunks.
@@ -270,8 +270,8 @@ class LedgerSync:
             if len(parts[-1]) != sync_server.PART_BYTES:
                 raise _BadResponseError(f"a chunk of its snapshot has {len(parts[-1])} bytes")
             wait_s = min(SNAPSHOT_WAITS_S, due_s + len(parts) * ANSWER_WAITS_S - loop.time())
-            answer = await self._ask(peer, PartAsked(first.height, len(parts)), wait_s)
-            if not isinstance(answer, SnapshotSent):
+            answer = await self._ask(peer, SnapshotChunkRequest(first.height, len(parts)), wait_s)
+            if not isinstance(answer, SnapshotChunk):
                 return None
             if (answer.height, answer.part) != (first.height, len(parts)):
                 return None
@@ -284,7 +284,7 @@ class LedgerSync:
         self._send(peer, message)
         try:
             async with asyncio.timeout(ANSWER_WAITS_S if wait_s is None else wait_s) as deadline:
-                self._deadline = deadline if isinstance(message, BlocksAsked) else None
+                self._deadline = deadline if isinstance(message, BlocksRequest) else None
                 return await self._answer
         except TimeoutError:
             return None
@@ -293,13 +293,13 @@ class LedgerSync:
 
     def on_message(self, peer: str, message: Wire) -> None:
         """Handle a peer's sync request or response."""
-        if isinstance(message, BlocksAsked):
+        if isinstance(message, BlocksRequest):
             self.server.serve_blocks(peer, message.first)
-        elif isinstance(message, RecordsAsked):
+        elif isinstance(message, RecordsRequest):
             self.server.serve_records(peer, message.first, message.count)
-        elif isinstance(message, ProofsAsked):
+        elif isinstance(message, ProofsRequest):
             self.server.serve_proofs(peer, message.first, message.count)
-        elif isinstance(message, PartAsked):
+        elif isinstance(message, SnapshotChunkRequest):
             self.server.serve_chunk(peer, message.height, message.part)
         elif self._answer is None or self._answer.done() or peer != self._asked:
             return  # a stale or unsolicited response

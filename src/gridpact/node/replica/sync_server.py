@@ -17,11 +17,11 @@ from gridpact.core.codec import Wire
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 from gridpact.node.replica.blocks import (
-    BlocksSent,
-    ProofsSent,
-    RecordsSent,
+    BlocksResponse,
+    ProofsResponse,
+    RecordsResponse,
     SnapshotBegun,
-    SnapshotSent,
+    SnapshotChunk,
 )
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.storage.errors import store_errors
@@ -109,7 +109,7 @@ class SyncServer:
         lacking = self._ledger.application.height - first + 1
         blocks = self._ledger.blocks(first, BLOCKS_MOST, BLOCKS_BYTES) if lacking <= GAP_MAX else []
         if blocks or lacking <= 0:
-            self._send(peer, BlocksSent(blocks))
+            self._send(peer, BlocksResponse(blocks))
             return
         if peer in self._unclaimed:
             # The peer timed out while its snapshot was being taken. Send that one, because a new
@@ -118,7 +118,7 @@ class SyncServer:
             self._send_chunk(peer, 0)
             return
         if peer not in self._waiting and not self._admit(peer):
-            self._send(peer, BlocksSent([]))
+            self._send(peer, BlocksResponse([]))
             return
         self._send(peer, SnapshotBegun(first))
         self._waiting.add(peer)
@@ -140,7 +140,7 @@ class SyncServer:
         is_stored = heights.stop <= self._ledger.application.height + 1 and all(
             store.record_bytes(height) for height in heights
         )
-        self._send(peer, RecordsSent([store.record(at) for at in heights] if is_stored else []))
+        self._send(peer, RecordsResponse([store.record(at) for at in heights] if is_stored else []))
 
     def serve_proofs(self, peer: str, first: int, count: int) -> None:
         """Send the commit proofs of consecutive blocks, as far as they fit into one message."""
@@ -154,13 +154,13 @@ class SyncServer:
             if len(proof) + sum(map(len, proofs)) > PROOFS_BYTES:
                 break
             proofs.append(proof)
-        self._send(peer, ProofsSent(proofs))
+        self._send(peer, ProofsResponse(proofs))
 
     def serve_chunk(self, peer: str, height: int, part: int) -> None:
         """Send one chunk of a peer's snapshot, and release the snapshot after the last one."""
         snapshot = self.snapshots.get(peer)
         if snapshot is None or snapshot.height != height or part >= snapshot.parts:
-            self._send(peer, BlocksSent([]))
+            self._send(peer, BlocksResponse([]))
             return
         self._unclaimed.discard(peer)
         self._send_chunk(peer, part)
@@ -169,7 +169,7 @@ class SyncServer:
         snapshot = self.snapshots[peer]
         snapshot.file.seek(part * PART_BYTES)
         data = snapshot.file.read(PART_BYTES)
-        self._send(peer, SnapshotSent(snapshot.height, part, snapshot.parts, data))
+        self._send(peer, SnapshotChunk(snapshot.height, part, snapshot.parts, data))
         self._chunks_left[peer] -= 1
         if expiry := self._expiries.pop(peer, None):
             expiry.cancel()

@@ -43,7 +43,7 @@ class NetworkThread:
     def __init__(
         self,
         make: Callable[[NetworkThread], Coroutine[Any, Any, StartedHost]],
-        tell: Callable[[ReplicaOutput], None],
+        emit: Callable[[ReplicaOutput], None],
         received: Callable[[str, int, bytes], None],
         failed: Callable[[Exception], None],
     ) -> None:
@@ -53,11 +53,11 @@ class NetworkThread:
 
         Args:
             make: builds the host inside the thread, given this object for its callbacks.
-            tell: receives the replica's outputs.
+            emit: receives the replica's outputs.
             received: receives peer messages outside the consensus protocol.
             failed: receives the error that stopped the thread.
         """
-        self._make, self._tell_to = make, tell
+        self._make, self._tell_to = make, emit
         self._received_to, self._failed_to = received, failed
         self.links: Counts | None = None
         """Counters of the peer connections, once they are set up."""
@@ -156,7 +156,7 @@ class NetworkThread:
 
     # Called from the network thread
 
-    def tell(self, output: ReplicaOutput) -> None:
+    def emit(self, output: ReplicaOutput) -> None:
         """Pass an output of the replica to the application's loop."""
         self._call_home(self._tell_to, output)
 

@@ -36,9 +36,9 @@ SUBMIT_BYTES = 4 * 2**20
 RETRY_S = 0.1
 """Delay before trying the next node, or retrying one whose mempool is full."""
 SILENT_S = 2.0
-"""Timeout for each node's response to `WhoAcknowledged`."""
+"""Timeout for each node's response to `AcknowledgersRequest`."""
 ASKED_MAX = 50
-"""Maximum rounds of `WhoAcknowledged` while some nodes have not executed the round's end."""
+"""Maximum rounds of `AcknowledgersRequest` while some nodes have not executed the round's end."""
 KNOWN_MAX = 1000
 """Maximum remembered transactions with a used nonce, which are resubmitted on failover."""
 _FULL = int(Verdict.MEMPOOL_FULL)
@@ -112,7 +112,7 @@ class RemoteEngine:
     """
 
     def __init__(self, doors: Sequence[Path]) -> None:
-        self._doors = list(doors)
+        self._sockets = list(doors)
         self._at = 0
         self._connection: _Connection | None = None
         self._connecting = asyncio.Lock()
@@ -171,7 +171,7 @@ class RemoteEngine:
         """
         height = (await self.status()).height
         for _ in range(ASKED_MAX):
-            requests = (_who_acknowledged(path, market, round_number) for path in self._doors)
+            requests = (_who_acknowledged(path, market, round_number) for path in self._sockets)
             answers = [answer for answer in await asyncio.gather(*requests) if answer is not None]
             for answer in answers:
                 if answer.validators:
@@ -277,7 +277,7 @@ class RemoteEngine:
             while self._connection is None or not self._connection.is_open:
                 if self._closed:
                     raise LocalApiError("this client has closed the connection; connect again")
-                path = self._doors[self._at % len(self._doors)]
+                path = self._sockets[self._at % len(self._sockets)]
                 try:
                     with unix_address(path) as address:
                         reader, writer = await asyncio.open_unix_connection(address)
@@ -321,7 +321,7 @@ async def _who_acknowledged(
             with unix_address(path) as address:
                 connection = _Connection(*await asyncio.open_unix_connection(address))
             try:
-                make_request = partial(api.WhoAcknowledged, market=market, round=round_number)
+                make_request = partial(api.AcknowledgersRequest, market=market, round=round_number)
                 answer = await connection.ask(make_request)
                 return _expect(api.Acknowledgements, answer)
             finally:

@@ -55,7 +55,7 @@ class Status(_Message, frozen=True, tag=5):
     """Request for the node's status."""
 
 
-class WhoAcknowledged(_Message, frozen=True, tag=6):
+class AcknowledgersRequest(_Message, frozen=True, tag=6):
     """Request for the validators that acknowledged the block that ended a settlement round."""
 
     market: str
@@ -88,7 +88,7 @@ Request = (
     | Values
     | Query
     | Status
-    | WhoAcknowledged
+    | AcknowledgersRequest
     | NextBlock
     | Erase
     | Peers
@@ -149,7 +149,7 @@ class Failure(_Message, frozen=True, tag=16):
 
 
 class Acknowledgements(_Message, frozen=True, tag=17):
-    """Response to `WhoAcknowledged`: the followers in the commit quorum, if this node led."""
+    """Response to `AcknowledgersRequest`: the followers in the commit quorum, if this node led."""
 
     name: str
     """Name of the responding node."""

@@ -77,7 +77,7 @@ class LocalApi(OwnerServer):
 
         Args:
             status: builds the status response for a request id.
-            waited_for: answers `WhoAcknowledged`, given the market and the round.
+            waited_for: answers `AcknowledgersRequest`, given the market and the round.
             health: returns whether the node can commit, and the names of its connected peers.
             state: answers `Monitoring`, given the request id.
         """
@@ -151,7 +151,7 @@ class LocalApi(OwnerServer):
                     return api.PeerStatus(number, own.name, own.leader, is_well, [*connected])
                 case api.Monitoring():
                     return self._state(number)
-                case api.WhoAcknowledged(market=market, round=round_number):
+                case api.AcknowledgersRequest(market=market, round=round_number):
                     own, names = self._status(number), self._waited_for(market, round_number)
                     return api.Acknowledgements(number, own.name, own.height, [*names])
                 case api.Erase(participant=participant):

@@ -37,7 +37,7 @@ def check_guard(folder: Path, request: SignRequest) -> None:
             "`gridpact validator signer allow`"
         )
     if is_asking:
-        tell_guard(folder, REFUSED)
+        notify_guard(folder, REFUSED)
         raise SignerRefusedError("no quorum has told this validator yet what it signed last")
     # A lock binds for a whole height, so no later round of that height is safe either.
     floor, height = rollback.floor, request.height
@@ -49,11 +49,11 @@ def check_guard(folder: Path, request: SignRequest) -> None:
     if height >= floor.height - 1 and not is_reproposal:
         if (folder / INDISPENSABLE).exists():
             return
-        tell_guard(folder, FLOORED)
+        notify_guard(folder, FLOORED)
     raise SignerRefusedError(f"height {height} may have been signed before the rollback")
 
 
-def tell_guard(folder: Path, datagram: bytes) -> None:
+def notify_guard(folder: Path, datagram: bytes) -> None:
     """Send a datagram to the node, unless it is absent or busy."""
     with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
         sender.setblocking(False)

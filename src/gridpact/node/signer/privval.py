@@ -27,7 +27,7 @@ from gridpact.node.signer.cometbft_signer import (
     Time,
 )
 from gridpact.node.signer.errors import SignerRefusedError
-from gridpact.node.signer.guard_link import check_guard, tell_guard
+from gridpact.node.signer.guard_link import check_guard, notify_guard
 from gridpact.node.signer.privval_messages import (
     PRECOMMIT_TYPE,
     PREVOTE_TYPE,
@@ -183,7 +183,7 @@ class CometbftService:
         )
         check_guard(self._path.parent, request)
         signature, time = self._signer.sign(request)
-        tell_guard(self._path.parent, signature + request.covered(time))
+        notify_guard(self._path.parent, signature + request.covered(time))
         return replace(with_time(time), signature=signature)
 
     def _check_chain_id(self, chain_id: str) -> None:

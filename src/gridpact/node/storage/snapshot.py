@@ -37,7 +37,7 @@ from gridpact.node.storage.store import LedgerStore
 
 
 def snapshot_ledger(folder: Path, *, signed: bool = False) -> tuple[bytes, Record]:
-    """Return a ledger's snapshot in memory, with its last record; see `write_snapshot`."""
+    """Return a ledger's snapshot in memory, with its last block's record; see `write_snapshot`."""
     file = BytesIO()
     record = write_snapshot(folder, file, signed=signed)
     return file.getvalue(), record

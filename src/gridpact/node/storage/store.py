@@ -22,7 +22,7 @@ from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, sync_folder, take_lock, write_durably
 from gridpact.core.model import LineKind
 from gridpact.core.version import __version__
-from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
+from gridpact.ledger.app.application import BlockResult, Candidate, UndecodableTransaction
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_to_json
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Document, Entry, Privacy, owner_of
@@ -62,7 +62,7 @@ _parse_genesis = lru_cache(maxsize=4)(genesis_from_json)
 """Cached genesis parser, because a web server opens its ledger several times for each page."""
 
 
-class Forgetting(msgspec.Struct, frozen=True):
+class ErasureScope(msgspec.Struct, frozen=True):
     """The data to delete and to retain when a participant is erased."""
 
     participant: str
@@ -230,7 +230,7 @@ class LedgerStore(LedgerTables):
     def save_block(
         self,
         proposal: Proposal,
-        candidates: Sequence[Candidate | Unreadable],
+        candidates: Sequence[Candidate | UndecodableTransaction],
         result: BlockResult,
         proof: bytes = b"",
     ) -> None:
@@ -319,7 +319,7 @@ class LedgerStore(LedgerTables):
         self._db.executemany("DELETE FROM state WHERE key = ?", deletions[True])
         self._db.executemany("DELETE FROM private_state WHERE key = ?", deletions[False])
 
-    def forget(self, forgetting: Forgetting, base: tuple[int, bytes]) -> None:
+    def forget(self, forgetting: ErasureScope, base: tuple[int, bytes]) -> None:
         """Atomically delete a participant's rows and make replay start after the last block.
 
         The deleted bytes remain in the files until `wipe`.

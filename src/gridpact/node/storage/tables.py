@@ -101,7 +101,7 @@ class LedgerTables:
     def entries(
         self, known: Mapping[str, Entry] | None = None, encoded: Collection[str] = ()
     ) -> Iterator[tuple[str, Entry]]:
-        """Read the live state, to which the last record commits; see `read_entries`.
+        """Read the live state, to which the last block commits; see `read_entries`.
 
         Args:
             encoded: large namespaces whose entries are each an `EncodedEntry`.

@@ -15,9 +15,14 @@ from pathlib import Path
 from gridpact.core.codec import Wire, sha256
 from gridpact.core.errors import InvariantError, StoreError
 from gridpact.core.model import SlotCarbon, SlotState, Verdict
-from gridpact.ledger.app.application import Application, BlockResult, Candidate, Unreadable
+from gridpact.ledger.app.application import (
+    Application,
+    BlockResult,
+    Candidate,
+    UndecodableTransaction,
+)
 from gridpact.ledger.app.conservation import balance_violations, energy_residual_wh
-from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.certificates.balance import (
     beyond_capacity,
@@ -293,7 +298,7 @@ class _Replay:
 
     async def _candidates(
         self, where: str, rows: list[StoredTransaction], verifier: VerifierProcess
-    ) -> list[Candidate | Unreadable]:
+    ) -> list[Candidate | UndecodableTransaction]:
         """Read stored transactions, and check their signatures under the senders' keys."""
         read: list[tuple[StoredTransaction, Transaction | Verdict]] = []
         checks: list[tuple[bytes, bytes, bytes]] = []
@@ -305,16 +310,16 @@ class _Replay:
                 key = party.public_key if party is not None else bytes(32)
                 checks.append((key, transaction.digest, transaction.envelope.signature))
         answers = iter(zip(checks, await verifier.verify(checks), strict=True))
-        candidates: list[Candidate | Unreadable] = []
+        candidates: list[Candidate | UndecodableTransaction] = []
         for row, transaction in read:
             name = f"{where}, transaction {row.id.hex()[:16]}"
             if not isinstance(transaction, Transaction):
                 self.report_violation(f"{name}: {transaction.name}")
-                candidates.append(Unreadable(sha256(row.envelope), transaction))
+                candidates.append(UndecodableTransaction(sha256(row.envelope), transaction))
                 continue
             sealed = row.sealed if row.sealed is not None else b""
             self.counts["private_payloads"] += bool(transaction.envelope.payload_hash)
-            if judge_payload(transaction, sealed, self.application.rules) != Verdict.ACCEPTED:
+            if verify_payload_hash(transaction, sealed, self.application.rules) != Verdict.ACCEPTED:
                 self.report_violation(
                     f"{name}: payload is missing or does not match the hash in the envelope"
                 )

@@ -17,7 +17,7 @@ from gridpact.core.codec import CodecError, Wire, decode, encode
 from gridpact.core.model import Metering, Party, Role, Verdict, uses_nonce
 from gridpact.ledger.accounts.key_suspension import SuspendKey, is_dropped
 from gridpact.ledger.app.application import Application
-from gridpact.ledger.app.decoder import judge_payload, read_envelope
+from gridpact.ledger.app.decoder import read_envelope, verify_payload_hash
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
 from gridpact.ledger.execution.deferred import Place, place_of
 from gridpact.ledger.governance.handlers import enter_changes, is_overruled
@@ -221,7 +221,7 @@ class PublicHistory:
                 )
             if row.sealed is not None:
                 self.payloads += 1
-                verdict = judge_payload(transaction, row.sealed, self.application.rules)
+                verdict = verify_payload_hash(transaction, row.sealed, self.application.rules)
                 if verdict != Verdict.ACCEPTED or not row.sealed:
                     self.report_violation(
                         f"{name}: payload does not match the hash in the envelope"

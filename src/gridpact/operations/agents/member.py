@@ -35,7 +35,7 @@ from gridpact.operations.agents.standard_profile import ANNUAL_KWH, StandardProf
 from gridpact.operations.allowances import plan_allowance_orders, watch_allowances
 from gridpact.operations.certificate_orders import plan_certificate_orders, watch_certificates
 from gridpact.operations.certificates import find_last_final_day, plan_retirements
-from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
+from gridpact.operations.duty import Context, OverdueWork, Request, Step, Wake
 
 RETRY_S = 300
 """Market time after which an agent plans again when one of its transactions was rejected."""
@@ -50,7 +50,7 @@ class _Task:
     def __init__(self) -> None:
         self._inputs: Hashable = object()
         self._unconfirmed = 0
-        self._rejection: Overdue | None = None
+        self._rejection: OverdueWork | None = None
         self._retry_s = 0
         self._notices: list[Step] = []
         """The last plan's wakes and overdue work, which the loop needs in every round."""
@@ -67,11 +67,11 @@ class _Task:
             self._unconfirmed = sum(isinstance(step, Request) for step in steps)
             if not self._unconfirmed:
                 self._rejection = None
-            self._notices = [step for step in steps if isinstance(step, Wake | Overdue)]
+            self._notices = [step for step in steps if isinstance(step, Wake | OverdueWork)]
             for step in steps:
                 if isinstance(step, Request):
                     yield step._replace(on_verdict=partial(self._record, context, step))
-                elif not isinstance(step, Wake | Overdue):
+                elif not isinstance(step, Wake | OverdueWork):
                     yield step
         yield from self._notices
         if self._rejection is not None:
@@ -88,7 +88,7 @@ class _Task:
         else:
             since_s = context.now_s if self._rejection is None else self._rejection.since_s
             what = f"{request.what}: rejected with {verdict.name}"
-            self._rejection = Overdue(what, since_s, context.party)
+            self._rejection = OverdueWork(what, since_s, context.party)
             self._retry_s = context.now_s + min(RETRY_S, context.market.slot_length_s)
 
 

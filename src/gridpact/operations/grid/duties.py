@@ -16,7 +16,7 @@ from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.paths import compute_paths, paths_key, routes_key
 from gridpact.ledger.rules.timetable import DayPlan
 from gridpact.ledger.rules.transactions import Curtail, Kind
-from gridpact.operations.duty import Context, Job, Overdue, Request, Step
+from gridpact.operations.duty import Context, Job, OverdueWork, Request, Step
 
 
 def publish_limits(folder: Path, context: Context) -> Iterator[Step]:
@@ -36,9 +36,9 @@ def publish_limits(folder: Path, context: Context) -> Iterator[Step]:
         what, due_s = f"check the grid for {day.day}", plan.compute_due_s(Phase.OPEN, day.start_s)
         check = partial(_request_limits, folder, plan, now_s, what, due_s)
         if view.value(routes_key(market.market)) is None:  # They are sent again after a move.
-            yield Overdue(f"read the member table, to {what}", due_s, "office")
+            yield OverdueWork(f"read the member table, to {what}", due_s, "office")
         elif not _has_model(folder, view.genesis.network):
-            yield Overdue(what, due_s, "node with the grid model")
+            yield OverdueWork(what, due_s, "node with the grid model")
         elif party and now_s >= plan.grid_deadline_s:
             # A node that starts late opens the day in this round, which a job would miss.
             yield from check()

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.core.units import PPM, UWH_PER_WH, ceil_divide
 from gridpact.simulation.agents.local_prices import LocalMarket
 from gridpact.simulation.agents.storage import floors_uwh
-from gridpact.simulation.agents.strategies import placed
+from gridpact.simulation.agents.strategies import place_by_price
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -55,7 +55,7 @@ def plan_for_market(horizon: Horizon, rule: ScheduleOutcome) -> ScheduleOutcome:
     """
     if horizon.battery is None and not any(any(v.discharge_limit_wh) for v in horizon.vehicles):
         return rule
-    choice = placed(horizon)
+    choice = place_by_price(horizon)
     for vehicle in horizon.vehicles:
         if any(vehicle.discharge_limit_wh):
             current = horizon.outcome(choice, None)

@@ -41,7 +41,7 @@ from gridpact.simulation.agents.horizon_builder import build_horizon
 from gridpact.simulation.agents.import_limits import build_limiter
 from gridpact.simulation.agents.local_planner import plan_for_market
 from gridpact.simulation.agents.lp_planner import LinearSolver, PlanSolveError
-from gridpact.simulation.agents.strategies import arbitrage, optimised, self_consumption
+from gridpact.simulation.agents.strategies import arbitrage, optimise_schedule, self_consumption
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -246,7 +246,7 @@ class HomePlanner:
             return rule, rule, PlanOutcome.AS_ASKED, ""
         invariant(self._solver is not None, "a household with LP planning has no solver")
         try:
-            best = optimised(horizon, self._solver)  # type: ignore[arg-type]
+            best = optimise_schedule(horizon, self._solver)  # type: ignore[arg-type]
         except (PlanSolveError, QuantizeError) as error:
             return rule, rule, PlanOutcome.SOLVER_FAILED, str(error)
         if best.cost_pico > rule.cost_pico:

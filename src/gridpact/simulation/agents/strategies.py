@@ -35,14 +35,14 @@ def self_consumption(horizon: Horizon) -> ScheduleOutcome:
 
     Source: [CESDT23], section 3.3.1, "energy self-arrangement of the demand side".
     """
-    return horizon.outcome(placed(horizon), _follow_surplus)
+    return horizon.outcome(place_by_price(horizon), _follow_surplus)
 
 
 def _follow_surplus(surplus_wh: Sequence[int]) -> Sequence[int]:
     return surplus_wh
 
 
-def placed(horizon: Horizon) -> Choice:
+def place_by_price(horizon: Horizon) -> Choice:
     """Schedule loads and vehicles by price alone, ignoring the battery."""
     surplus = list(horizon.base_wh)
     choice = Choice()
@@ -99,7 +99,7 @@ def arbitrage(horizon: Horizon, rule: ScheduleOutcome) -> ScheduleOutcome:
     best = rule
     if horizon.battery is None:
         return best
-    choice = placed(horizon)
+    choice = place_by_price(horizon)
     storages = horizon.battery.storages
     for worth in _list_storage_values(horizon):
 
@@ -137,7 +137,7 @@ def _list_storage_values(horizon: Horizon) -> list[int]:
     return [ordered[i * (len(ordered) - 1) // (WORTHS_MAX - 1)] for i in range(WORTHS_MAX)]
 
 
-def optimised(horizon: Horizon, solver: LinearSolver) -> ScheduleOutcome:
+def optimise_schedule(horizon: Horizon, solver: LinearSolver) -> ScheduleOutcome:
     """Solve the linear program, round its plan to whole Wh and apply the exact steps.
 
     Raises:

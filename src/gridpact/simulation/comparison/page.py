@@ -14,12 +14,12 @@ from gridpact.simulation.comparison.sentences import (
     heading_of,
     headline,
     lead_of,
-    remarks_of,
+    list_comparison_notes,
     rules_of,
 )
 from gridpact.simulation.comparison.summary import comparison_json
 from gridpact.simulation.reports.page.document import document
-from gridpact.simulation.reports.page.elements import Section, pairs, plotted
+from gridpact.simulation.reports.page.elements import Section, build_plot_section, pairs
 
 PAGE, NUMBERS = "index.html", "comparison.json"
 
@@ -67,7 +67,7 @@ def _build_sections(comparison: Comparison) -> list[Section]:
     parts = [figures]
     if comparison.markets:
         parts = [
-            plotted(
+            build_plot_section(
                 "gains-by-member",
                 "Who gained",
                 "Each dot is a member: how much better off it was than in the same run without "
@@ -76,14 +76,14 @@ def _build_sections(comparison: Comparison) -> list[Section]:
                 stem,
             ),
             figures,
-            plotted(
+            build_plot_section(
                 "traded-over-time",
                 "Traded over the day",
                 "What members got from members. Markets that traded the same share a line.",
                 traded_figure(comparison),
                 stem,
             ),
-            plotted(
+            build_plot_section(
                 "import-over-time",
                 "Drawn from outside over the day",
                 "All members together; below zero they fed energy out. Markets in which meters saw "
@@ -92,7 +92,7 @@ def _build_sections(comparison: Comparison) -> list[Section]:
                 stem,
             ),
         ]
-    remarks = list(remarks_of(comparison))
+    remarks = list(list_comparison_notes(comparison))
     if remarks:
         listed = (tag("li", tag("b", name), f": {words}") for name, words in remarks)
         parts.append(Section("remarks", "What to know", tag("ul", *listed, class_="remarks")))

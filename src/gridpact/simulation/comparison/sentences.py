@@ -82,7 +82,7 @@ def rules_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
             yield day.market, day.rules
 
 
-def remarks_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
+def list_comparison_notes(comparison: Comparison) -> Iterator[tuple[str, str]]:
     """Yield (label, note) on unequal run conditions, the common import peak and skipped markets."""
     yield from differences(comparison)
     peak = import_peak_of(comparison)

@@ -28,7 +28,7 @@ from gridpact.simulation.reports.page.document import document
 from gridpact.simulation.reports.page.elements import (
     Heading,
     Section,
-    plotted,
+    build_plot_section,
     rest_note,
     wide_table,
 )
@@ -71,7 +71,9 @@ def render_sweep(summary: pl.DataFrame, name: str, currency: str, warning: str) 
         "peak": ("Peak import", "The highest net import of all members in one slot.", peaks),
     }
     sections = [
-        plotted(key, heading, text, _draw(key, text, series, fields, shown, currency), name)
+        build_plot_section(
+            key, heading, text, _draw(key, text, series, fields, shown, currency), name
+        )
         for key, (heading, text, series) in charts.items()
     ]
     if not any(combination.scale(LOSING).mean for combination in shown):

@@ -16,10 +16,10 @@ from gridpact.simulation.comparison.sentences import (
     heading_of,
     headline,
     lead_of,
-    remarks_of,
+    list_comparison_notes,
     rules_of,
 )
-from gridpact.simulation.reports.terminal import GAP, Paper
+from gridpact.simulation.reports.terminal import GAP, Terminal
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -37,7 +37,7 @@ class ComparisonTable:
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         """Yield the whole comparison."""
         comparison = self.comparison
-        paper = Paper(console, options.max_width, options.encoding)
+        paper = Terminal(console, options.max_width, options.encoding)
         yield Text()
         yield paper.text(headline(comparison), "bold")
         yield paper.text(heading_of(comparison), "dim")
@@ -54,7 +54,7 @@ class ComparisonTable:
         )
         yield Text()
         yield from _render_definitions(rules_of(comparison), paper)
-        remarks = list(remarks_of(comparison))
+        remarks = list(list_comparison_notes(comparison))
         if remarks:
             yield Text()
             yield from _render_definitions(remarks, paper, "bold yellow")
@@ -94,7 +94,7 @@ def _group_columns(columns: Iterable[_Column], room: int) -> Iterator[list[_Colu
     yield group
 
 
-def _lines(names: Sequence[str], columns: Sequence[_Column], paper: Paper) -> Iterator[Text]:
+def _lines(names: Sequence[str], columns: Sequence[_Column], paper: Terminal) -> Iterator[Text]:
     """Yield the bottom-aligned headings, then a line for each market."""
     first = max(map(len, names)) + GAP
 
@@ -114,7 +114,9 @@ def _lines(names: Sequence[str], columns: Sequence[_Column], paper: Paper) -> It
 
 
 def _render_definitions(
-    pairs: Iterator[tuple[str, str]] | Sequence[tuple[str, str]], paper: Paper, style: str = "dim"
+    pairs: Iterator[tuple[str, str]] | Sequence[tuple[str, str]],
+    paper: Terminal,
+    style: str = "dim",
 ) -> Iterator[Text]:
     """Yield names with their descriptions beside them."""
     known = list(pairs)

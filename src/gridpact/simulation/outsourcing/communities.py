@@ -13,7 +13,7 @@ from gridpact.core.model import Role
 from gridpact.ledger.anchoring.instructions import InstructNodes, NotePackage, NoteShare
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.simulation.outsourcing.driver import GRID_COMPANY, ChainDriver
-from gridpact.simulation.outsourcing.packages import Part, decrypt_part, encrypt_part, joined
+from gridpact.simulation.outsourcing.packages import Part, decrypt_part, encrypt_part, join_parts
 
 NODES = 3
 """Number of functional nodes in a community, unless it has fewer buses."""
@@ -61,7 +61,7 @@ class Community:
             [(node, Kind.NODE_PART, self._noted(box)) for node, box in boxes.items()],
         )
         await driver.barrier()
-        merged = joined([decrypt_part(box, *keys) for box in boxes.values()])
+        merged = join_parts([decrypt_part(box, *keys) for box in boxes.values()])
         box = encrypt_part(merged, public_key)
         await driver.send([(SECURITY, Kind.CHAIN_PACKAGE, self._noted(box))])
         await driver.barrier()

@@ -23,7 +23,7 @@ from gridpact.node import EnginePort, SimulatedKeys, Wallet
 from gridpact.node.client.submitter import TransactionRequest
 from gridpact.simulation.runner.genesis import simulated_genesis
 from gridpact.simulation.runner.outbox import Outbox
-from gridpact.simulation.runner.registration import MemberRegistration, registering
+from gridpact.simulation.runner.registration import MemberRegistration, list_registration_bodies
 
 GRID_COMPANY = "grid-company"
 MARKET = "tracing"
@@ -72,13 +72,13 @@ class ChainDriver:
             paid_nano = deposit_nano if name == GRID_COMPANY else 0
             joining = MemberRegistration(participant_id=name, role=role, deposit_nano=paid_nano)
             transactions += starmap(
-                self._outbox.by_operator, registering(self.wallet.keys, joining)
+                self._outbox.by_operator, list_registration_bodies(self.wallet.keys, joining)
             )
         if not self._priced:
             tariff = SetTariff(self.market, self.now_s, SLOTS, TARIFF, 0)
             transactions.append(self._outbox.by(PRICE_AUTHORITY, Kind.TARIFF, tariff))
             self._priced = True
-        await self._outbox.send_sound(transactions)
+        await self._outbox.submit_checked(transactions)
         await self.barrier()
 
     async def resume(self, parties: Sequence[str]) -> None:
@@ -96,7 +96,7 @@ class ChainDriver:
         self, transactions: Iterable[tuple[str, Kind, Wire] | tuple[str, Kind, Wire, Wire]]
     ) -> None:
         """Sign and submit (sender, kind, body[, payload]) tuples, which must all be accepted."""
-        await self._outbox.send_sound([self._outbox.by(*fields) for fields in transactions])
+        await self._outbox.submit_checked([self._outbox.by(*fields) for fields in transactions])
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
         """Read state values."""
@@ -123,4 +123,4 @@ class ChainDriver:
         self.now_s += self._slot_s
 
     async def _move(self, phase: Phase) -> None:
-        await self._outbox.send_sound([self._outbox.phase(phase, self.now_s, 1)])
+        await self._outbox.submit_checked([self._outbox.phase(phase, self.now_s, 1)])

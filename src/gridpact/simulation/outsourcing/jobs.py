@@ -28,11 +28,11 @@ from gridpact.core.files import write_atomically
 from gridpact.core.model import Role
 from gridpact.core.model.trace_jobs import (
     ProviderStanding,
+    TraceComparison,
     TraceJob,
     TraceMode,
     TraceNeed,
-    TraceRight,
-    TraceSame,
+    TraceResidualCheck,
     TraceState,
     TraceTerms,
 )
@@ -66,15 +66,15 @@ from gridpact.simulation.outsourcing.packages import (
     decrypt_part,
     encrypt_part,
     encrypt_to,
-    joined,
+    join_parts,
     split,
 )
 from gridpact.simulation.outsourcing.providers import Provider, Terms
 from gridpact.simulation.outsourcing.providers.client import (
     AnswerJudge,
+    build_verifier,
     compute_in_house,
     hire,
-    judge_of,
 )
 
 if TYPE_CHECKING:
@@ -347,9 +347,9 @@ class _JobSimulation:
         keys = self.driver.wallet.keys.pair(GRID_COMPANY)
         paths = (self.folder / PACKAGES / f"{name}.box" for name in self.parts)
         parts = [decrypt_part(path.read_bytes(), *keys) for path in paths]
-        flow, factors = joined([*parts, self.own] if self.own else parts).solve()
+        flow, factors = join_parts([*parts, self.own] if self.own else parts).solve()
         problem = problem_of(flow)
-        return problem, judge_of(problem, UNITS), flow, factors
+        return problem, build_verifier(problem, UNITS), flow, factors
 
     async def _work(self, job: TraceJob, problem: Equations) -> bool:
         """Have each assigned provider compute its pending result; return whether all delivered."""
@@ -386,13 +386,13 @@ class _JobSimulation:
         same, right = [], []
         if job.terms.mode is TraceMode.DOUBLE:
             same = [
-                TraceSame(first, second, int(judge.same(answers[first], answers[second])))
+                TraceComparison(first, second, int(judge.same(answers[first], answers[second])))
                 for first, second in combinations(sorted(answers), 2)
                 if (first, second) not in known
             ]
         if job.terms.mode is TraceMode.RESIDUAL or job.state is TraceState.THIRD:
             right = [
-                TraceRight(index, int(judge.right(answers[index])))
+                TraceResidualCheck(index, int(judge.right(answers[index])))
                 for index in sorted(answers)
                 if index not in checked
             ]

@@ -185,7 +185,7 @@ def split(whole: Part, count: int) -> list[Part]:
     return parts
 
 
-def joined(parts: Sequence[Part]) -> Part:
+def join_parts(parts: Sequence[Part]) -> Part:
     """Merge the network data of several parts, which are all `FlowPart` or all `GridPart`."""
 
     def fields(names: Iterable[str], holders: Sequence[object]) -> dict[str, Any]:

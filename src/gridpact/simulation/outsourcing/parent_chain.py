@@ -30,7 +30,7 @@ from gridpact.node.replica.folders import read_trusted_keys
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.verification.anchoring import anchored_chain, fork_shown, next_anchors
 from gridpact.simulation.outsourcing.driver import ChainDriver, genesis_of_trace
-from gridpact.simulation.runner.registration import MemberRegistration, registering
+from gridpact.simulation.runner.registration import MemberRegistration, list_registration_bodies
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -103,7 +103,7 @@ def anchor_ledger(slave: Path, master: Path, anchorer: Anchorer, home: Path | No
         state = _read_state(master)
         simulated = isinstance(anchorer.key, int) and not runs_by_itself(master)
         if simulated and party_key(anchorer.party) not in state:
-            send_sound(master, _register_anchorer(state, anchorer))
+            submit_checked(master, _register_anchorer(state, anchorer))
             state = _read_state(master)
         sender = author(state, anchorer.party, anchorer.key)
         entry = anchored_chain(state, chain)
@@ -112,12 +112,12 @@ def anchor_ledger(slave: Path, master: Path, anchorer: Anchorer, home: Path | No
             transactions = [TransactionRequest(sender, Kind.REGISTER_CHAIN, body, None)]
             if simulated:
                 transactions.append(barrier(state, author(state, OPERATOR, anchorer.key)))
-            send_sound(master, transactions)
+            submit_checked(master, transactions)
             entry = anchored_chain(_read_state(master), chain)
             if entry is None:
                 return AnchorStatus(chain, 0, 0, bool(body.validators), waits=True)
         anchors = next_anchors(store, entry)
-    send_sound(master, [TransactionRequest(sender, Kind.ANCHOR, *anchor) for anchor in anchors])
+    submit_checked(master, [TransactionRequest(sender, Kind.ANCHOR, *anchor) for anchor in anchors])
     height = anchors[-1][0].height if anchors else entry.height
     return AnchorStatus(chain, height, height - entry.height, bool(entry.validators))
 
@@ -143,7 +143,7 @@ def report_fork(slave: Path, master: Path, reporter: Anchorer) -> int:
     ]
     if isinstance(reporter.key, int) and not runs_by_itself(master):
         transactions.append(barrier(state, author(state, OPERATOR, reporter.key)))
-    send_sound(master, transactions)
+    submit_checked(master, transactions)
     return height
 
 
@@ -170,7 +170,9 @@ def _register_anchorer(state: dict[str, Entry], anchorer: Anchorer) -> list[Tran
     joining = MemberRegistration(
         participant_id=anchorer.party, role=Role.SUBSTATION, deposit_nano=anchorer.deposit_nano
     )
-    transactions = [TransactionRequest(operator, *fields) for fields in registering(keys, joining)]
+    transactions = [
+        TransactionRequest(operator, *fields) for fields in list_registration_bodies(keys, joining)
+    ]
     return [*transactions, barrier(state, operator)]
 
 
@@ -205,7 +207,7 @@ def registration_of(ledger: Path, deposit_nano: int, home: Path | None = None) -
     return RegisterChain(chain, genesis.chain, engine, validators, deposit_nano, 0)
 
 
-def send_sound(ledger: Path, written: Sequence[TransactionRequest]) -> None:
+def submit_checked(ledger: Path, written: Sequence[TransactionRequest]) -> None:
     """Submit transactions that the ledger must accept.
 
     Raises:

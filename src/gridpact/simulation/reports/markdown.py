@@ -57,8 +57,8 @@ def report_markdown(result: RunResult) -> str:
         forecast_sentence(result),
     )
     parts = [
-        f"# {escaped(heading_of(result))}",
-        *(escaped(sentence) for sentence in sentences if sentence),
+        f"# {escape_markdown(heading_of(result))}",
+        *(escape_markdown(sentence) for sentence in sentences if sentence),
         _format_table([Heading(heading[0], holds="words"), *map(Heading, heading[1:])], rows),
         _format_table([Heading("Item", holds="words"), Heading("Value", holds="words")], facts),
         *_format_grid(result),
@@ -75,10 +75,10 @@ def report_markdown(result: RunResult) -> str:
     return "\n\n".join(parts).replace(NO_BREAK, " ") + "\n"
 
 
-def escaped(text: str) -> str:
+def escape_markdown(text: str) -> str:
     r"""Escape text for markdown, on one line.
 
-    >>> print(escaped("a|b <i>"), escaped("line-7"))
+    >>> print(escape_markdown("a|b <i>"), escape_markdown("line-7"))
     a\|b \<i\> line-7
     """
     return _SPECIAL.sub(r"\\\1", " ".join(text.split()))
@@ -90,7 +90,7 @@ def _format_table(headings: Sequence[Heading], rows: Iterable[Sequence[str]]) ->
         for heading in headings
     )
     lines = [titles, *rows]
-    formatted = ["| " + " | ".join(escaped(cell) for cell in line) + " |" for line in lines]
+    formatted = ["| " + " | ".join(escape_markdown(cell) for cell in line) + " |" for line in lines]
     formatted.insert(
         1, "|" + "|".join("---" if heading.holds else "---:" for heading in headings) + "|"
     )
@@ -160,5 +160,5 @@ def _format_bills(result: RunResult) -> list[str]:
 def _format_warnings(result: RunResult) -> list[str]:
     if not result.remarks:
         return []
-    listed = "\n".join(f"- {escaped(remark)}" for remark in result.remarks)
+    listed = "\n".join(f"- {escape_markdown(remark)}" for remark in result.remarks)
     return ["## Data corrections and exclusions", listed]

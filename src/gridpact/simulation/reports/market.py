@@ -33,7 +33,7 @@ from gridpact.simulation.reports.off_bill import (
     describe_off_bill_money,
     sum_off_bill_costs_nano,
 )
-from gridpact.simulation.reports.page.elements import Section, plotted
+from gridpact.simulation.reports.page.elements import Section, build_plot_section
 from gridpact.simulation.reports.page.market_figures import price_figure
 from gridpact.simulation.reports.totals import (
     Account,
@@ -356,7 +356,9 @@ class MarketReport:
         if timeline.note:
             words += f" {timeline.note}"
         figure = price_figure(self.result, timeline)
-        return plotted("prices", "Prices and volumes", words, figure, self.result.scenario.name)
+        return build_plot_section(
+            "prices", "Prices and volumes", words, figure, self.result.scenario.name
+        )
 
     def _room(self) -> str:
         """Describe the upper end of the price band and which side pays the network fee."""

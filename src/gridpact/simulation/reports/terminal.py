@@ -51,7 +51,7 @@ class RunTable:
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         """Yield the whole summary."""
-        result, paper = self.result, Paper(console, options.max_width, options.encoding)
+        result, paper = self.result, Terminal(console, options.max_width, options.encoding)
         market = market_report(result)
         gains_nano = market.gains_nano()
         yield Text()
@@ -83,7 +83,7 @@ class RunTable:
 
 
 @dataclass(frozen=True, slots=True)
-class Paper:
+class Terminal:
     """Output terminal of a report, with its width and encoding."""
 
     console: Console
@@ -113,7 +113,7 @@ class Paper:
             label = Text()
 
 
-def _render_market_table(result: RunResult, paper: Paper) -> Iterator[RenderableType]:
+def _render_market_table(result: RunResult, paper: Terminal) -> Iterator[RenderableType]:
     """Yield the market's summary table.
 
     On a narrow terminal the headings are wrapped. If that is not enough, each amount gets a line.
@@ -141,7 +141,7 @@ def _render_market_table(result: RunResult, paper: Paper) -> Iterator[Renderable
 
 
 def _render_stacked_rows(
-    heading: Sequence[str], rows: Sequence[Sequence[str]], paper: Paper
+    heading: Sequence[str], rows: Sequence[Sequence[str]], paper: Terminal
 ) -> Iterator[Text]:
     """Yield each row as a list of its amounts."""
     unit, *titles = heading
@@ -153,7 +153,7 @@ def _render_stacked_rows(
 
 
 def _render_warnings(
-    remarks: Sequence[str], report_path: Path | None, paper: Paper
+    remarks: Sequence[str], report_path: Path | None, paper: Terminal
 ) -> Iterator[Text]:
     """Yield the first warnings and a pointer to the remaining ones."""
     for remark in remarks[:REMARKS_SHOWN]:

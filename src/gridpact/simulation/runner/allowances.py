@@ -110,7 +110,7 @@ class AllowanceRun:
             previous = self._day(number - self.policy.cycle_days), self._day(number - 1)
             allocation = Allocation(BASES[self.policy.later], budget, self.policy.rate, *previous)
         body = OpenCycle(self.scheme, cycle, first, last, allocation, 0)
-        await self.outbox.send_sound([self._by_authority(Kind.OPEN_CYCLE, body)])
+        await self.outbox.submit_checked([self._by_authority(Kind.OPEN_CYCLE, body)])
 
     async def end_day(self, number: int, slots: Sequence[Slot]) -> None:
         """On a cycle's last day, verify emissions, trade and surrender allowances, and close it.
@@ -121,17 +121,19 @@ class AllowanceRun:
         if number != days[-1]:
             return
         verified = self._by_authority(Kind.VERIFY_CYCLE, VerifyCycle(self.scheme, cycle, 0))
-        await self.outbox.send_sound([verified])
+        await self.outbox.submit_checked([verified])
         await self.outbox.move(slots, Phase.FINAL)
         if self.policy.rule is AllowanceRule.TRADING:
             # A bid that its member cannot fund is rejected; the member is fined at closing.
             await self.outbox.send(self._orders(await self._holdings()))
             matched = MatchGoods(REGISTER, self.scheme, 0)
-            await self.outbox.send_sound([self.outbox.by_operator(Kind.GOODS_MATCHING, matched)])
+            await self.outbox.submit_checked(
+                [self.outbox.by_operator(Kind.GOODS_MATCHING, matched)]
+            )
             await self.outbox.move(slots, Phase.FINAL)
-            await self.outbox.send_sound(self._surrenders(cycle, await self._holdings()))
+            await self.outbox.submit_checked(self._surrenders(cycle, await self._holdings()))
         closed = self._by_authority(Kind.CLOSE_CYCLE, CloseCycle(self.scheme, cycle, 0))
-        await self.outbox.send_sound([closed])
+        await self.outbox.submit_checked([closed])
         await self.outbox.move(slots, Phase.FINAL)
 
     def _find_cycle(self, number: int) -> tuple[int, range]:

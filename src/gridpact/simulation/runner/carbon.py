@@ -47,7 +47,7 @@ class CarbonRun:
     profiles: Profiles
     network: Network
     policy: CarbonPolicy
-    told: bool = True
+    on_ledger: bool = True
     """Whether the ledger records carbon for this market, as set in the genesis file."""
     records_mix: bool = True
     """Whether to trace `mixed`, `import_share` and `storage_share`, which only reports show."""
@@ -127,7 +127,7 @@ class CarbonRun:
             )
         for index, traced in enumerate(self._tracer.trace_homes(homes, inputs), first):
             self.slots[index] = traced.slot
-            if self.told:
+            if self.on_ledger:
                 self._traced[index] = traced
             if self.records_mix:
                 self._record_mix(index, traced)

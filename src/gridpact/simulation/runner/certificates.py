@@ -295,7 +295,7 @@ class CertificateRun:
             if (record := state.get(key, Device)) is not None
         }
         if requests := plan_issuance(state, self._market, name, day, registered):
-            await self._outbox.send_sound(
+            await self._outbox.submit_checked(
                 self._sign_request(ISSUER, request) for request in requests
             )
             # The slots are already final; this only triggers a barrier.
@@ -304,7 +304,7 @@ class CertificateRun:
     async def _retire(self, day: str) -> None:
         """Retire each member's certificates against its consumption."""
         holdings, uses = await self._read_members(day)
-        await self._outbox.send_sound(
+        await self._outbox.submit_checked(
             self._sign_request(name, request)
             for name, holding in holdings.items()
             if name in uses
@@ -333,7 +333,7 @@ class CertificateRun:
             )
             for order in orders
         )
-        await self._outbox.send_sound(
+        await self._outbox.submit_checked(
             self._outbox.by_operator(Kind.GOODS_MATCHING, MatchGoods(REGISTER, good, 0))
             for good in goods.values()
         )
@@ -367,7 +367,7 @@ class CertificateRun:
         """Cancel the unfilled orders of the given (member, instrument) pairs."""
         keys = [orders_key(member, REGISTER, good) for member, good in ordered]
         remaining = await self._outbox.engine.values(keys)
-        await self._outbox.send_sound(
+        await self._outbox.submit_checked(
             self._outbox.by(
                 member, Kind.GOODS_CANCEL, CancelGoodsOrder(REGISTER, good, order.nonce)
             )
@@ -395,7 +395,7 @@ class CertificateRun:
         holdings = await self._outbox.engine.values(
             [holding_key(storage.owner, day) for storage in storages]
         )
-        await self._outbox.send_sound(
+        await self._outbox.submit_checked(
             self._outbox.by(
                 storage.owner,
                 Kind.RETIRE_CERTIFICATES,

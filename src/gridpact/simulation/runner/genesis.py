@@ -41,7 +41,7 @@ from gridpact.ledger.rules.transactions import NEGATIVE_RETAIL_SINCE, Kind
 from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN, FIXED
 from gridpact.node.client.submitter import TransactionRequest
 from gridpact.simulation.runner.outbox import Outbox
-from gridpact.simulation.runner.registration import MemberRegistration, registering
+from gridpact.simulation.runner.registration import MemberRegistration, list_registration_bodies
 from gridpact.simulation.scenario.series_tables import has_negative_retail
 
 if TYPE_CHECKING:
@@ -226,7 +226,7 @@ def list_registrations(
             deposit_nano=account.deposit_micro * 1000,
             meters=tuple(ids),
         )
-        transactions += registering(keys, joining)
+        transactions += list_registration_bodies(keys, joining)
     return transactions
 
 

@@ -86,7 +86,9 @@ class Outbox(Submitter):
     async def move(self, slots: Sequence[Slot], *phases: Phase) -> None:
         """Move slots through the given phases outside the timetable, as when reopening a gate."""
         started = time.perf_counter()
-        await self.send_sound([self.phase(phase, slots[0].start_s, len(slots)) for phase in phases])
+        await self.submit_checked(
+            [self.phase(phase, slots[0].start_s, len(slots)) for phase in phases]
+        )
         if Phase.CLEARED in phases:
             self.clearing_s += time.perf_counter() - started
 
@@ -124,7 +126,7 @@ class Outbox(Submitter):
                 verdicts += self._record(await self.transmit(signed))
         return verdicts
 
-    async def send_sound(self, transactions: Iterable[Signed]) -> None:
+    async def submit_checked(self, transactions: Iterable[Signed]) -> None:
         """Submit transactions and raise InvariantError if any is rejected."""
         for verdict in await self.send(transactions):
             invariant(

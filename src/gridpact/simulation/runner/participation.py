@@ -45,4 +45,4 @@ async def report_participation(validators: RemoteEngine, outbox: Outbox) -> None
         acknowledged=[(name, signed(name, ack_statement)) for name in quorum.validators],
         submitted_ms=0,
     )
-    await outbox.send_sound([outbox.by(quorum.name, Kind.PARTICIPATION, body)])
+    await outbox.submit_checked([outbox.by(quorum.name, Kind.PARTICIPATION, body)])

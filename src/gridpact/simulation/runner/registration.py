@@ -45,11 +45,11 @@ def registration(
     """Sign the transactions that register a participant, effective at the first barrier."""
     return [
         wallet.write(OPERATOR, kind, body, payload, expiry_s=NEVER_S)
-        for kind, body, payload in registering(wallet.keys, joining, submitted_ms)
+        for kind, body, payload in list_registration_bodies(wallet.keys, joining, submitted_ms)
     ]
 
 
-def registering(
+def list_registration_bodies(
     keys: SimulatedKeys, joining: MemberRegistration, submitted_ms: int = 0
 ) -> list[tuple[Kind, Wire, Wire | None]]:
     """Return the kind, body and payload of each registration transaction, unsigned."""

@@ -34,7 +34,11 @@ from gridpact.core.model import (
 from gridpact.core.model.certificates import DailyUse, Device
 from gridpact.core.model.preferences import NO_PREFERENCE, Preference, SellerChoice
 from gridpact.core.registry import MARKETS, Feature
-from gridpact.energy.metering.import_warnings import network_remarks, number_of, uncertified_remarks
+from gridpact.energy.metering.import_warnings import (
+    list_network_warnings,
+    list_uncertified_warnings,
+    number_of,
+)
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.kernel import Account, owner_of
 from gridpact.ledger.rules.keys import slot_carbon_key
@@ -51,7 +55,7 @@ from gridpact.simulation.runner.market_agents import PairedEnergy
 from gridpact.simulation.runner.origins import Origins
 from gridpact.simulation.runner.stored_results import RunLedger
 from gridpact.simulation.runner.trader import DayTrader
-from gridpact.simulation.scenario.series_tables import list_series_remarks
+from gridpact.simulation.scenario.series_tables import list_series_warnings
 from gridpact.simulation.scenario.setting_effects import (
     list_idle_settings,
     list_ineffective_settings,
@@ -172,20 +176,20 @@ class ResultBuilder:
             for slot in self.slots
             if slot.grid is not None and slot.grid.vm_min_pu is None
         ]
-        remarks = list_series_remarks(self.scenario)
+        remarks = list_series_warnings(self.scenario)
         if collapsed:
             slots = number_of(len(collapsed), "slot has", "slots have")
             remarks.append(f"{slots} no power flow solution: the network cannot carry their load")
         policy = self.scenario.certificates
         if policy is not None:
-            remarks.extend(uncertified_remarks(self.scenario.members, policy.scheme))
+            remarks.extend(list_uncertified_warnings(self.scenario.members, policy.scheme))
         if self.trader.carbon is not None:
             remarks.extend(self.trader.carbon.untraced)
         if self.trader.carbon_checks is not None:
             remarks.extend(self.trader.carbon_checks.warnings)
         if self.trader.lines is not None:
             grid = self.trader.lines.result()
-            remarks.extend(network_remarks(grid.reference, grid.unsupported, grid.unsupplied))
+            remarks.extend(list_network_warnings(grid.reference, grid.unsupported, grid.unsupplied))
         return remarks
 
     def _accounts(self) -> tuple[dict[str, int], int]:
@@ -241,7 +245,7 @@ class ResultBuilder:
         run = self.trader.carbon
         if run is None:
             return None
-        if not run.told:
+        if not run.on_ledger:
             return self._summarize_unrecorded_carbon(run)
         entries = dict(self.store.entries())
         market = self.scenario.market_id

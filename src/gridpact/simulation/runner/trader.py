@@ -119,7 +119,7 @@ class DayTrader:
         if self.lines is not None and scenario.carbon is not None:
             on_ledger = market_of(scenario).carbon is not None
             lines = self.lines.network
-            self.carbon = CarbonRun(scenario, profiles, lines, scenario.carbon, told=on_ledger)
+            self.carbon = CarbonRun(scenario, profiles, lines, scenario.carbon, on_ledger=on_ledger)
         self.carbon_checks: CarbonCheckRun | None = None
         """Set by the run if its validators trace the carbon too."""
         self.certificates: CertificateRun | None = None
@@ -133,7 +133,7 @@ class DayTrader:
                 scenario.certificates,
             )
         self.allowances: AllowanceRun | None = None
-        if self.carbon is not None and self.carbon.told and scenario.allowances is not None:
+        if self.carbon is not None and self.carbon.on_ledger and scenario.allowances is not None:
             self.allowances = AllowanceRun(scenario, scenario.allowances, self.outbox)
         shape = (len(scenario.members), len(profiles.slots))
         self.net_wh: IntArray = np.zeros(shape, dtype=np.int64)
@@ -165,19 +165,21 @@ class DayTrader:
 
     async def _register(self) -> None:
         """Register the members, and whatever the scenario needs before its first day."""
-        await self.outbox.send_sound(registrations(self.scenario, self.players.meters, self.outbox))
+        await self.outbox.submit_checked(
+            registrations(self.scenario, self.players.meters, self.outbox)
+        )
         stated = list_preferences(self.scenario)
-        await self.outbox.send_sound(self.outbox.by_operator(*fields) for fields in stated)
+        await self.outbox.submit_checked(self.outbox.by_operator(*fields) for fields in stated)
         if list_registrations := getattr(self.players, "list_registrations", None):
-            await self.outbox.send_sound(list_registrations())
+            await self.outbox.submit_checked(list_registrations())
         if self._routes is not None:
             body = SetRoutes(self.scenario.market_id, 0)
             routes = self.outbox.by_operator(Kind.ROUTES, body, self._routes)
-            await self.outbox.send_sound([routes])
+            await self.outbox.submit_checked([routes])
         if self.certificates is not None:
-            await self.outbox.send_sound(self.certificates.opening())
+            await self.outbox.submit_checked(self.certificates.opening())
         if self.allowances is not None:
-            await self.outbox.send_sound(self.allowances.founding())
+            await self.outbox.submit_checked(self.allowances.founding())
 
     async def _day(self, number: int, progress: Progress | None) -> list[SlotResult]:
         """Simulate one day, from its opening until its slots are final."""
@@ -224,7 +226,7 @@ class DayTrader:
         """Submit the transactions that need an open day."""
         if self.certificates is not None and number == 0:
             premiums = self.certificates.premiums(billing_day(self.scenario, number))
-            await self.outbox.send_sound(premiums)
+            await self.outbox.submit_checked(premiums)
         if self.allowances is not None:
             await self.allowances.begin_day(number)
 
@@ -233,13 +235,13 @@ class DayTrader:
         first, end = self.profiles.days[number]
         slots = self.profiles.slots[first:end]
         if self.metering.by_day:
-            await self.outbox.send_sound(self.metering.of_day(first, end))
+            await self.outbox.submit_checked(self.metering.of_day(first, end))
             await self.duties.advance(slots[-1], Phase.SETTLED)
         with self._allow_repeats(first):
-            await self.outbox.send_sound(self.metering.late_of_day(first, end))
+            await self.outbox.submit_checked(self.metering.late_of_day(first, end))
         if self.carbon is not None:
             with self._allow_repeats(first):
-                await self.outbox.send_sound(
+                await self.outbox.submit_checked(
                     self.outbox.by_operator(request.kind, request.body, request.payload)
                     for request in self.carbon.list_allotments(first, end)
                 )
@@ -247,7 +249,7 @@ class DayTrader:
             await self.carbon_checks.collect(billing_day(self.scenario, number))
         if self.certificates is not None:
             with self._allow_repeats(first):
-                await self.outbox.send_sound(self.certificates.readings(first))
+                await self.outbox.submit_checked(self.certificates.readings(first))
         await self.duties.advance(slots[-1], Phase.FINAL)
         if self.scenario.participation_permille and isinstance(self.outbox.engine, RemoteEngine):
             await report_participation(self.outbox.engine, self.outbox)
@@ -316,7 +318,7 @@ class DayTrader:
         if self._routes is not None and paths is not None:
             body = Curtail(self.scenario.market_id, slot.start_s, 0)
             payload = PathsPayload(bytes.fromhex(paths.queue_hash))
-            await self.outbox.send_sound([self.outbox.by_operator(Kind.PATHS, body, payload)])
+            await self.outbox.submit_checked([self.outbox.by_operator(Kind.PATHS, body, payload)])
         if self.certificates is not None:
             self.certificates.observe(index, cleared.delivered)
 
@@ -327,7 +329,7 @@ class DayTrader:
         if not self.metering.by_day:
             await self.clock.until(slot.end_s + self.metering.waits_s(slot.start_s))
             readings = await self.metering.of_slot(index, after_restart=self._is_past(index))
-            await self.outbox.send_sound(readings)
+            await self.outbox.submit_checked(readings)
             await self.duties.advance(slot, Phase.SETTLED)
         ((state, shared),) = await self._states(index, index + 1)
         result = self._result(cleared, state, shared)
@@ -361,7 +363,7 @@ class DayTrader:
         if exempt_wh and (allow_feed_in := getattr(self.players, "allow_feed_in", None)):
             allow_feed_in(index, exempt_wh)
         body = Curtail(self.scenario.market_id, slot.start_s, 0)
-        await self.outbox.send_sound(
+        await self.outbox.submit_checked(
             self.outbox.by_operator(Kind.CURTAILMENT, body, payload)
             for payload in list_curtailments(carried.cuts)
         )

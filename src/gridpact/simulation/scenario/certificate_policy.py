@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.model import ISSUER, CertificatePolicy
 from gridpact.core.model.certificate_schemes import SCHEMES
-from gridpact.energy.metering.import_warnings import uncertified_remarks
+from gridpact.energy.metering.import_warnings import list_uncertified_warnings
 from gridpact.simulation.scenario.members import PREMIUM_MAX_MICRO
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ def read_certificates(table: TableReader, members: Collection[Member]) -> Certif
             "that has it",
         )
     if not table.faulty("scheme"):
-        table.remark(*uncertified_remarks(members, scheme))
+        table.warn(*list_uncertified_warnings(members, scheme))
     table.finish()
     return CertificatePolicy(
         scheme, submetered, official_every, premium_micro_per_kwh, premium_every

@@ -10,7 +10,7 @@ from gridpact.core.errors import InputError, closest, shown
 from gridpact.core.model import NetworkPolicy
 from gridpact.core.model.grid import CurtailmentRule, GridLimits
 from gridpact.core.model.routes import RoutingMethod
-from gridpact.energy.metering.import_warnings import network_remarks
+from gridpact.energy.metering.import_warnings import list_network_warnings
 from gridpact.simulation.scenario import simbench
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ class Connections:
 
 
 @dataclass(frozen=True, slots=True)
-class Offered:
+class DataSources:
     """The data that participants can refer to: file columns, or loads and plants of the grid."""
 
     of_grid: bool | None
@@ -136,7 +136,7 @@ def _load_connections(table: TableReader, policy: NetworkPolicy) -> Connections 
             "named in the ledger; allowed: 1 to 100 printable ASCII characters; rename them",
         )
     islands = [str(problem) for problem in unsupplied(network)]
-    table.remark(*network_remarks(network.reference, network.unsupported, islands))
+    table.warn(*list_network_warnings(network.reference, network.unsupported, islands))
     supplied = supplied_buses(network)
     levels_kv = {bus.bus_id: bus.nominal_kv for bus in network.buses if bus.bus_id in supplied}
     lowest_kv = min(levels_kv.values(), default=0.0)

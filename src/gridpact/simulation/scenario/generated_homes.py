@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
     from gridpact.core.model import Member
-    from gridpact.simulation.scenario.connections import Connections, Offered
+    from gridpact.simulation.scenario.connections import Connections, DataSources
 
 HOMES_MAX = 10_000
 LOAD_PERCENT_MAX = 10_000
@@ -65,7 +65,7 @@ class Site:
 def generate_homes(
     top: TableReader,
     rows: Sequence[TableReader],
-    offered: Offered,
+    offered: DataSources,
     seed: int,
     read_member: Callable[[TableReader, Site], Member],
 ) -> tuple[Member, ...]:
@@ -101,7 +101,7 @@ def generate_homes(
     areas = simbench.feeder_of_bus() if sample.preference.near and _is_simbench(offered) else {}
     members = []
     for name, site in zip(names, sites, strict=True):
-        if not table.sound:
+        if not table.is_valid:
             return (sample,)
         keys = _select_keys(template, name, equipment[name])
         if areas.get(site.bus):
@@ -149,7 +149,7 @@ def _draw_grid_sites(
     if min_w > max_w and not table.faulty("pv_min_w", "pv_max_w"):
         table.problem("pv_min_w", f"{min_w} is above pv_max_w = {max_w}; change one of the two")
     if min_w < SIZE_MIN <= max_w:  # the drawn plants, which are checked later, rarely reveal this
-        table.remark(f"population.pv_min_w{IMPLAUSIBLE}{describe_small_size(min_w, 'W')}")
+        table.warn(f"population.pv_min_w{IMPLAUSIBLE}{describe_small_size(min_w, 'W')}")
     loads = simbench.grid_loads()
     households = [name for name, load in loads.items() if load.profile.startswith("H0")]
     free = [name for name in households if name not in listed] or households
@@ -167,7 +167,7 @@ def _draw_grid_sites(
 
 
 def _draw_file_sites(
-    table: TableReader, names: Sequence[str], seed: int, offered: Offered, *, needs_pv: bool
+    table: TableReader, names: Sequence[str], seed: int, offered: DataSources, *, needs_pv: bool
 ) -> list[Site]:
     """Give each home one of the listed series of load, and one of generation."""
     reason = "series from files are not scaled"
@@ -184,7 +184,7 @@ def _draw_file_sites(
     return [Site(load, pv) for load, pv in zip(*dealt, strict=True)]
 
 
-def _connect(table: TableReader, sites: list[Site], seed: int, offered: Offered) -> list[Site]:
+def _connect(table: TableReader, sites: list[Site], seed: int, offered: DataSources) -> list[Site]:
     """Spread the homes evenly over the listed buses, or else over the network's usual ones."""
     text = table.text("bus", "a list of buses", default="", joined=_SEPARATOR)
     connections = offered.connections
@@ -211,7 +211,7 @@ def _check_buses(table: TableReader, buses: Sequence[str], connections: Connecti
             table.problem("bus", no_supply(bus, connections))
 
 
-def _is_simbench(offered: Offered) -> bool:
+def _is_simbench(offered: DataSources) -> bool:
     return offered.connections is not None and offered.connections.reference == simbench.REFERENCE
 
 

@@ -50,7 +50,7 @@ def read_heat_pump(row: TableReader) -> HeatPump | None:
             ("comfort_max_c", default.comfort_max_mc),
         )
     )
-    if high_mc < low_mc and table.sound:
+    if high_mc < low_mc and table.is_valid:
         table.problem(
             "comfort_max_c",
             f"{high_mc / MC_PER_C:g} is below comfort_min_c = {low_mc / MC_PER_C:g}; raise it",
@@ -96,7 +96,7 @@ def _read_series_keys(
         zone = parse_zone(read_zone(table, None))
     elif not own and profiles.time_zone:
         zone = parse_zone(profiles.time_zone)
-    if not table.sound:
+    if not table.is_valid:
         return None
     try:
         path = folder / name if own else profiles.files[0]

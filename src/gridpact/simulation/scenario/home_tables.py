@@ -69,7 +69,7 @@ class CommonHome:
     peak_premium_micro_per_kwh: int
     battery: Mapping[str, int] | None
     """Keys of the [battery] table; None if the table is absent."""
-    battery_sound: bool
+    battery_is_valid: bool
     """Whether the keys of the [battery] table are valid."""
 
 
@@ -79,12 +79,12 @@ def read_common_home(top: TableReader, agents: TableReader, run: RunDays) -> Com
     premium = agents.integer(PEAK_PREMIUM, 0, QUANTITY_MAX, default=PEAK_PREMIUM_MICRO_PER_KWH)
     table = top.table("battery")
     if not top.has("battery") or top.faulty("battery"):
-        return CommonHome(run, planning, premium, None, battery_sound=not top.faulty("battery"))
+        return CommonHome(run, planning, premium, None, battery_is_valid=not top.faulty("battery"))
     values = _read_battery_keys(table)
     _require(table, values)
     table.finish()
     _check(table, "battery", Home(participant_id="", battery=_build_battery(values)), run)
-    return CommonHome(run, planning, premium, values, battery_sound=table.sound)
+    return CommonHome(run, planning, premium, values, battery_is_valid=table.is_valid)
 
 
 def read_home(row: TableReader, common: CommonHome, *, owns_generation: bool) -> HomePattern | None:
@@ -105,7 +105,7 @@ def read_home(row: TableReader, common: CommonHome, *, owns_generation: bool) ->
     inherited = next(word for word, choice in PLANNINGS.items() if choice is common.planning)
     planning = row.choice("planning", PLANNINGS, default=inherited)
     if battery is None and export_max_w is None and heat_pump is None and not any(tables.values()):
-        if row.sound:
+        if row.is_valid:
             row.refuse(
                 ("planning",), "the participant has no battery, flexible load or vehicle to plan"
             )
@@ -137,7 +137,7 @@ def _read_battery(row: TableReader, common: CommonHome, *, owns_generation: bool
     if not wanted:
         return None
     if not own and common.battery is None:
-        if common.battery_sound and not row.faulty("own_battery"):
+        if common.battery_is_valid and not row.faulty("own_battery"):
             row.problem(
                 "own_battery",
                 "true, but there is no [battery]; allowed: true with [battery] or "
@@ -145,7 +145,7 @@ def _read_battery(row: TableReader, common: CommonHome, *, owns_generation: bool
             )
         return None
     merged = {**(common.battery or {}), **values}
-    if own and not row.faulty("battery") and common.battery_sound:
+    if own and not row.faulty("battery") and common.battery_is_valid:
         _require(table, merged)
         home = Home(participant_id="", battery=_build_battery(merged))
         _check(table, "battery", home, common.run)
@@ -255,7 +255,7 @@ def _check(table: TableReader, name: str, home: Home, run: RunDays) -> None:
     A table that already has a problem is skipped, because its placeholder values would cause
     spurious errors.
     """
-    if not table.sound:
+    if not table.is_valid:
         return
     for problem in home_problems(home, run.slots):
         location = problem.where.removeprefix(f": {name}").removeprefix(".")

@@ -33,7 +33,7 @@ from gridpact.simulation.scenario import simbench
 from gridpact.simulation.scenario.allowance_policy import read_allowances
 from gridpact.simulation.scenario.carbon_policy import read_carbon
 from gridpact.simulation.scenario.certificate_policy import read_certificates
-from gridpact.simulation.scenario.connections import Offered, read_network
+from gridpact.simulation.scenario.connections import DataSources, read_network
 from gridpact.simulation.scenario.grid_terms import read_grid_charges, read_import_limits
 from gridpact.simulation.scenario.heating_tables import read_weather
 from gridpact.simulation.scenario.homes import RunDays
@@ -45,7 +45,11 @@ from gridpact.simulation.scenario.market_settings import (
 from gridpact.simulation.scenario.members import read_members
 from gridpact.simulation.scenario.profile_table import read_profile_source, read_zone
 from gridpact.simulation.scenario.profiles import load_profiles, simbench_problems
-from gridpact.simulation.scenario.series_tables import add_series, check_series, list_series_remarks
+from gridpact.simulation.scenario.series_tables import (
+    add_series,
+    check_series,
+    list_series_warnings,
+)
 from gridpact.simulation.scenario.setting_effects import list_ineffective_settings
 from gridpact.simulation.scenario.tariffs import read_tariff
 
@@ -153,7 +157,7 @@ def check_scenario(path: str | Path, engine: str | None = None) -> ValidationRes
             problems += error.problems
     if not findings.problems:
         remarks = [*list_ineffective_settings(scenario, engine), *remarks]
-        remarks += list_series_remarks(scenario)
+        remarks += list_series_warnings(scenario)
         problems += _check_elections(scenario, engine)
     return ValidationResult(tuple(problems), tuple(remarks))
 
@@ -200,7 +204,7 @@ def _read(
     tariff = add_series(tariff, top, path.parent, first_day)
     zone = parse_zone(time_zone)
     run = RunDays(first_day, days, zone, row_of_days(first_day, days, zone, slot_length_s))
-    offered = Offered(
+    offered = DataSources(
         of_grid=of_grid, tables=tables, has_network=policy is not None, connections=connections
     )
     own_seed = top.integer("seed", 0, INT64_MAX, default=1)

@@ -25,7 +25,7 @@ from gridpact.core.model import (
     Quoting,
 )
 from gridpact.core.model.certificate_schemes import RENEWABLE
-from gridpact.core.plugins import added
+from gridpact.core.plugins import list_plugins
 from gridpact.core.units import INT64_MAX
 from gridpact.energy.metering.import_warnings import OTHER
 from gridpact.energy.metering.series import series_problem
@@ -33,7 +33,7 @@ from gridpact.energy.metering.series_names import EXPORT, IMPORT, SUM
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.energy.tables.toml_table import Findings, TableReader, refuse_shared
 from gridpact.simulation.scenario import simbench
-from gridpact.simulation.scenario.connections import Offered, no_supply, read_bus
+from gridpact.simulation.scenario.connections import DataSources, no_supply, read_bus
 from gridpact.simulation.scenario.generated_homes import Site, generate_homes
 from gridpact.simulation.scenario.home_tables import PEAK_PREMIUM, read_common_home, read_home
 from gridpact.simulation.scenario.preferences import read_preference, read_wish
@@ -70,7 +70,7 @@ QUOTINGS: dict[str, Quoting | str] = {
     "random": Quoting.RANDOM,
     "adaptive": Quoting.ADAPTIVE,
 }
-QUOTINGS |= added("quoting", QUOTINGS)
+QUOTINGS |= list_plugins("quoting", QUOTINGS)
 SHADING = frozenset({Quoting.SHADED, Quoting.ADAPTIVE})
 """Quoting strategies that use `shade_max_percent`."""
 TECHNOLOGIES = {name: name for name in (*RENEWABLE, OTHER)}
@@ -108,7 +108,7 @@ class _Common:
 
 def read_members(
     top: TableReader,
-    offered: Offered,
+    offered: DataSources,
     run: RunDays,
     settings: Callable[[TableReader], object],
     seed: int = 1,
@@ -156,7 +156,7 @@ def read_members(
             seed,
             lambda row, site: _read_member(row, offered, common, settings, site),
         )
-    elif members and all(row.sound for row in rows):
+    elif members and all(row.is_valid for row in rows):
         _check_homes_wanted(top, agents, members)
     deposits_micro = sum(member.account.deposit_micro for member in members)
     if deposits_micro > DEPOSITS_MAX_MICRO:
@@ -217,7 +217,7 @@ def _word(choices: Mapping[str, object], wanted: object) -> str:
     return next(word for word, choice in choices.items() if choice == wanted)
 
 
-def _build_grid_members(offered: Offered, common: _Common) -> tuple[Member, ...]:
+def _build_grid_members(offered: DataSources, common: _Common) -> tuple[Member, ...]:
     """Make every load of SimBench's grid a participant, with the plant behind its meter."""
     plants = {owner: plant for plant, owner in simbench.owner_of_generator().items()}
     areas = simbench.feeder_of_bus() if any(common.wish) else {}
@@ -268,7 +268,7 @@ def _check_homes_wanted(top: TableReader, agents: TableReader, members: tuple[Me
 
 def _read_member(
     row: TableReader,
-    offered: Offered,
+    offered: DataSources,
     common: _Common,
     settings: Callable[[TableReader], object],
     site: Site | None = None,
@@ -325,7 +325,7 @@ def _read_member(
 def _read_plant(row: TableReader, assets: _Assets) -> Plant:
     """Read the properties of a member's plant that appear on certificates."""
     keys = ("technology", "commissioned")
-    if not assets.pv and row.sound:
+    if not assets.pv and row.is_valid:
         row.refuse(keys, "the participant has no plant; add pv or export")
         return Plant()
     return Plant(
@@ -335,7 +335,7 @@ def _read_plant(row: TableReader, assets: _Assets) -> Plant:
     )
 
 
-def _read_grid_assets(row: TableReader, offered: Offered) -> _Assets:
+def _read_grid_assets(row: TableReader, offered: DataSources) -> _Assets:
     """Read a load and a plant by their grid names; the load determines the bus."""
     loads, plants = simbench.grid_loads(), simbench.grid_generators()
     load = loads.get(_read_unit_name(row, "load", loads, "a load", required=True))
@@ -353,7 +353,11 @@ def _read_grid_assets(row: TableReader, offered: Offered) -> _Assets:
     bus = load.bus if connections is None and not row.has("bus") else ""
     if connections is not None:
         bus = read_bus(row, connections, usual=load.bus)
-        if connections.reference == simbench.REFERENCE and bus not in {"", load.bus} and row.sound:
+        if (
+            connections.reference == simbench.REFERENCE
+            and bus not in {"", load.bus}
+            and row.is_valid
+        ):
             row.problem(
                 "bus",
                 f"{bus} is not where {load.name} is connected; allowed: {load.bus}; remove bus",
@@ -367,7 +371,7 @@ def _read_grid_assets(row: TableReader, offered: Offered) -> _Assets:
     )
 
 
-def _read_csv_assets(row: TableReader, offered: Offered) -> _Assets:
+def _read_csv_assets(row: TableReader, offered: DataSources) -> _Assets:
     """Read the load and generation columns, checking them if the files' columns are known."""
     of_connection = row.has("import") or row.has("export")
     columns = "the name of a column, or a list of columns to add up"

@@ -13,7 +13,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import ProfileLayout, Profiles, ProfileSource, Quality
 from gridpact.core.model.assets import utc_text
 from gridpact.core.registry import MARKETS
-from gridpact.energy.metering.import_warnings import more_fed_in, quality_remarks
+from gridpact.energy.metering.import_warnings import list_quality_warnings, more_fed_in
 from gridpact.energy.metering.substitutes import LOOK_BACK_DAYS
 from gridpact.energy.tables.calendar import (
     FIRST_DATE,
@@ -254,7 +254,7 @@ def _from_files(scenario: Scenario, source: ProfileSource) -> Profiles:
         pv_wh,
         quality.astype(np.uint8),
         series.sources,
-        (*series.remarks, *quality_remarks(quality)),
+        (*series.remarks, *list_quality_warnings(quality)),
     )
     warnings = [check_columns(members, profiles)]
     # Published formats fix their unit, and UCI's clients are far larger than households.

@@ -56,7 +56,7 @@ def check_series(scenario: Scenario) -> Sequence[Problem]:
     return ()
 
 
-def list_series_remarks(scenario: Scenario) -> list[str]:
+def list_series_warnings(scenario: Scenario) -> list[str]:
     """Return the warnings about the series of a valid scenario."""
     remarks: list[str] = []
     for series in scenario.tariff.series:
@@ -108,7 +108,7 @@ def _read_table(
     markup_micro_per_kwh = _read_markup(table, currency, is_required=price == "retail")
     day = table.day("first_day", FIRST_DATE, LAST_DATE) if table.has("first_day") else first_day
     table.finish()
-    has_valid_keys = table.sound
+    has_valid_keys = table.is_valid
     if not has_valid_keys:
         return None
     try:
@@ -122,13 +122,13 @@ def _read_table(
     _check_magnitude(table, [abs(value) * scale // ONE for value in values], form.unit, currency)
     numerator, denominator = scale * factor.numerator, ONE * factor.denominator
     prices = (divide_half_even(v * numerator, denominator) + markup_micro_per_kwh for v in values)
-    remark = f"tariff.{price} has no effect, also in windows: tariff.{price}_series replaces it"
-    remarks = (remark,) if _has_constant(tariff, price) else ()
+    warn = f"tariff.{price} has no effect, also in windows: tariff.{price}_series replaces it"
+    remarks = (warn,) if _has_constant(tariff, price) else ()
     shift_days = (day - first_day).days
     series = PriceSeries(
         price, starts_s, ends_s, (*prices,), shift_days, (*sources,), remarks, float(factor)
     )
-    return series if table.sound else None
+    return series if table.is_valid else None
 
 
 def _has_constant(tariff: TableReader, price: str) -> bool:

@@ -370,17 +370,17 @@ def list_ineffective_settings(
     return [*warnings.values(), *list_implausible_values(scenario)]
 
 
-def is_about_setting(remark: str) -> bool:
+def is_about_setting(warn: str) -> bool:
     """Return whether a remark of a run is a warning of this module."""
     starts = (f"{row.key}{row.consequence}" for row in SETTINGS)
-    return IMPLAUSIBLE in remark or remark.startswith((*starts, f"{_PREMIUM}{NO_EFFECT}"))
+    return IMPLAUSIBLE in warn or warn.startswith((*starts, f"{_PREMIUM}{NO_EFFECT}"))
 
 
 def list_idle_settings(result: RunResult) -> list[str]:
     """Return a warning for each setting that could have taken effect, but did not in a run."""
     scenario, warnings = result.scenario, []
     is_unequal = any(len(set(day.weights.values())) > 1 for day in result.scores[:-1])
-    is_explained = any(remark.startswith("market.voting ") for remark in result.remarks)
+    is_explained = any(warn.startswith("market.voting ") for warn in result.remarks)
     if scenario.voting == BY_SCORE and not is_unequal and not is_explained:
         reason = "the validators' scores were too close to give them different weights"
         warnings.append(f"market.voting{NO_EFFECT}{reason}")

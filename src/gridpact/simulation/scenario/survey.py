@@ -97,7 +97,7 @@ def survey(
         *report.describe_totals(draft.participants, profiles),
         *report.describe_partial_members(draft.participants),
         *report.describe_assumptions(draft.participants),
-        *(advise_options(remark) for remark in profiles.remarks if remark not in notes),
+        *(advise_options(warn) for warn in profiles.remarks if warn not in notes),
         (
             f"Meter files hold no prices, so the scenario has {', '.join(TARIFF)} EUR per kWh; "
             f"enter yours under [tariff] in {folder / SCENARIO}. Members trade at the midpoint "

@@ -34,7 +34,7 @@ def read_trips(table: TableReader, needed_wh: int) -> Trips | None:
             for key, (low, high) in OPTIONAL_KEYS.items()
         },
     )
-    if table.sound and trips.mean_wh > needed_wh:
+    if table.is_valid and trips.mean_wh > needed_wh:
         table.problem(
             "distance_km",
             f"{trips.distance_km} km take {trips.mean_wh} Wh, but the car leaves with {needed_wh} "

@@ -34,7 +34,7 @@ class Validator:
         self.engine, self.quorum = engine, asyncio.Event()
         self.quorum.set()
         self.genesis_hash = engine.genesis_hash
-        self.door = LocalApi(self, self.status)
+        self.rpc_server = LocalApi(self, self.status)
 
     def status(self, number: int) -> NodeStatus:
         chain = self.genesis_hash
@@ -84,11 +84,11 @@ def validator(client: TestClient, tmp_path: Path) -> Iterator[Validator]:
     async def start() -> Validator:
         store = LedgerStore.open(tmp_path / "ledger")
         running = Validator(await EmbeddedEngine.start(store))
-        await running.door.start(rpc_socket_path(tmp_path))
+        await running.rpc_server.start(rpc_socket_path(tmp_path))
         return running
 
     async def stop() -> None:
-        await running.door.close()
+        await running.rpc_server.close()
         await running.engine.close()
 
     running = client.blocking_portal.call(start)

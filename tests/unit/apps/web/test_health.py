@@ -15,7 +15,7 @@ from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.node.client.submission import open_embedded
 from gridpact.node.client.submitter import Author, Submitter, TransactionRequest
 from gridpact.node.signer.keyfile import unlock_with
-from gridpact.operations.duty import Overdue
+from gridpact.operations.duty import OverdueWork
 from gridpact.operations.overdue import save_failures
 from gridpact.operations.service import NodeService
 
@@ -74,7 +74,7 @@ def test_late_readings_are_listed_with_status_200(folder):
 
 @pytest.mark.parametrize(("responsible", "status"), [("price authority", 503), ("m1", 200)])
 def test_a_failure_is_listed_without_its_details(folder, responsible, status):
-    save_failures(folder, [Overdue("tariffs: OSError: /home/ada/secret", at(1), responsible)])
+    save_failures(folder, [OverdueWork("tariffs: OSError: /home/ada/secret", at(1), responsible)])
     work = {"what": "tariffs", "since_s": at(1), "responsible": responsible}
     assert get_health(folder) == (status, {"ok": status == 200, "overdue": [work]})
 

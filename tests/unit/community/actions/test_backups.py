@@ -15,7 +15,7 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.community.actions.backups import folders as backup
-from gridpact.community.actions.backups.folders import back_up, surplus, thin_out
+from gridpact.community.actions.backups.folders import back_up, list_surplus_backups, thin_out
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.office import KEY, LEDGER, Office
@@ -205,13 +205,13 @@ def test_a_damaged_ledger_and_a_wrong_place_are_refused(office: Office, tmp_path
 def test_the_last_of_days_weeks_and_months_stay(tmp_path: Path) -> None:
     """A backup each night for two years, and two in the last."""
     times = [NOW - timedelta(days=n) for n in range(730)] + [NOW - timedelta(hours=1)]
-    kept = sorted(set(times) - set(surplus(times)))
+    kept = sorted(set(times) - set(list_surplus_backups(times)))
     assert kept[-7:] == [NOW - timedelta(days=n) for n in reversed(range(7))]
     assert [f"{one:%m-%d}" for one in kept[:-7]] == [
         *("01-31", "02-28", "03-31", "04-30", "05-31", "06-30", "07-31", "08-31"),
         *("09-30", "10-31", "11-30", "12-06", "12-13"),
     ]
-    assert surplus(kept) == []
+    assert list_surplus_backups(kept) == []
 
 
 def test_only_own_backups_go(tmp_path: Path) -> None:

@@ -54,7 +54,7 @@ def test_a_community_is_made_whole_or_not_at_all(
     new = folder.with_name("new")
     init = "init", new, "--name", "Sonnfeld"
     with monkeypatch.context() as patch:
-        patch.setattr("gridpact.apps.cli.office.init.tell_code", stop)
+        patch.setattr("gridpact.apps.cli.office.init.print_recovery_code", stop)
         assert run(*init, answers="old\nold\n").exit_code
     assert not new.exists()
     assert code_in(run(*init, answers="old\nold\n").output)

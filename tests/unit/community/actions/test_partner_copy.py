@@ -28,7 +28,7 @@ from gridpact.community.actions.backups.records import is_record, stamp_records
 from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
 from gridpact.community.actions.node_key import NodeKey
-from gridpact.community.actions.office_key import recovered, replace_key
+from gridpact.community.actions.office_key import decrypt_with_recovery_code, replace_key
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.reminders import SendReminders
 from gridpact.community.agents import may_sign_for, open_author
@@ -141,7 +141,9 @@ def test_the_deputy_continues_after_the_loss_of_the_office(partners, tmp_path):
     partners.adopt("--hand-over")
     code = re.search(r"recovery code: (\S+)", run("community", "takeover", deputy))[1]
     new, key = Office.open(deputy), unlock_with(deputy / KEY)
-    assert recovered(deputy, code).public == key.public == node_key.refresh().public
+    assert (
+        decrypt_with_recovery_code(deputy, code).public == key.public == node_key.refresh().public
+    )
     assert dues(new) == owed
     for old, person in zip(old_people, read_people(deputy), strict=True):
         assert (person.member, may_sign_for(new, old)) == (old.member, False)

@@ -4,7 +4,7 @@ import json
 from datetime import date
 
 import pytest
-from tests.support.consortium import approve_by_fellows, found_consortium, key_of
+from tests.support.consortium import approve_by_partners, found_consortium, key_of
 from tests.support.trading_community import admit, day_file, run
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, words_of
@@ -67,7 +67,7 @@ def test_the_first_fees_need_no_vote_and_their_correction_does(tmp_path):
     run("proposal", "new", folder, "--fees")
     assert "has the same changes" in call("proposal", "new", folder, "--fees").err
     assert list_stops(CorrectPeriod(PERIOD, ["fees"]), folder) == ["fees_not_agreed"]
-    approve_by_fellows(folder, 1)
+    approve_by_partners(folder, 1)
     run("community", "correct", folder, PERIOD, "fees")
     assert [row.net_cents for row in list_waiting_rows(Office.open(folder))].count(300) == 3
     assert "audit ok" in run("audit", folder / "ledger")
@@ -79,7 +79,7 @@ def test_an_edit_is_billed_only_once_its_proposal_is_enacted(tmp_path):
     configure(folder, {MONTHLY: 2})
     run("proposal", "new", folder, "--fees")
     assert list_stops(ClosePeriod(PERIOD), folder) == ["fees_not_recorded"]
-    approve_by_fellows(folder, 1)
+    approve_by_partners(folder, 1)
     assert preview(folder) == ({2_000_000}, {})
 
     configure(folder, {MONTHLY: {date(2026, 1, 1): 2, date(2027, 1, 1): 9}})
@@ -94,7 +94,7 @@ def test_an_edit_is_billed_only_once_its_proposal_is_enacted(tmp_path):
         assert "“Entry”" in words_of(page)
         assert "?kind=fees" not in client.get("/office").text
     assert preview(folder) == ({2_000_000}, {"fees_not_agreed": "confirm"})
-    approve_by_fellows(folder, 2)
+    approve_by_partners(folder, 2)
     assert preview(folder) == ({9_000_000, 20_000_000}, {})
 
     configure(folder, {MONTHLY: 0, ("fees", "entry"): None})
@@ -110,11 +110,11 @@ def test_a_network_from_rules_6_records_its_fees_by_proposal(tmp_path, monkeypat
     assert preview(folder) == ({2_000_000}, {})
     assert "first propose --rules 7" in call("proposal", "new", folder, "--fees").err
     run("proposal", "new", folder, "--rules", 7)
-    approve_by_fellows(folder, 1)
+    approve_by_partners(folder, 1)
     assert "--fees" in run("community", "status", folder)
     assert list_stops(ClosePeriod(PERIOD), folder) == ["fees_not_recorded"]
     run("proposal", "new", folder, "--fees")
-    approve_by_fellows(folder, 2)
+    approve_by_partners(folder, 2)
     assert preview(folder) == ({2_000_000}, {})
     home = key_of(folder, 2).parent
     assert call("proposal", "new", home, "--fees").code == 2

@@ -19,7 +19,7 @@ from tests.unit.apps.web.office_client import clicking, words_of
 
 from gridpact import Community
 from gridpact.community.actions.bookings import book, list_unmatched
-from gridpact.community.actions.issuance.close import drafts
+from gridpact.community.actions.issuance.close import preview_closed_bills
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.qr_bill import is_qr_iban, make_qr_bill, split_street
@@ -146,8 +146,10 @@ def test_an_allocation_that_stays_provisional_is_billed_as_the_error_advises(tmp
         Community(office.folder).apply(ImportReadings([path]))
     office = Office.open(office.folder)
     with pytest.raises(InputError, match=r"(?s)wait_for_final_values = false.*Swiss"):
-        drafts(office, "2026-11", TODAY)
-    ada, sun = drafts(edit_settings(office, wait_for_final_values="false"), "2026-11", TODAY)
+        preview_closed_bills(office, "2026-11", TODAY)
+    ada, sun = preview_closed_bills(
+        edit_settings(office, wait_for_final_values="false"), "2026-11", TODAY
+    )
     assert [bill.documents[0].lines[0].energy_wh for bill in (ada, sun)] == [4800, 4800]
 
 

@@ -16,7 +16,7 @@ from gridpact.apps.cli import app
 from gridpact.community.ledger_days import member_day, settled_windows
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.readings.settlement import repriced_days, settling
+from gridpact.community.readings.settlement import plan_settlement, repriced_days
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
 from gridpact.ledger.rules.transactions import Kind
@@ -31,7 +31,7 @@ def list_lines(office, day, index=0):
 
 
 def reprice(office):
-    tasks = settling(office, read_people(office.folder), repriced_days(office), {}).tasks
+    tasks = plan_settlement(office, read_people(office.folder), repriced_days(office), {}).tasks
     office.write(tasks, unlock(office.folder / KEY))
 
 

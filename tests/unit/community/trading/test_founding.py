@@ -1,4 +1,4 @@
-"""Founding a trading community, alone or with fellow validators."""
+"""Founding a trading community, alone or with partner validators."""
 
 from __future__ import annotations
 

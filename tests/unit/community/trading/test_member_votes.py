@@ -7,7 +7,7 @@ from functools import partial
 from unittest.mock import patch
 
 import pytest
-from tests.support.electing_community import FELLOWS, MEMBERS, back_validators, report
+from tests.support.electing_community import MEMBERS, PARTNERS, back_validators, report
 from tests.support.node_runs import advance, at, wait_until
 from tests.support.running_community import set_up_meter
 from tests.support.served_site import serving
@@ -58,8 +58,8 @@ def read_json(command, folder, *arguments):
     return json.loads(run("community", command, folder, *arguments, "--json"))
 
 
-def run_fellows(folder, monkeypatch, states):
-    """Run the fellows' duty, each beside a validator that reports this state."""
+def run_partners(folder, monkeypatch, states):
+    """Run the partners' duty, each beside a validator that reports this state."""
     office, homes = Office.open(folder), locate_local_validators(folder)
     monkeypatch.setattr(elections, "request_node_state", lambda home: states.get(home.name))
     duties = [
@@ -69,7 +69,7 @@ def run_fellows(folder, monkeypatch, states):
             office.market,
             partial(elections.confirm_election, homes / name),
         )
-        for name in FELLOWS
+        for name in PARTNERS
     ]
     advance(folder, office.now_s() + 1, lambda _: duties)
 
@@ -77,13 +77,13 @@ def run_fellows(folder, monkeypatch, states):
 def test_validators_that_cannot_vote_do_not_confirm(folder, monkeypatch):
     last = read_json("election", folder)["results"][-1]
     assert (last["validator"], last["conduct"], last["weight"]) == ("operator", 0, 0)
-    states = dict.fromkeys(FELLOWS[:2], NodeState(0))
-    for third in (None, NodeState(0, is_well=False), NodeState(0, non_voters=(FELLOWS[2],))):
-        run_fellows(folder, monkeypatch, states | {FELLOWS[2]: third})
+    states = dict.fromkeys(PARTNERS[:2], NodeState(0))
+    for third in (None, NodeState(0, is_well=False), NodeState(0, non_voters=(PARTNERS[2],))):
+        run_partners(folder, monkeypatch, states | {PARTNERS[2]: third})
         assert read_json("election", folder)["state"] == "waiting"
     assert run("community", "election", folder).count("not confirmed yet") == 2
-    run_fellows(folder, monkeypatch, states | {FELLOWS[2]: NodeState(0)})
-    assert read_json("election", folder)["weights"] == dict.fromkeys(FELLOWS, 1)
+    run_partners(folder, monkeypatch, states | {PARTNERS[2]: NodeState(0)})
+    assert read_json("election", folder)["weights"] == dict.fromkeys(PARTNERS, 1)
     assert "audit ok" in run("audit", folder / LEDGER)
 
 
@@ -91,8 +91,8 @@ def test_a_member_votes_on_its_page_and_by_command(folder):
     with browse(folder, "m1") as client:
         assert 'href="/me/vote"' in client.get("/me").text
         assert read_form(client.get("/me/vote"), "vote")["backed"] == ["validator-2"]
-        page = client.post("/me/vote", data={"backed": "operator", "ballot": FELLOWS[:2]})
-        assert read_form(page, "vote")["ballot"] == FELLOWS[:2]
+        page = client.post("/me/vote", data={"backed": "operator", "ballot": PARTNERS[:2]})
+        assert read_form(page, "vote")["ballot"] == PARTNERS[:2]
         for wrong in ({"backed": "m2"}, {"backed": "", "ballot": "nobody"}):
             assert client.post("/me/vote", data=wrong).status_code == 422
         page = client.get("/network").text
@@ -102,7 +102,7 @@ def test_a_member_votes_on_its_page_and_by_command(folder):
         assert client.post("/me/vote", data={"backed": ""}).status_code == 422
     wrong = call("community", "vote", folder, "m1", "--back", "", "--ballot", "nobody")
     assert wrong.code == 2
-    assert read_json("vote", folder, "Ada Moser") == {"backs": "operator", "ballot": FELLOWS[:2]}
+    assert read_json("vote", folder, "Ada Moser") == {"backs": "operator", "ballot": PARTNERS[:2]}
     assert read_json("vote", folder, "m1", "--ballot", "") == {"backs": "operator", "ballot": []}
     assert "operator" not in run("community", "history", folder)
     run("export", "m1", folder / LEDGER, "-o", path := folder.parent / "ada.json")

@@ -17,7 +17,7 @@ from gridpact.node.replica import read_peers
 from gridpact.node.rpc.messages import PeerStatus
 from gridpact.node.signer import show
 
-FELLOWS = {"stadtwerk": 7102, "gemeinde": 7103}
+PARTNERS = {"stadtwerk": 7102, "gemeinde": 7103}
 
 
 def apply(home, name, *options):
@@ -28,7 +28,9 @@ def apply(home, name, *options):
 
 
 def create_community(parent, *options):
-    files = [apply(parent / name, name, "--port", port, *options) for name, port in FELLOWS.items()]
+    files = [
+        apply(parent / name, name, "--port", port, *options) for name, port in PARTNERS.items()
+    ]
     return init(parent, "auction", "--rehearsal", 60, *(f"--validator={file}" for file in files))
 
 
@@ -49,15 +51,15 @@ def founded(tmp_path_factory):
 
 @pytest.fixture
 def network(founded, tmp_path):
-    """The office's folder `c`, beside the folders of two fellows that have not joined yet."""
+    """The office's folder `c`, beside the folders of two partners that have not joined yet."""
     return shutil.copytree(founded, tmp_path / "network")
 
 
 def test_organisations_found_a_network_with_one_exchange_of_files(tmp_path):
     folder = create_community(tmp_path, "--engine", "raft")
-    for name in FELLOWS:
+    for name in PARTNERS:
         run("community", "join", tmp_path / name, "--genesis", folder / "genesis.json")
-    office, homes = Office.open(folder), [folder, *(tmp_path / name for name in FELLOWS)]
+    office, homes = Office.open(folder), [folder, *(tmp_path / name for name in PARTNERS)]
     for home, seat in zip(homes, office.genesis.seats, strict=True):
         assert open_duty_author(home, office.entries).party == seat.name
         signer = show(home / "signer")

@@ -6,7 +6,7 @@ import pytest
 
 from gridpact.core.errors import InputError
 from gridpact.energy.metering.adapters import dispatch
-from gridpact.energy.metering.folders import describe_skipped, listed
+from gridpact.energy.metering.folders import describe_skipped, expand_folders
 from gridpact.energy.metering.reader import read_meter_files
 from gridpact.energy.metering.types import Flag, ReadOptions
 
@@ -146,7 +146,7 @@ def test_unknown_text_in_the_unnamed_column_of_wiener_netze_is_rejected(tmp_path
 def test_other_xml_files_in_a_folder_are_named_and_skipped(tmp_path):
     read_edited(tmp_path, "green-button-xml.xml")
     (tmp_path / "statement.xml").write_text("<Document/>")
-    assert [file.name for file in listed([tmp_path])] == ["green-button-xml.xml"]
+    assert [file.name for file in expand_folders([tmp_path])] == ["green-button-xml.xml"]
     assert list(map(str, describe_skipped([tmp_path]))) == [
         "statement.xml is skipped, because it is not a known kind of meter file"
     ]

@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from tests.unit.energy.metering.meter_files import HOUR, Village, instants, stamp, wide
 
 from gridpact.core.model import Quality, WallClock
-from gridpact.energy.metering.substitutes import mend
+from gridpact.energy.metering.substitutes import substitute_missing
 
 DAYS = 10
 HOURS = DAYS * 24
@@ -305,7 +305,7 @@ def test_mending_never_looks_ahead() -> None:
     wh = np.arange(20, dtype=np.int64)
     quality = np.full(20, Quality.MEASURED, dtype=np.uint8)
     missing = np.isin(wh, [0, 1, 5, 15])
-    left = mend(wh, quality, missing, WallClock.even(20, 12 * HOUR))
+    left = substitute_missing(wh, quality, missing, WallClock.even(20, 12 * HOUR))
     assert np.flatnonzero(left).tolist() == [0, 1]
     assert (wh[5], wh[15]) == (3, 13)
 

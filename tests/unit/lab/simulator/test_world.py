@@ -16,7 +16,7 @@ from gridpact.consensus.raft.messages import VoteReply
 from gridpact.consensus.state_machine import Reason, Send, Suspect
 from gridpact.lab.simulator import Trial, Violation, plan_of, run_plan
 from gridpact.lab.simulator.byzantine import (
-    Liar,
+    ByzantineReplica,
     Lie,
     equivocate,
     only_to,
@@ -29,7 +29,7 @@ from gridpact.lab.simulator.faults import Action
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.linearizability import Operation, check_linearizable
 from gridpact.lab.simulator.network import LATENCIES, Link, NetworkPlan, delays, slowest_us
-from gridpact.lab.simulator.quorums import QuorumWatch
+from gridpact.lab.simulator.quorums import QuorumChecker
 
 HARDENED = Profile.HARDENED
 
@@ -130,7 +130,7 @@ def test_non_linearizable_histories_fail(history: list[Operation]) -> None:
 
 
 def test_quorums_of_neighbours_must_meet() -> None:
-    watch = QuorumWatch("abcde")
+    watch = QuorumChecker("abcde")
     watch.record_commit(1, 4, "ab")
     watch.record_election(1, 3, "cde")  # earlier than the decision
     watch.record_election(3, 9, "cde")  # two configurations later
@@ -246,16 +246,16 @@ def byzantine_violations(name: str, make: object, profile: Profile = HARDENED) -
 
 
 def test_a_leader_that_equivocates_breaks_raft() -> None:
-    def make(honest: RaftReplica, framing: Framing[RaftMessage]) -> Liar:
+    def make(honest: RaftReplica, framing: Framing[RaftMessage]) -> ByzantineReplica:
         peers = ("n1", "n3", "n5")
-        return Liar(honest, equivocate(framing, RaftMessage, peers, other_payloads))
+        return ByzantineReplica(honest, equivocate(framing, RaftMessage, peers, other_payloads))
 
     assert byzantine_violations("n0", make) & {"log matching", "state machine agreement"}
 
 
 def test_a_voter_that_grants_every_vote_breaks_raft() -> None:
-    def make(honest: RaftReplica, framing: Framing[RaftMessage]) -> Liar:
-        return Liar(
+    def make(honest: RaftReplica, framing: Framing[RaftMessage]) -> ByzantineReplica:
+        return ByzantineReplica(
             honest, equivocate(framing, RaftMessage, ("n1", "n2", "n3", "n4", "n5"), every_vote)
         )
 
@@ -266,14 +266,14 @@ def test_a_voter_that_grants_every_vote_breaks_raft() -> None:
 
 
 def test_dropped_or_garbled_messages_preserve_safety() -> None:
-    def silent(honest: RaftReplica, framing: Framing[RaftMessage]) -> Liar:
-        return Liar(honest, withhold(Random(1), 0.5))
+    def silent(honest: RaftReplica, framing: Framing[RaftMessage]) -> ByzantineReplica:
+        return ByzantineReplica(honest, withhold(Random(1), 0.5))
 
-    def choosy(honest: RaftReplica, framing: Framing[RaftMessage]) -> Liar:
-        return Liar(honest, only_to(("n1",)))
+    def choosy(honest: RaftReplica, framing: Framing[RaftMessage]) -> ByzantineReplica:
+        return ByzantineReplica(honest, only_to(("n1",)))
 
-    def garbles(honest: RaftReplica, framing: Framing[RaftMessage]) -> Liar:
-        return Liar(honest, tamper(Random(1)))
+    def garbles(honest: RaftReplica, framing: Framing[RaftMessage]) -> ByzantineReplica:
+        return ByzantineReplica(honest, tamper(Random(1)))
 
     for make in (silent, choosy, garbles):
         assert byzantine_violations("n0", make) <= {"", "liveness"}

@@ -20,7 +20,7 @@ from gridpact.ledger.kernel import (
     secret_key,
     system_key,
 )
-from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.interfaces import DeferredContext
 from gridpact.ledger.rules.keys import claim_key
 from gridpact.ledger.rules.transactions import Claim, Deposit, Kind, MoneyPayload, Withdraw
 from gridpact.node import SimulatedKeys
@@ -175,7 +175,7 @@ def test_withdrawal_that_overflows_is_refunded() -> None:
     draft.put(secret_key("ann"), Secret(bytes(32)), bytes(32))
     draft.put(account_key("ann"), Account(1, 0, 0, 7))
     draft.put(system_key("bank"), Account(3, Account.NO_LIMIT, INT64_MAX, 0))
-    claimed = Claimed(Bench().application.rules, draft, "ann", bytes(32))
+    claimed = DeferredContext(Bench().application.rules, draft, "ann", bytes(32))
     verdict = apply_withdraw(claimed, Withdraw(0), MoneyPayload(7, ""))
     assert verdict == Verdict.OVERFLOW
     assert draft.require(account_key("ann"), Account) == Account(1, 0, 7, 0)

@@ -33,7 +33,7 @@ from tests.support.timetables import TERMS, with_terms
 from gridpact.core.codec import encode, sha256
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import AccountMode, Clock, Party, Phase, Side, Verdict, uses_nonce
-from gridpact.ledger.app.application import Application, Candidate, Info, Unreadable
+from gridpact.ledger.app.application import Application, Candidate, Info, UndecodableTransaction
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel import Account, account_key, system_key
 from gridpact.ledger.kernel.blocks import (
@@ -565,7 +565,9 @@ def test_proposal_validation_has_no_side_effects(bench: Bench) -> None:
     entries = dict(application.state.entries)
     proposal, candidates = proposal_of(bench, *sent), bench.candidates(sent)
     assert [application.process_proposal(proposal, candidates) for _ in range(3)] == [True] * 3
-    assert not application.process_proposal(proposal, [Unreadable(bytes(32), Verdict(2))] * 2)
+    assert not application.process_proposal(
+        proposal, [UndecodableTransaction(bytes(32), Verdict(2))] * 2
+    )
     assert application.state.entries == entries
     assert application.prepare_proposal([c for c in candidates if isinstance(c, Candidate)], 0) == (
         proposal,

@@ -40,7 +40,7 @@ from gridpact.core.codec import Wire, decode, encode, sha256
 from gridpact.core.model import Certificate, Side, Verdict
 from gridpact.core.model.microgrids import GreenStep
 from gridpact.core.model.preferences import Preference
-from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.kernel.envelope import Envelope, Transaction, signing_digest
 from gridpact.ledger.rules.participation import ReportParticipation
@@ -92,7 +92,7 @@ def test_valid_envelope_is_decoded(bench: Bench) -> None:
         body=BODY,
         digest=signing_digest(bench.application.genesis_hash, raw),
     )
-    assert judge_payload(transaction, sealed, bench.application.rules) == Verdict.ACCEPTED
+    assert verify_payload_hash(transaction, sealed, bench.application.rules) == Verdict.ACCEPTED
 
 
 def test_size_is_checked_first() -> None:
@@ -111,7 +111,7 @@ def test_size_is_checked_first() -> None:
             else:
                 transaction = bench.application.readable(raw)
                 assert isinstance(transaction, Transaction)
-                assert judge_payload(transaction, data, bench.application.rules) == verdict
+                assert verify_payload_hash(transaction, data, bench.application.rules) == verdict
 
 
 @pytest.mark.parametrize(
@@ -248,7 +248,7 @@ def test_payload_must_match_the_hash_in_the_envelope(bench: Bench) -> None:
     transaction = bench.application.readable(raw)
     assert isinstance(transaction, Transaction)
     for other in (b"", sealed[:-1], sealed + b"\x00", sealed[:32], bytes(32) + sealed[32:]):
-        verdict = judge_payload(transaction, other, bench.application.rules)
+        verdict = verify_payload_hash(transaction, other, bench.application.rules)
         assert verdict == Verdict.PAYLOAD_MISMATCH
 
 
@@ -257,8 +257,8 @@ def test_a_kind_without_payload_takes_none(bench: Bench) -> None:
     transaction = bench.application.readable(raw)
     assert isinstance(transaction, Transaction)
     rules = bench.application.rules
-    assert judge_payload(transaction, b"", rules) == Verdict.ACCEPTED
-    assert judge_payload(transaction, bytes(40), rules) == Verdict.PAYLOAD_MISMATCH
+    assert verify_payload_hash(transaction, b"", rules) == Verdict.ACCEPTED
+    assert verify_payload_hash(transaction, bytes(40), rules) == Verdict.PAYLOAD_MISMATCH
 
 
 def test_the_same_bytes_on_another_chain_have_another_digest() -> None:

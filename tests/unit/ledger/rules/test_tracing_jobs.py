@@ -62,7 +62,7 @@ def assert_as_the_machine(
     assert [run.provider for run in job.runs] == hired
     ended = {Stage.ACCEPTED: TraceState.ACCEPTED, Stage.TIMED_OUT: TraceState.NO_RESULT}
     assert job.state == ended[pure.stage]
-    assert (job.stands >= 0) == (pure.stands is not None)
+    assert (job.stands >= 0) == (pure.accepted is not None)
     assert bench.account(DSO)[1] == job.escrow_nano == 0
 
 

@@ -15,12 +15,12 @@ from gridpact.core.errors import InputError
 from gridpact.ledger.settlement.arbitration import (
     CENTRE,
     GRID,
-    Answered,
     Hire,
     Job,
     Mode,
-    NotAnswered,
     Pay,
+    ProviderResponse,
+    ProviderTimeout,
     Stage,
     Strike,
     exposure,
@@ -75,7 +75,7 @@ def play(
             name = effect.provider
             hired.append(name)
             letter = left[name].pop(0)
-            event = NotAnswered(name) if letter == "-" else Answered(name, letter)
+            event = ProviderTimeout(name) if letter == "-" else ProviderResponse(name, letter)
             job, more = step(job, event, judge or Letters())
             queue += more
     assert job.stage in {Stage.ACCEPTED, Stage.TIMED_OUT}
@@ -85,7 +85,7 @@ def play(
 
 
 @pytest.mark.parametrize(
-    ("script", "stands", "gained", "struck"),
+    ("script", "accepted", "gained", "struck"),
     [
         # S0: immediate agreement.
         ({"I": "R", "II": "R"}, "R", {GRID: -200, "I": 100, "II": 100}, []),
@@ -145,10 +145,10 @@ def play(
     ],
 )
 def test_paths_of_the_paper(
-    script: dict[str, str], stands: str, gained: dict[str, int], struck: list[str]
+    script: dict[str, str], accepted: str, gained: dict[str, int], struck: list[str]
 ) -> None:
     job, money, strikes, _ = play(script)
-    assert (job.stage, job.stands) == (Stage.ACCEPTED, stands)
+    assert (job.stage, job.accepted) == (Stage.ACCEPTED, accepted)
     assert money == gained
     assert strikes == struck
 
@@ -223,7 +223,7 @@ def test_unresponsive_providers(
     asked: str,
 ) -> None:
     job, money, strikes, hired = play(script, providers=providers)
-    assert (job.stage, job.stands) == (Stage.ACCEPTED, "R")
+    assert (job.stage, job.accepted) == (Stage.ACCEPTED, "R")
     assert money == gained
     assert strikes == struck
     assert hired == asked.split()
@@ -232,7 +232,7 @@ def test_unresponsive_providers(
 def test_a_data_centre_that_does_not_answer_moves_no_money() -> None:
     script = {"I": "UU", "II": "VV", "III": "W", CENTRE: "-"}
     job, money, strikes, _ = play(script)
-    assert (job.stage, job.stands) == (Stage.TIMED_OUT, None)
+    assert (job.stage, job.accepted) == (Stage.TIMED_OUT, None)
     assert (money, strikes) == ({}, [])
 
 
@@ -254,7 +254,7 @@ def test_third_result_agrees_with_both(
         judge = Letters(f"{first}M", f"{other}M", "MR")
         gained = gained | {"I": -301, "II": -300, "III": 100}
     job, money, strikes, hired = play(script, judge=judge)
-    assert job.stands == "R"
+    assert job.accepted == "R"
     assert money == gained
     assert strikes == struck
     assert (CENTRE in hired) == stage_of_centre
@@ -284,14 +284,14 @@ def test_residual_mode(
     script: dict[str, str], gained: dict[str, int], struck: list[str], asked: str
 ) -> None:
     job, money, strikes, hired = play(script, Mode.RESIDUAL, FIVE[:3])
-    assert job.stands == "R"
+    assert job.accepted == "R"
     assert (money, strikes, hired) == (gained, struck, asked.split())
 
 
 def test_colluders_win_the_double_check_and_lose_the_residual_one() -> None:
     script = {"I": "W", "II": "W", "III": "R"}
-    assert play(script)[0].stands == "W"
-    assert play(script, Mode.RESIDUAL)[0].stands == "R"
+    assert play(script)[0].accepted == "W"
+    assert play(script, Mode.RESIDUAL)[0].accepted == "R"
 
 
 def test_exposure_bound_is_tight() -> None:
@@ -308,10 +308,10 @@ def test_exposure_bound_is_tight() -> None:
 
 def test_a_late_answer_changes_nothing() -> None:
     job, _ = start(Mode.DOUBLE, FIVE, FEE, COST)
-    job, effects = step(job, NotAnswered("I"), Letters())
+    job, effects = step(job, ProviderTimeout("I"), Letters())
     assert effects == (Hire("III"),)
     for late in ("I", "IV", CENTRE, "nobody"):
-        assert step(job, Answered(late, "W"), Letters()) == (job, ())
+        assert step(job, ProviderResponse(late, "W"), Letters()) == (job, ())
 
 
 @pytest.mark.parametrize(
@@ -356,7 +356,7 @@ def test_money_is_conserved_and_correct_providers_pay_nothing(
         if not given_letters.strip("-"):
             assert money.get(name, 0) == 0 or name in {CENTRE, GRID}
             assert name not in struck
-        if job.stands == "R" and set(given_letters) <= {"R", "-"} and name != CENTRE:
+        if job.accepted == "R" and set(given_letters) <= {"R", "-"} and name != CENTRE:
             assert money.get(name, 0) >= 0
             assert name not in struck
     if job.absent:
@@ -364,4 +364,4 @@ def test_money_is_conserved_and_correct_providers_pay_nothing(
     if job.stage is Stage.TIMED_OUT:
         assert not money
     else:
-        assert job.stands is not None
+        assert job.accepted is not None

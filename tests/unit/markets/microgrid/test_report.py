@@ -26,7 +26,7 @@ from gridpact.core.model import Agreement, Flow, RunResult
 from gridpact.markets.microgrid.outcome import MicrogridOutcome, MicrogridSlot
 from gridpact.markets.microgrid.report.figures import (
     DRAWN_MAX,
-    Drawing,
+    PlotData,
     cost_figure,
     penalty_figure,
     position_figure,
@@ -96,9 +96,9 @@ def run_of(*slots: MicrogridSlot, names: tuple[str, ...] = ("east", "west")) -> 
     )
 
 
-def drawing_of(result: RunResult) -> Drawing:
+def drawing_of(result: RunResult) -> PlotData:
     assert isinstance(result.own, MicrogridOutcome)
-    return Drawing(result, result.own, timeline_of(result))
+    return PlotData(result, result.own, timeline_of(result))
 
 
 def page_of(*slots: MicrogridSlot) -> Page:

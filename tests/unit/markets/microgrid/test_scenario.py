@@ -17,7 +17,7 @@ from gridpact.core.model.microgrids import SteppedBid
 from gridpact.markets.microgrid.agents.days import first_window
 from gridpact.markets.microgrid.outcome import MicrogridOutcome
 from gridpact.markets.microgrid.settings import (
-    Bargaining,
+    BargainSettings,
     Site,
     in_slot,
     meters_of,
@@ -77,7 +77,7 @@ def write(folder: Path, more: str = "", own: str = OWN, *, buses: bool = False) 
 def test_keys_become_plants_of_one_slot(tmp_path: Path) -> None:
     scenario = load_scenario(write(tmp_path))
     assert scenario.mechanism == "microgrid"
-    assert scenario.settings == Bargaining(price_max_micro_per_kwh=500_000)
+    assert scenario.settings == BargainSettings(price_max_micro_per_kwh=500_000)
     member = scenario.members[0]
     turbine = Turbine(300, 200_000, 100)
     assert site_of(member) == Site(

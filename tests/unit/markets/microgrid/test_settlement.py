@@ -15,7 +15,7 @@ from gridpact.markets.microgrid.agents.costs import realised_cost_nano
 from gridpact.markets.microgrid.settlement import (
     NO_AGREEMENT,
     Delivery,
-    Metered,
+    MicrogridReading,
     bargain_lines,
     charged_wh,
     deliver,
@@ -35,7 +35,9 @@ FIELDS = Agreement.__struct_fields__
 
 
 def lines_of(
-    agreements: dict[str, Agreement], metered: dict[str, Metered], tariff: SlotTariff = TARIFF
+    agreements: dict[str, Agreement],
+    metered: dict[str, MicrogridReading],
+    tariff: SlotTariff = TARIFF,
 ) -> dict[str, list[BillLine]]:
     return bargain_lines(
         market="mg", slot_start_s=900, tariff=tariff, agreements=agreements, metered=metered
@@ -64,7 +66,7 @@ def test_own_use_then_buyers_in_proportion(
 ) -> None:
     sales = [Flow("ann", 300, 1), Flow("bob", 300, 1)]
     agreed = agreement(green_wh=200, charge_wh=100, discharge_wh=100, sales=sales)
-    result = deliver(agreed, Metered(generated_wh, consumed_wh, "r"))
+    result = deliver(agreed, MicrogridReading(generated_wh, consumed_wh, "r"))
     assert result == Delivery(charged, sent)
 
 
@@ -80,12 +82,12 @@ def test_a_storage_charges_no_more_than_there_is(generated_wh: int, charged: int
 def test_storage_and_turbine_count_in_the_grid_exchange() -> None:
     """1,000 + 50 + 200 - 700 - 10."""
     agreed = agreement(green_wh=700, charge_wh=10, discharge_wh=50, turbine_wh=200)
-    (line,) = lines_of({"ann": agreed}, {"ann": Metered(1_000, 700, "r/v1")})["ann"]
+    (line,) = lines_of({"ann": agreed}, {"ann": MicrogridReading(1_000, 700, "r/v1")})["ann"]
     assert line == BillLine(900, LineKind.GRID_EXPORT, 0, "r/v1", 540, 160_000, 43_200_000)
 
 
 def test_a_single_microgrid_has_nobody_to_pay() -> None:
-    lines = lines_of({"ann": agreement(green_wh=3)}, {"ann": Metered(3, 9, "r")})
+    lines = lines_of({"ann": agreement(green_wh=3)}, {"ann": MicrogridReading(3, 9, "r")})
     assert [(line.kind, line.amount_nano) for line in lines["ann"]] == [
         (LineKind.GRID_IMPORT, -1_800_000)
     ]
@@ -93,8 +95,8 @@ def test_a_single_microgrid_has_nobody_to_pay() -> None:
 
 def test_nothing_agreed_and_nothing_metered_is_no_line() -> None:
     assert lines_of({}, {}) == {}
-    assert lines_of({"ann": NO_AGREEMENT}, {"ann": Metered(0, 0, "r")}) == {"ann": []}
-    assert lines_of({}, {"ann": Metered(5, 5, "r")}) == {"ann": []}
+    assert lines_of({"ann": NO_AGREEMENT}, {"ann": MicrogridReading(0, 0, "r")}) == {"ann": []}
+    assert lines_of({}, {"ann": MicrogridReading(5, 5, "r")}) == {"ann": []}
 
 
 def test_references_name_the_counterparty() -> None:
@@ -102,7 +104,9 @@ def test_references_name_the_counterparty() -> None:
         "ann": agreement(transfer_nano=7, sales=[Flow("bob", 2, 500)]),
         "bob": agreement(transfer_nano=-7, purchases=[Flow("ann", 2, 500)]),
     }
-    lines = lines_of(agreed, {"ann": Metered(1, 0, "m/v1"), "bob": Metered(0, 2, "n/v1")})
+    lines = lines_of(
+        agreed, {"ann": MicrogridReading(1, 0, "m/v1"), "bob": MicrogridReading(0, 2, "n/v1")}
+    )
     told = {name: [(line.kind.name, line.reference) for line in own] for name, own in lines.items()}
     assert told["ann"] == [
         ("TRANSFER", "mg.900"),
@@ -125,7 +129,9 @@ def test_realised_cost_includes_turbine_and_shortage() -> None:
     )
     agreed = agreement(green_wh=100, turbine_wh=100, purchases=[Flow("sun", 100, 1)])
     billed = [BillLine(900, LineKind.GRID_IMPORT, 0, "r", 700, 600_000, -210_000_000)]
-    cost = realised_cost_nano(truth, 0, agreed, Metered(0, 900, "r"), Delivery(0, []), 100, billed)
+    cost = realised_cost_nano(
+        truth, 0, agreed, MicrogridReading(0, 900, "r"), Delivery(0, []), 100, billed
+    )
     assert cost == 8_500_000 + 150 + 24_000_000 + 210_000_000
 
 
@@ -135,7 +141,7 @@ def test_charged_energy_is_not_counted_as_shortage() -> None:
         [50], [50], [0], 1_000, Turbine(0, 0, 0), Storage(100, 1000, 1000, 0, 10**8, 0, 0)
     )
     agreed = agreement(charge_wh=100, purchases=[Flow("sun", 100, 1)])
-    metered = Metered(0, 50, "r")
+    metered = MicrogridReading(0, 50, "r")
     assert deliver(agreed, metered) == Delivery(100, [])
     cost = realised_cost_nano(truth, 0, agreed, metered, Delivery(100, []), 0, [])
     assert cost == 50 * 1_000
@@ -145,7 +151,7 @@ def test_charged_energy_is_not_counted_as_shortage() -> None:
 
 
 @st.composite
-def bargains(draw: st.DrawFn) -> tuple[dict[str, Agreement], dict[str, Metered]]:
+def bargains(draw: st.DrawFn) -> tuple[dict[str, Agreement], dict[str, MicrogridReading]]:
     """Sellers and buyers with flows that both state, transfers that sum to zero, any readings."""
     names = NAMES[: draw(st.integers(1, 4))]
     sellers = names[: draw(st.integers(0, len(names)))]
@@ -172,7 +178,7 @@ def bargains(draw: st.DrawFn) -> tuple[dict[str, Agreement], dict[str, Metered]]
         )
         for name, transfer in zip(names, [-sum(paid), *paid], strict=True)
     }
-    metered = {name: Metered(draw(WH), draw(WH), f"{name}/v1") for name in names}
+    metered = {name: MicrogridReading(draw(WH), draw(WH), f"{name}/v1") for name in names}
     return agreements, metered
 
 
@@ -184,7 +190,7 @@ def sums(lines: dict[str, list[BillLine]], kind: LineKind) -> tuple[int, int]:
 
 @given(bargains())
 def test_money_and_energy_are_conserved(
-    bargain: tuple[dict[str, Agreement], dict[str, Metered]],
+    bargain: tuple[dict[str, Agreement], dict[str, MicrogridReading]],
 ) -> None:
     agreements, metered = bargain
     lines = lines_of(agreements, metered)
@@ -206,13 +212,13 @@ def test_money_and_energy_are_conserved(
 
 @given(bargains(), st.integers(0, 5_000))
 def test_more_generation_never_increases_compensation(
-    bargain: tuple[dict[str, Agreement], dict[str, Metered]], more_wh: int
+    bargain: tuple[dict[str, Agreement], dict[str, MicrogridReading]], more_wh: int
 ) -> None:
     agreements, metered = bargain
     before = lines_of(agreements, metered)
     name = next(iter(metered))
     seen = metered[name]
-    metered[name] = Metered(seen.generated_wh + more_wh, seen.consumed_wh, seen.reference)
+    metered[name] = MicrogridReading(seen.generated_wh + more_wh, seen.consumed_wh, seen.reference)
     after = lines_of(agreements, metered)
 
     def compensation_nano(lines: dict[str, list[BillLine]]) -> int:
@@ -228,7 +234,7 @@ def test_more_generation_never_increases_compensation(
 
 @given(bargains())
 def test_every_buyer_of_a_seller_gets_the_same_part(
-    bargain: tuple[dict[str, Agreement], dict[str, Metered]],
+    bargain: tuple[dict[str, Agreement], dict[str, MicrogridReading]],
 ) -> None:
     """To the Wh: sent x sold in all = sent in all x sold, less than one Wh of each off."""
     agreements, metered = bargain
@@ -242,7 +248,7 @@ def test_every_buyer_of_a_seller_gets_the_same_part(
 
 @given(bargains())
 def test_the_order_of_participants_changes_nothing(
-    bargain: tuple[dict[str, Agreement], dict[str, Metered]],
+    bargain: tuple[dict[str, Agreement], dict[str, MicrogridReading]],
 ) -> None:
     agreements, metered = bargain
     backwards = dict(reversed(agreements.items())), dict(reversed(metered.items()))

@@ -13,7 +13,7 @@ from tests.support.waiting import HANG_S
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import Phase, Verdict
-from gridpact.ledger.app.application import Candidate, Unreadable
+from gridpact.ledger.app.application import Candidate, UndecodableTransaction
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.transactions import Kind, MovePhase
@@ -280,7 +280,7 @@ def test_undecodable_transaction_is_not_cached(checks: Checks) -> None:
     bench = Bench()
     checked = CandidateCache(lambda: bench.application)
     result = checked.candidate(b"no envelope", b"")
-    assert result == Unreadable(sha256(b"no envelope"), Verdict.MALFORMED_ENVELOPE)
+    assert result == UndecodableTransaction(sha256(b"no envelope"), Verdict.MALFORMED_ENVELOPE)
     assert checked.readable(b"no envelope") == Verdict.MALFORMED_ENVELOPE
     stranger = checked.candidate(*bench.bid("nobody", 200_000, 10))
     assert isinstance(stranger, Candidate)

@@ -9,7 +9,7 @@ import pytest
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.engines import protocol_of
-from gridpact.consensus.frames import Frame, Framing, signed
+from gridpact.consensus.frames import Frame, Framing, build_signed_bytes
 from gridpact.consensus.pbft import PbftMessage, PbftReplica, recover
 from gridpact.consensus.pbft.messages import Commit, Prepare, PrePrepare, Question, ViewChange
 from gridpact.consensus.pbft.sign_state import PbftPosition, PbftPromises
@@ -44,7 +44,7 @@ RED, BLUE = b"r" * 32, b"b" * 32
 
 
 def sign(signer: str, message: object, receiver: str = "a", chain: bytes = CHAIN) -> Statement:
-    data = signed(chain, signer, receiver, encode_message(message))
+    data = build_signed_bytes(chain, signer, receiver, encode_message(message))
     return Statement(signer, data, KEYS.signer(signer).sign(data))
 
 
@@ -338,7 +338,7 @@ def test_junk_neither_hides_a_vote_nor_spoils_the_memory() -> None:
     validator = Validator()
     junk = [msgspec.structs.replace(vote("d", 3), signature=bytes(size)) for size in (2**19, 64)]
     for statement in junk:
-        body = statement.data.removeprefix(signed(CHAIN, "d", "a"))
+        body = statement.data.removeprefix(build_signed_bytes(CHAIN, "d", "a"))
         frame = Frame(1, CHAIN[:8], "d", body, statement.signature)
         validator.gate.intercept(Received("d", encode_message(frame)))
         assert all(len(kept.signature) == 64 for kept in validator.witness.list_stored())

@@ -9,7 +9,7 @@ from contextlib import closing, contextmanager
 from unittest.mock import Mock
 
 import pytest
-from tests.support.consortium import approve_by_fellows, found_consortium, key_of
+from tests.support.consortium import approve_by_partners, found_consortium, key_of
 from tests.support.node_runs import wait_until
 from tests.support.site_client import connect
 from tests.support.trading_community import admit, run
@@ -222,7 +222,7 @@ def test_the_copy_the_deputy_and_approvals(tmp_path, monkeypatch):
     assert office.report() == ["stale-copy", "no-deputy", "approval-waiting"]
     run("approval", "approve", folder, "m1-1", "--key", key_of(folder, 3))
     number = run("proposal", "new", folder, "--deputy", f"validator-2={DEPUTY.public.hex()}")
-    approve_by_fellows(folder, number.split()[1])
+    approve_by_partners(folder, number.split()[1])
     current = CopyStatus("current", True, None, [], None, 0, "", False, True)
     monkeypatch.setattr(conditions, "read_copy_status", lambda *_: current)
     assert office.report() == []

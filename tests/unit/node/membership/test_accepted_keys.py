@@ -7,7 +7,7 @@ import pytest
 from tests.support.ledger_harness import VALIDATORS, genesis_with
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.consensus.frames import signed
+from gridpact.consensus.frames import build_signed_bytes
 from gridpact.consensus.pbft.certificates import proof_bytes
 from gridpact.consensus.pbft.messages import Certificate, Commit, Proof, ViewChange
 from gridpact.core.errors import InputError
@@ -53,7 +53,7 @@ class Folders:
         return rotation
 
     def sign(self, number: int, message) -> tuple[bytes, bytes]:
-        data = signed(CHAIN, OWNER, PEER, msgspec.msgpack.encode(message))
+        data = build_signed_bytes(CHAIN, OWNER, PEER, msgspec.msgpack.encode(message))
         return data, unlock(key_path(self.owner / SIGNER, number)).sign(data)
 
     def open_roster(self) -> Roster:

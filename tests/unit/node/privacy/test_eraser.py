@@ -26,7 +26,7 @@ from gridpact.node.replica.log_purge import purge_log
 from gridpact.node.storage.store import CACHE, DATABASE, LedgerStore
 from gridpact.node.transactions.keys import SimulatedKeys
 from gridpact.node.verification.audit import audit_ledger
-from gridpact.operations.duty import Context, Overdue, Request, Wake
+from gridpact.operations.duty import Context, OverdueWork, Request, Wake
 from gridpact.operations.erasures import confirm_erasures, list_unconfirmed_erasures
 from gridpact.operations.view import read_ledger
 
@@ -103,7 +103,9 @@ def test_the_duty_confirms_only_after_the_log_is_purged(node):
     node.can_purge = False
     assert not node.erase()
     assert node.ask(confirm_erasures, node.home) == [Wake(102)]
-    assert node.ask(list_unconfirmed_erasures) == [Overdue("confirm an erasure: ann", 4, "val-1")]
+    assert node.ask(list_unconfirmed_erasures) == [
+        OverdueWork("confirm an erasure: ann", 4, "val-1")
+    ]
     node.can_purge = True
     assert node.erase()
     (step,) = node.ask(confirm_erasures, node.home)

@@ -20,7 +20,7 @@ from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node import Refusal
 from gridpact.node.replica.blocks import (
     Block,
-    Offered,
+    ForwardedTransactions,
     Point,
     decode_message,
     encode_message,
@@ -119,7 +119,11 @@ class Rig:
         return [block.items for _, block in self.proposals()]
 
     def offers(self) -> list[tuple[str, list[Signed]]]:
-        return [(peer, said.items) for peer, said in self.sent if isinstance(said, Offered)]
+        return [
+            (peer, said.items)
+            for peer, said in self.sent
+            if isinstance(said, ForwardedTransactions)
+        ]
 
     async def submit(self, *transactions: Signed) -> None:
         """Submit transactions that must be admitted, and run the resulting callbacks."""

@@ -35,10 +35,10 @@ from gridpact.node.replica import engine as engine_module
 from gridpact.node.replica import proposals, ticks
 from gridpact.node.replica.blocks import (
     Block,
-    Offered,
+    ForwardedTransactions,
     Point,
-    ReadAnswered,
-    ReadAsked,
+    ReadIndexRequest,
+    ReadIndexResponse,
     proposal_of,
 )
 from gridpact.node.replica.proposal_checks import ProposalChecks
@@ -148,7 +148,7 @@ def test_leader_accepts_forwarded_transactions_without_tracking_receipts(run: Ru
     async def work(rig: Rig) -> None:
         rig.lead()
         ann, tariff = rig.bench.register("ann"), rig.bench.tariff()
-        rig.say(OTHER, Offered([(b"no envelope", b""), ann, tariff]))
+        rig.say(OTHER, ForwardedTransactions([(b"no envelope", b""), ann, tariff]))
         assert rig.proposed() == [[ann, tariff]]
         assert rig.engine.waiting == 0
         rig.decide(rig.proposals()[0][1])
@@ -160,7 +160,7 @@ def test_leader_accepts_forwarded_transactions_without_tracking_receipts(run: Ru
 def test_follower_ignores_forwarded_transactions(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.follow()
-        rig.say(OTHER, Offered([rig.bench.register("ann")]))
+        rig.say(OTHER, ForwardedTransactions([rig.bench.register("ann")]))
         rig.lead(term=2)
         await turn()
         assert rig.fed == []
@@ -306,7 +306,7 @@ def test_pending_transactions_are_broadcast_under_byzantine_faults(
         assert (OTHER, [ann]) in rig.offers()
         rig.decide(block_of(rig.ledger, ann))
         rig.fed.clear()
-        rig.say(THIRD, Offered([bob]))
+        rig.say(THIRD, ForwardedTransactions([bob]))
         await rig.until(lambda: Overdue() in rig.fed)
         rig.weights.clear()
         rig.lead(2)
@@ -375,7 +375,7 @@ def test_forwarded_transactions_are_dropped_on_losing_leadership(run: Run) -> No
     async def work(rig: Rig) -> None:
         rig.lead(ready=False)
         ann, tariff = rig.bench.register("ann"), rig.bench.tariff()
-        rig.say(OTHER, Offered([tariff]))
+        rig.say(OTHER, ForwardedTransactions([tariff]))
         await rig.submit(ann)
         rig.follow(term=2)
         rig.lead(term=3)
@@ -451,8 +451,8 @@ def test_validator_without_a_ledger_catches_up_before_rejecting_a_sender(run: Ru
         told = asyncio.create_task(rig.engine.submit(*order))
         await rig.until(lambda: bool(rig.sent))
         ((leader, asked),) = rig.sent
-        assert (leader, type(asked)) == (OTHER, ReadAsked)
-        rig.say(OTHER, ReadAnswered(asked.token, 1))  # type: ignore[attr-defined]
+        assert (leader, type(asked)) == (OTHER, ReadIndexRequest)
+        rig.say(OTHER, ReadIndexResponse(asked.token, 1))  # type: ignore[attr-defined]
         await turn()
         assert not told.done()
         rig.decide(block_of(rig.ledger, *opening))
@@ -535,8 +535,8 @@ def test_transaction_under_validation_is_not_forwarded_to_a_new_leader(run: Run)
         await turn()
         assert rig.offers() == []
         ((_, asked), _) = rig.sent
-        assert isinstance(asked, ReadAsked)
-        rig.say(OTHER, ReadAnswered(asked.token, 0))
+        assert isinstance(asked, ReadIndexRequest)
+        rig.say(OTHER, ReadIndexResponse(asked.token, 0))
         assert await told == Verdict.NONCE_AHEAD
         assert rig.engine.waiting == 0
 

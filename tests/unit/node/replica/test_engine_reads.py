@@ -28,12 +28,12 @@ from gridpact.ledger.rules.keys import CLOCK, party_key
 from gridpact.node.replica import reads as reads_module
 from gridpact.node.replica import retained_blocks
 from gridpact.node.replica.blocks import (
-    BlocksAsked,
-    BlocksSent,
-    Offered,
+    BlocksRequest,
+    BlocksResponse,
+    ForwardedTransactions,
     Point,
-    ReadAnswered,
-    ReadAsked,
+    ReadIndexRequest,
+    ReadIndexResponse,
 )
 
 # Reading
@@ -93,9 +93,9 @@ def test_follower_reads_once_it_reaches_the_leaders_height(run: Run) -> None:
         reading = asyncio.create_task(rig.engine.values([party_key("prices")]))
         await turn()
         ((peer, asked),) = rig.sent
-        assert isinstance(asked, ReadAsked)
+        assert isinstance(asked, ReadIndexRequest)
         assert peer == OTHER
-        rig.say(OTHER, ReadAnswered(asked.token, 1))
+        rig.say(OTHER, ReadIndexResponse(asked.token, 1))
         await turn()
         assert not reading.done(), "its ledger is at 0"
         rig.decide(block_of(rig.ledger, rig.bench.tariff()))
@@ -110,15 +110,15 @@ def test_leader_answers_read_requests_of_peers(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         rig.decide(block_of(rig.ledger))
-        rig.say(OTHER, ReadAsked(41))
-        rig.say(THIRD, ReadAsked(41))
+        rig.say(OTHER, ReadIndexRequest(41))
+        rig.say(THIRD, ReadIndexRequest(41))
         first, second = rig.fed
         assert isinstance(first, ReadRequest)
         assert isinstance(second, ReadRequest)
         rig.engine.on_output(ReadReady(second.token, 1))
         rig.engine.on_output(Refused(first.token, ""))
         rig.engine.on_output(ReadReady(first.token, 1))
-        assert rig.sent == [(THIRD, ReadAnswered(41, 1))]
+        assert rig.sent == [(THIRD, ReadIndexResponse(41, 1))]
 
     run(work)
 
@@ -129,7 +129,7 @@ def test_pending_peer_reads_are_limited(run: Run, monkeypatch: pytest.MonkeyPatc
     async def work(rig: Rig) -> None:
         rig.lead()
         for token in range(4):
-            rig.say(OTHER, ReadAsked(token))
+            rig.say(OTHER, ReadIndexRequest(token))
         assert len(rig.fed) == 2
 
     run(work)
@@ -148,12 +148,12 @@ def test_read_is_repeated_after_a_leader_change(run: Run) -> None:
         await rig.until(lambda: bool(rig.fed))
         (first, earlier), (second, other) = rig.sent
         assert (first, second) == (OTHER, THIRD)
-        assert isinstance(earlier, ReadAsked)
-        assert isinstance(other, ReadAsked)
+        assert isinstance(earlier, ReadIndexRequest)
+        assert isinstance(other, ReadIndexRequest)
         rig.engine.on_output(ReadReady(rig.fed[0].token, 0))  # type: ignore[union-attr]
         assert isinstance((await reading)[0], Clock)
         assert len(rig.engine._reads) == 0
-        rig.say(OTHER, ReadAnswered(earlier.token, 99))  # a late response that no read awaits
+        rig.say(OTHER, ReadIndexResponse(earlier.token, 99))  # a late response that no read awaits
         assert len(rig.engine._reads) == 0
 
     run(work)
@@ -169,8 +169,8 @@ def test_response_of_the_previous_leader_remains_valid(run: Run) -> None:
         rig.follow(THIRD, term=2)
         await rig.until(lambda: len(rig.sent) == 2)
         (_, asked), _ = rig.sent
-        assert isinstance(asked, ReadAsked)
-        rig.say(OTHER, ReadAnswered(asked.token, 0))
+        assert isinstance(asked, ReadIndexRequest)
+        rig.say(OTHER, ReadIndexResponse(asked.token, 0))
         assert isinstance((await reading)[0], Clock)
         assert len(rig.engine._reads) == 0
 
@@ -293,7 +293,7 @@ def test_snapshot_wakes_pending_reads(run: Run, tmp_path: Path, bench: Bench) ->
         rig.follow()
         reading = asyncio.create_task(rig.engine.values([party_key("prices")]))
         await turn()
-        rig.say(OTHER, ReadAnswered(rig.sent[0][1].token, 1))  # type: ignore[attr-defined]
+        rig.say(OTHER, ReadIndexResponse(rig.sent[0][1].token, 1))  # type: ignore[attr-defined]
         rig.engine.on_output(Restore(7, encode(point)))
         await turn()
         assert not reading.done()
@@ -446,7 +446,7 @@ def test_failed_block_write_stops_the_engine(run: Run, monkeypatch: pytest.Monke
         with pytest.raises(StoreError, match="full"):
             await waiting
         assert rig.failures == [error]
-        rig.say(OTHER, Offered([rig.bench.tariff()]))
+        rig.say(OTHER, ForwardedTransactions([rig.bench.tariff()]))
         rig.decide(block_of(rig.ledger, rig.bench.tariff()))
         rig.lead(term=2)
         await turn()
@@ -482,8 +482,8 @@ def test_malformed_peer_message_is_dropped(run: Run, data: bytes) -> None:
 
 def test_sync_messages_are_routed_to_the_catch_up(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        for message in (BlocksAsked(1), BlocksSent([])):
+        for message in (BlocksRequest(1), BlocksResponse([])):
             rig.say(THIRD, message)
-        assert rig.words == [(THIRD, BlocksAsked(1)), (THIRD, BlocksSent([]))]
+        assert rig.words == [(THIRD, BlocksRequest(1)), (THIRD, BlocksResponse([]))]
 
     run(work)

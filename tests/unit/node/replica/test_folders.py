@@ -113,7 +113,7 @@ def test_configured_weights_are_rejected_when_the_ledger_has_weights(homes: list
 def test_devnet_lists_its_rpc_sockets(tmp_path: Path, genesis: Genesis) -> None:
     net = Devnet.create(tmp_path / "net", genesis, "weighted-raft")
     assert list(net.homes) == list(VALIDATORS)
-    assert len(set(net.doors)) == 3
+    assert len(set(net.sockets)) == 3
     assert net.running == []
     assert net.ledger() == net.ledger("val-1") == tmp_path / "net" / "val-1" / "ledger"
     net.stop()

@@ -29,7 +29,7 @@ from gridpact.node.membership.layout import GENESIS, LEDGER
 from gridpact.node.p2p import Mesh
 from gridpact.node.p2p.status import STATUS_CHANNEL
 from gridpact.node.replica import idle_timers, retained_blocks, sync, sync_server
-from gridpact.node.replica.blocks import BlocksAsked
+from gridpact.node.replica.blocks import BlocksRequest
 from gridpact.node.replica.newcomers import write_seated_home
 from gridpact.node.replica.thread import NetworkThread
 from gridpact.node.runtime.ports import free_ports
@@ -152,7 +152,7 @@ def test_a_validator_that_catches_up_sends_nothing_to_one_that_was_removed(tmp_p
         await until(lambda: late.engine.is_catching_up and not late._network._host.is_voter("f4"))
         assert "f4" in late.roster.others
         monkeypatch.setattr(Mesh, "send", record)
-        late.engine.catch_up.on_message("f4", BlocksAsked(1))
+        late.engine.catch_up.on_message("f4", BlocksRequest(1))
         late._network.feed(TimerFired(CATCH_UP))
         await late._network.ask(bool)
         assert recipients == {"f1", "f2"}

@@ -11,7 +11,7 @@ from gridpact.consensus.state_machine import Overdue
 from gridpact.core.codec import encode
 from gridpact.node.engine import candidates
 from gridpact.node.replica import proposals
-from gridpact.node.replica.blocks import Offered
+from gridpact.node.replica.blocks import ForwardedTransactions
 
 
 @pytest.fixture(autouse=True)
@@ -29,7 +29,7 @@ def test_consecutive_bursts_share_a_block_that_follows_without_more_input(run: R
         rig.lead()
         signed = registrations(rig, 4)
         await rig.submit(*signed[:2])
-        rig.say(OTHER, Offered(signed[2:]))
+        rig.say(OTHER, ForwardedTransactions(signed[2:]))
         assert rig.proposed() == []
         await rig.until(lambda: bool(rig.proposed()))
         assert rig.proposed() == [signed]
@@ -41,8 +41,8 @@ def test_leader_stops_waiting_when_its_mempool_is_large(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         signed = registrations(rig, 5)
-        rig.say(OTHER, Offered(signed[:2]))
-        rig.say(OTHER, Offered(signed[2:]))
+        rig.say(OTHER, ForwardedTransactions(signed[:2]))
+        rig.say(OTHER, ForwardedTransactions(signed[2:]))
         assert rig.proposed() == [signed]
 
     run(work)
@@ -51,7 +51,7 @@ def test_leader_stops_waiting_when_its_mempool_is_large(run: Run) -> None:
 def test_repeated_offers_do_not_prolong_the_wait(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
-        offer = Offered(registrations(rig, 2))
+        offer = ForwardedTransactions(registrations(rig, 2))
         rig.say(OTHER, offer)
         timer = rig.engine._proposals._linger
         rig.say(OTHER, offer)
@@ -70,7 +70,7 @@ def test_offer_of_a_committed_transaction_costs_no_signature_check(
         signed = registrations(rig, 1)
         rig.decide(block_of(rig.ledger, *signed))
         monkeypatch.setattr(candidates, "verify_signature", lambda *_: pytest.fail("verified"))
-        rig.say(THIRD, Offered(signed))
+        rig.say(THIRD, ForwardedTransactions(signed))
         assert not rig.engine._proposals.pool
 
     run(work)
@@ -107,8 +107,8 @@ def test_offer_with_a_wrong_payload_does_not_displace_the_right_one(run: Run) ->
         rig.weights.clear()
         rig.lead()
         ((envelope, sealed),) = registrations(rig, 1)
-        rig.say(THIRD, Offered([(envelope, sealed + b"x")]))
-        rig.say(OTHER, Offered([(envelope, sealed)]))
+        rig.say(THIRD, ForwardedTransactions([(envelope, sealed + b"x")]))
+        rig.say(OTHER, ForwardedTransactions([(envelope, sealed)]))
         assert rig.proposed() == [[(envelope, sealed)]]
 
     run(work)

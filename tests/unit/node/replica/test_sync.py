@@ -28,12 +28,12 @@ from gridpact.node.replica import sync as sync_module
 from gridpact.node.replica import sync_server
 from gridpact.node.replica.blocks import (
     Block,
-    BlocksAsked,
-    BlocksSent,
-    PartAsked,
+    BlocksRequest,
+    BlocksResponse,
     Point,
     SnapshotBegun,
-    SnapshotSent,
+    SnapshotChunk,
+    SnapshotChunkRequest,
     decode_message,
     encode_message,
 )
@@ -86,7 +86,7 @@ class World:
 
     def asked(self) -> list[str]:
         """Return the peers that received a block request."""
-        return [to for sender, to, message in self.said if isinstance(message, BlocksAsked)]
+        return [to for sender, to, message in self.said if isinstance(message, BlocksRequest)]
 
     def got(self, kind: type[Wire]) -> list[Wire]:
         return [message for _, to, message in self.said if to == HERE and isinstance(message, kind)]
@@ -153,7 +153,7 @@ def test_missing_blocks_are_executed_here(run: Run, blocks: list[Block]) -> None
         assert on_disk(world.here) == on_disk(world.ledgers[NEAR])
         assert [result.record.height for result in world.executed] == [1, 2, 3, 4, 5, 6]
         assert world.asked() == [NEAR]
-        assert world.got(SnapshotSent) == []
+        assert world.got(SnapshotChunk) == []
 
     run(work)
 
@@ -168,7 +168,10 @@ def test_blocks_come_in_several_messages(
         world.decide(blocks[:1], HERE)
         await world.catch_up(point)
         assert world.here.point == point
-        assert world.got(BlocksSent) == [BlocksSent(blocks[1:5]), BlocksSent(blocks[5:])]
+        assert world.got(BlocksResponse) == [
+            BlocksResponse(blocks[1:5]),
+            BlocksResponse(blocks[5:]),
+        ]
 
     run(work)
 
@@ -289,7 +292,7 @@ def test_a_lost_answer_is_asked_for_again(run: Run, blocks: list[Block]) -> None
         losses = [NEAR, FAR]
 
         def should_drop(sender: str, _receiver: str, message: Wire) -> bool:
-            if isinstance(message, BlocksSent) and sender in losses:
+            if isinstance(message, BlocksResponse) and sender in losses:
                 losses.remove(sender)
                 return True
             return False
@@ -305,12 +308,12 @@ def test_a_lost_answer_is_asked_for_again(run: Run, blocks: list[Block]) -> None
 def test_unsolicited_blocks_are_ignored(run: Run, blocks: list[Block]) -> None:
     async def work(world: World) -> None:
         sync = world.syncs[HERE]
-        sync.on_message(NEAR, BlocksSent(blocks))
+        sync.on_message(NEAR, BlocksResponse(blocks))
         catching = asyncio.create_task(world.catch_up(Point(1, world.here.point.record)))
         world.lost = lambda *_: True
         await asyncio.sleep(0)
         assert world.asked() == [NEAR]
-        sync.on_message(FAR, BlocksSent(blocks))
+        sync.on_message(FAR, BlocksResponse(blocks))
         for _ in range(10):
             await asyncio.sleep(0)
         assert world.here.point.height == 0
@@ -347,11 +350,11 @@ def test_large_gap_is_closed_with_a_snapshot(
         await world.catch_up(point)
         assert world.here.point == point
         parts = [
-            message for message in world.got(SnapshotSent) if isinstance(message, SnapshotSent)
+            message for message in world.got(SnapshotChunk) if isinstance(message, SnapshotChunk)
         ]
         assert [part.part for part in parts] == list(range(parts[0].parts))
         assert len(parts) > 2
-        assert world.got(BlocksSent) == []
+        assert world.got(BlocksResponse) == []
         assert not (world.folder / f"{HERE}.restored").exists()
         assert not world.syncs[NEAR].server.snapshots, "it is not kept in memory"
         block = block_of(world.here, bench.register("cyd"))
@@ -385,7 +388,7 @@ def test_snapshot_is_served_when_payloads_were_erased(run: Run, blocks: list[Blo
         world.ledgers[NEAR].store._db.execute("DELETE FROM private_payloads")
         await world.catch_up(point)
         assert world.here.point == point
-        assert world.got(BlocksSent) == []
+        assert world.got(BlocksResponse) == []
         # a restored ledger in turn serves a snapshot to a peer that lacks earlier blocks
         world.lost = lambda _sender, receiver, _message: receiver == NEAR
         await world.syncs[FAR].to(point)
@@ -406,7 +409,7 @@ def test_lost_chunk_is_fetched_eventually(
 
         def should_drop(_sender: str, _receiver: str, message: Wire) -> bool:
             nonlocal losses
-            if not isinstance(message, SnapshotSent) or not losses:
+            if not isinstance(message, SnapshotChunk) or not losses:
                 return False
             wanted = {"first": 0, "middle": 1, "last": message.parts - 1}[which]
             losses -= message.part == wanted
@@ -431,7 +434,7 @@ def test_discarded_snapshot_restarts_the_transfer(
 
         def forget(_sender: str, _receiver: str, message: Wire) -> bool:
             nonlocal forgotten
-            if isinstance(message, PartAsked) and not forgotten:
+            if isinstance(message, SnapshotChunkRequest) and not forgotten:
                 forgotten = 1
                 world.syncs[NEAR].server.drop_snapshots(7)
             return False
@@ -440,7 +443,7 @@ def test_discarded_snapshot_restarts_the_transfer(
         world.lost = forget
         await world.catch_up(point)
         assert world.here.point == point
-        assert BlocksSent([]) in world.got(BlocksSent)
+        assert BlocksResponse([]) in world.got(BlocksResponse)
 
     run(work)
 
@@ -479,7 +482,7 @@ def test_a_snapshot_that_outlasts_the_wait_is_fetched_at_the_next_turn(
         point = world.decide(blocks, NEAR, FAR)
         await world.catch_up(point)
         assert taken == [NEAR, FAR]
-        world.syncs[NEAR].on_message(HERE, BlocksAsked(1))
+        world.syncs[NEAR].on_message(HERE, BlocksRequest(1))
         await world.until(lambda: HERE in world.syncs[FAR].server.snapshots)
         assert taken == [NEAR, FAR], "the next one is begun only after a pause"
         asyncio.get_running_loop().advance(sync_server.KEEP_S)
@@ -496,7 +499,7 @@ def test_one_late_chunk_does_not_restart_the_transfer(
 
     async def work(world: World) -> None:
         def delay(sender: str, receiver: str, message: Wire) -> bool:
-            is_late = isinstance(message, SnapshotSent) and message.part == 1
+            is_late = isinstance(message, SnapshotChunk) and message.part == 1
             if is_late:
                 arguments = sender, receiver, encode_message(message)
                 late_s = 3 * sync_module.ANSWER_WAITS_S
@@ -539,7 +542,7 @@ def test_a_peer_gets_only_so_many_snapshots_and_chunks(run, blocks, monkeypatch)
             await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()})
             for _ in range(100):
                 server.serve_chunk(peer, len(blocks), 0)
-            return sum(isinstance(item, SnapshotSent) for item in sent)
+            return sum(isinstance(item, SnapshotChunk) for item in sent)
 
         counts = [await request_first_chunk(HERE) for _ in range(sync_server.BURST)]
         assert counts == [sent[1].parts + sync_server.REPEATS_MAX] * sync_server.BURST
@@ -556,10 +559,10 @@ def test_nonexistent_chunk_is_not_served(run: Run, blocks: list[Block]) -> None:
         world.decide(blocks, NEAR)
         sync = world.syncs[NEAR]
         snapshot = sync.server.snapshots[HERE] = sync_server.SnapshotFile(6, BytesIO(bytes(10)), 1)
-        sync.on_message(HERE, PartAsked(6, 7))
-        sync.on_message(HERE, PartAsked(5, 0))
-        assert world.got(SnapshotSent) == []
-        sync.on_message(FAR, PartAsked(6, 0))
+        sync.on_message(HERE, SnapshotChunkRequest(6, 7))
+        sync.on_message(HERE, SnapshotChunkRequest(5, 0))
+        assert world.got(SnapshotChunk) == []
+        sync.on_message(FAR, SnapshotChunkRequest(6, 0))
         assert sync.server.snapshots == {HERE: snapshot}, "only its peer can finish it"
 
     run(work)

@@ -25,14 +25,14 @@ from gridpact.node.p2p.connection import Limits
 from gridpact.node.replica import sync, sync_server
 from gridpact.node.replica.blocks import (
     Block,
-    BlocksAsked,
-    BlocksSent,
-    PartAsked,
-    ProofsSent,
-    RecordsAsked,
-    RecordsSent,
+    BlocksRequest,
+    BlocksResponse,
+    ProofsResponse,
+    RecordsRequest,
+    RecordsResponse,
     SnapshotBegun,
-    SnapshotSent,
+    SnapshotChunk,
+    SnapshotChunkRequest,
 )
 from gridpact.node.signer import Ed25519Verifier
 from gridpact.node.verification.commit_proofs import TrustAnchor
@@ -67,7 +67,7 @@ def catch_up(world: World, point, *committed: Block) -> list[tuple[str, str]]:
         async with asyncio.timeout(HANG_S):
             task = asyncio.create_task(world.catch_up(point))
             if committed:
-                await world.until(lambda: bool(world.got(SnapshotSent)))
+                await world.until(lambda: bool(world.got(SnapshotChunk)))
             for block in committed:
                 world.syncs[HERE].observe(Decide(block.height, encode(block), Finality.BYZANTINE))
             await task
@@ -93,7 +93,7 @@ def fork(world: World, blocks: list[Block]) -> None:
 
 
 def with_payloads(payload: bytes) -> Lie:
-    return lambda sent: BlocksSent(
+    return lambda sent: BlocksResponse(
         [replace(block, items=[(raw, payload) for raw, _ in block.items]) for block in sent.blocks]
     )
 
@@ -102,16 +102,16 @@ def with_payloads(payload: bytes) -> Lie:
     ("kind", "change", "reason"),
     [
         (
-            BlocksSent,
-            lambda sent: BlocksSent([replace(b, items=b.items[:-1]) for b in sent.blocks]),
+            BlocksResponse,
+            lambda sent: BlocksResponse([replace(b, items=b.items[:-1]) for b in sent.blocks]),
             "block 1 is not the one that was committed",
         ),
-        (BlocksSent, lambda sent: BlocksSent(sent.blocks[::2]), "block 2 is not the one"),
-        (BlocksSent, with_payloads(b""), "block 1 has a wrong or missing payload"),
-        (BlocksSent, with_payloads(bytes(40)), "block 1 has a wrong or missing payload"),
+        (BlocksResponse, lambda sent: BlocksResponse(sent.blocks[::2]), "block 2 is not the one"),
+        (BlocksResponse, with_payloads(b""), "block 1 has a wrong or missing payload"),
+        (BlocksResponse, with_payloads(bytes(40)), "block 1 has a wrong or missing payload"),
         (
-            RecordsSent,
-            lambda sent: RecordsSent([replace(sent.records[0], time_s=9), *sent.records[1:]]),
+            RecordsResponse,
+            lambda sent: RecordsResponse([replace(sent.records[0], time_s=9), *sent.records[1:]]),
             "its records do not lead to block 7",
         ),
     ],
@@ -128,7 +128,7 @@ def test_forged_blocks_are_not_executed(world, blocks, kind, change, reason):
 def test_an_invalid_commit_proof_is_not_stored(world, blocks, view):
     point = world.decide(blocks, NEAR)
     certificate = Certificate(view, 1, bytes(32), bytes(32), NEAR, [(NEAR, bytes(64))])
-    lie(world, ProofsSent, lambda _: ProofsSent([proof_bytes(Proof(certificate, []))]))
+    lie(world, ProofsResponse, lambda _: ProofsResponse([proof_bytes(Proof(certificate, []))]))
     assert catch_up(world, point) == [(NEAR, "a commit proof is invalid")]
     assert on_disk(world.here) == on_disk(world.ledgers[NEAR])
 
@@ -158,12 +158,12 @@ def test_blocks_are_authenticated_in_batches_and_end_at_the_point(world, blocks,
     world.decide(blocks[5:], NEAR)
     assert catch_up(world, point) == []
     assert world.here.point == point
-    assert [len(sent.records) for sent in world.got(RecordsSent)] == [2, 2, 1]
+    assert [len(sent.records) for sent in world.got(RecordsResponse)] == [2, 2, 1]
 
 
 def test_a_peer_that_sends_one_block_at_a_time_is_asked_once(world, blocks):
     point = world.decide(blocks, NEAR, FAR)
-    lie(world, BlocksSent, lambda sent: BlocksSent(sent.blocks[:1]))
+    lie(world, BlocksResponse, lambda sent: BlocksResponse(sent.blocks[:1]))
     catch_up(world, point)
     assert world.asked() == [NEAR, FAR]
 
@@ -193,7 +193,7 @@ def test_the_snapshot_of_a_fork_is_rejected(world, blocks, monkeypatch, tip, che
     assert world.here.point == world.ledgers[FAR].point
 
 
-def with_other_rules(sent: SnapshotSent) -> SnapshotSent:
+def with_other_rules(sent: SnapshotChunk) -> SnapshotChunk:
     snapshot = read_snapshot(sent.data)
     public = replace(snapshot.public, values=[*snapshot.public.values, ("rules", b"\xc1")])
     return replace(sent, data=snapshot_bytes(replace(snapshot, public=public)))
@@ -211,7 +211,7 @@ def with_other_rules(sent: SnapshotSent) -> SnapshotSent:
 def test_a_bad_snapshot_does_not_stop_the_validator(world, blocks, monkeypatch, change, reason):
     large_gap(monkeypatch, 2**20)
     point = world.decide(blocks, NEAR, FAR)
-    lie(world, SnapshotSent, change)
+    lie(world, SnapshotChunk, change)
     ((peer, logged),) = catch_up(world, point)
     assert (peer, reason in logged, world.here.point) == (NEAR, True, point)
 
@@ -221,9 +221,11 @@ def test_a_large_snapshot_is_fetched_only_when_a_correct_peer_offers_it(world, b
     monkeypatch.setattr(sync, "PARTS_BELIEVED", 1)
     world.syncs[HERE]._peers.append(FAR)  # with three peers, one may be Byzantine
     point = world.decide(blocks, NEAR, FAR)
-    lie(world, SnapshotSent, lambda sent: replace(sent, parts=8000))
+    lie(world, SnapshotChunk, lambda sent: replace(sent, parts=8000))
     catch_up(world, point)
-    assert {to for _, to, message in world.said if isinstance(message, PartAsked)} == {FAR}
+    assert {to for _, to, message in world.said if isinstance(message, SnapshotChunkRequest)} == {
+        FAR
+    }
 
 
 def test_announcements_extend_the_timeout_only_once(world, blocks):
@@ -239,10 +241,10 @@ def test_announcements_extend_the_timeout_only_once(world, blocks):
 
 
 @pytest.mark.parametrize(
-    "request_", [BlocksAsked(0), RecordsAsked(0, 3), RecordsAsked(2**63 - 1, 2**63 - 1)]
+    "request_", [BlocksRequest(0), RecordsRequest(0, 3), RecordsRequest(2**63 - 1, 2**63 - 1)]
 )
 def test_a_request_for_impossible_heights_is_answered(world, blocks, request_):
     world.decide(blocks, NEAR)
     world.lost = lambda *_: True
     world.syncs[NEAR].on_message(HERE, request_)
-    assert world.said[-1][2] in (BlocksSent(blocks), RecordsSent([]))
+    assert world.said[-1][2] in (BlocksResponse(blocks), RecordsResponse([]))

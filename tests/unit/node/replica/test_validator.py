@@ -120,8 +120,8 @@ def test_three_validators_agree_and_tolerate_one_failure(run: Run) -> None:
 def test_programs_use_a_validator_over_rpc(run: Run) -> None:
     async def work(network: Network) -> None:
         await network.start(*VALIDATORS)
-        doors = [rpc_socket_path(network.homes[name]) for name in VALIDATORS]
-        remote = await RemoteEngine.connect(doors)
+        sockets = [rpc_socket_path(network.homes[name]) for name in VALIDATORS]
+        remote = await RemoteEngine.connect(sockets)
         ann = network.bench.register("ann")
         assert await remote.submit(*ann) == Verdict.ACCEPTED
         assert isinstance((await remote.receipts([sha256(ann[0])]))[0], Receipt)

@@ -14,7 +14,7 @@ from tests.support.ledger_harness import Bench
 from tests.unit.node.replica.ledgers import block_of
 
 from gridpact.consensus.configuration import configuration_of
-from gridpact.consensus.frames import signed
+from gridpact.consensus.frames import build_signed_bytes
 from gridpact.consensus.pbft.certificates import read_proof
 from gridpact.consensus.pbft.messages import Certificate, Commit, Proof
 from gridpact.core.codec import decode, encode
@@ -44,7 +44,8 @@ def commit_proof(chain: bytes, block: Block, view: int, signers: str) -> bytes:
     digest, subject = sha256(encode(block)).digest(), header_hash(header_of(proposal_of(block)))
     body = msgspec.msgpack.encode(Commit(view, block.height, digest, subject))
     signatures = [
-        (name, KEYS[name].sign(signed(chain, name, "b", body)).signature) for name in signers
+        (name, KEYS[name].sign(build_signed_bytes(chain, name, "b", body)).signature)
+        for name in signers
     ]
     certificate = Certificate(view, block.height, digest, subject, "b", signatures)
     return msgspec.msgpack.encode(Proof(certificate, []))

@@ -14,7 +14,7 @@ from tests.support.timetables import TERMS, with_terms
 from tests.unit.node.written_ledger import SEED, WrittenBench, written_day
 
 from gridpact.core.model import AccountMode, Phase, Verdict
-from gridpact.ledger.app.application import Application, Candidate, Unreadable
+from gridpact.ledger.app.application import Application, Candidate, UndecodableTransaction
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.transactions import Barrier, Kind
@@ -87,7 +87,7 @@ def test_bytes_that_are_no_transaction_are_found(tmp_path: Path) -> None:
 
         def _execute(self, proposal, candidates):  # type: ignore[no-untyped-def]
             result = super(WrittenBench, self)._execute(proposal, candidates)
-            assert all(isinstance(candidate, Unreadable) for candidate in candidates)
+            assert all(isinstance(candidate, UndecodableTransaction) for candidate in candidates)
             self.store.save_block(proposal, [], result)
             return result
 

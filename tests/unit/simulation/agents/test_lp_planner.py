@@ -31,7 +31,7 @@ from gridpact.simulation.agents.horizon import (
 from gridpact.simulation.agents.loads import SlotMarket
 from gridpact.simulation.agents.lp_planner import PlanSolveError
 from gridpact.simulation.agents.storage import floors_uwh, storage_of, storage_of_vehicle
-from gridpact.simulation.agents.strategies import arbitrage, optimised, self_consumption
+from gridpact.simulation.agents.strategies import arbitrage, optimise_schedule, self_consumption
 
 SOLVER = LinearSolver()
 HOUR_S = 3600
@@ -95,7 +95,7 @@ def cheapest(horizon: Horizon) -> int:
 @given(small_horizons(1000))
 def test_lossless_plan_is_optimal(horizon: Horizon) -> None:
     best = cheapest(horizon)
-    assert optimised(horizon, SOLVER).cost_pico == best
+    assert optimise_schedule(horizon, SOLVER).cost_pico == best
     assert SOLVER.solve(horizon).cost * 10**12 == pytest.approx(best, abs=1e3)
     rule = self_consumption(horizon)
     assert best <= arbitrage(horizon, rule).cost_pico <= rule.cost_pico
@@ -110,7 +110,7 @@ def test_with_losses_fractions_are_at_least_as_good(horizon: Horizon) -> None:
     assert linear <= best + 1e3
     # Rounding moves half a Wh a slot and strands less than one, at most 0.9 currency per kWh.
     room = (0.5 * len(horizon.base_wh) + 1) * 900_000 * 1000
-    assert optimised(horizon, SOLVER).cost_pico <= linear + 2 * room
+    assert optimise_schedule(horizon, SOLVER).cost_pico <= linear + 2 * room
 
 
 @FEW
@@ -135,7 +135,7 @@ def test_deferrable_loads_and_battery_are_optimized_jointly(
         and load.due_wh <= sum(used) <= load.most_wh
         for wanted in product((-2, -1, 0, 1, 2), repeat=slots)
     )
-    assert optimised(horizon, SOLVER).cost_pico == best
+    assert optimise_schedule(horizon, SOLVER).cost_pico == best
 
 
 @FEW
@@ -166,7 +166,7 @@ def test_vehicle_to_home_plan_is_optimal(horizon: Horizon, data: st.DataObject) 
         horizon.outcome(Choice(vehicles_wh={vehicle.key: list(wanted)}), None).cost_pico
         for wanted in product((-1, 0, 1), repeat=slots)
     )
-    assert optimised(horizon, SOLVER).cost_pico == best
+    assert optimise_schedule(horizon, SOLVER).cost_pico == best
 
 
 def one_battery(base: list[int], prices: list[tuple[int, int]], **changes: object) -> Horizon:
@@ -197,7 +197,7 @@ def test_battery_saves_energy_for_the_expensive_hour() -> None:
     horizon = one_battery(
         [1_000, -900, -900], [(320_000, 80_000), (320_000, 80_000), (380_000, 80_000)]
     )
-    assert optimised(horizon, SOLVER).battery.battery_wh == [1_000, 0, -900]
+    assert optimise_schedule(horizon, SOLVER).battery.battery_wh == [1_000, 0, -900]
     assert self_consumption(horizon).battery.battery_wh == [1_000, -900, 0]
     rule = self_consumption(horizon)
     assert arbitrage(horizon, rule).battery.battery_wh == [1_000, 0, -900]
@@ -217,7 +217,7 @@ def test_unreachable_target_does_not_make_the_lp_infeasible() -> None:
     battery = horizon.battery
     assert battery is not None
     horizon = replace(horizon, battery=replace(battery, due_uwh=[0, 900 * UWH_PER_WH]))
-    assert optimised(horizon, SOLVER).battery.battery_wh == [100, 0]
+    assert optimise_schedule(horizon, SOLVER).battery.battery_wh == [100, 0]
 
 
 def test_infeasible_lp_reports_the_solver_status() -> None:

@@ -21,7 +21,7 @@ from gridpact.simulation.outsourcing.packages import (
     GridPart,
     decrypt_part,
     encrypt_part,
-    joined,
+    join_parts,
     part_of_flow,
     split,
 )
@@ -46,7 +46,7 @@ def test_all_packages_together_are_the_flow(seed: int, count: int) -> None:
     assert sorted(bus for part in parts for bus in part.buses) == sorted(network.bus_ids)
     sizes = [len(part.buses) for part in parts]
     assert max(sizes) - min(sizes) <= 1
-    again, intensity = joined(parts).solve()
+    again, intensity = join_parts(parts).solve()
     for ids, powers in (
         ("source_ids", "p_source_mw"),
         ("load_ids", "p_load_mw"),
@@ -73,7 +73,7 @@ def test_grid_operator_solves_the_power_flow_of_encrypted_packages() -> None:
         assert isinstance(part, GridPart)
         assert any(load.p_w and load.q_var for load in part.network.loads)
         assert any(line.r_ohm_per_km and line.x_ohm_per_km for line in part.network.lines)
-    (flow, rates), (expected, factors) = joined(opened).solve(), whole.solve()
+    (flow, rates), (expected, factors) = join_parts(opened).solve(), whole.solve()
     assert flow.p_source_mw.sum() == pytest.approx(expected.p_source_mw.sum(), rel=1e-9)
     emitted = trace(flow, np.array([rates])).load_t_per_h.sum()
     assert emitted == pytest.approx(trace(expected, np.array([factors])).load_t_per_h.sum())

@@ -9,13 +9,13 @@ from tests.unit.simulation.reports.conftest import LINE
 
 from gridpact.core.model import RunResult
 from gridpact.simulation.reports.facts import facts_of
-from gridpact.simulation.reports.markdown import escaped, report_markdown, write_markdown
+from gridpact.simulation.reports.markdown import escape_markdown, report_markdown, write_markdown
 
 
 def test_same_facts_as_at_the_terminal(full_run: RunResult) -> None:
     text = report_markdown(full_run)
     for name, fact in facts_of(full_run).items():
-        assert f"| {name} | {escaped(fact)} |".replace("\N{NO-BREAK SPACE}", " ") in text
+        assert f"| {name} | {escape_markdown(fact)} |".replace("\N{NO-BREAK SPACE}", " ") in text
 
 
 def test_tables_are_even(full_run: RunResult) -> None:
@@ -34,8 +34,8 @@ def test_names_stay_text(full_run: RunResult) -> None:
     text = report_markdown(full_run)
     assert LINE not in text
     assert full_run.scenario.name not in text
-    assert escaped(LINE) == '\\<i\\>\\|"line'
-    assert escaped(LINE) in text
+    assert escape_markdown(LINE) == '\\<i\\>\\|"line'
+    assert escape_markdown(LINE) in text
     assert "- 4 gaps of \\<profiles\\> were filled" in text
 
 

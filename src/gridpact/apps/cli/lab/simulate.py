@@ -114,12 +114,12 @@ def _explore_orderings(
     """
     from gridpact.consensus.raft import Profile
     from gridpact.lab.simulator.orders import explore
-    from gridpact.lab.simulator.schedule import BEARS_LIARS
+    from gridpact.lab.simulator.schedule import TOLERATES_BYZANTINE
 
     problems = [
         Problem(name, "applies only to random runs; omit it with --orders") for name in others
     ]
-    problems += _check_names(protocol, BEARS_LIARS, profile)
+    problems += _check_names(protocol, TOLERATES_BYZANTINE, profile)
     if problems:
         raise InputError(problems)
     with progress_bar("trying orders", quiet=as_json) as progress:

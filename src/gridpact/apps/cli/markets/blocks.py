@@ -49,10 +49,10 @@ def clear_blocks(
 def _encode_slots(order_file: FileDay, choice: Choice) -> list[dict[str, Any]]:
     """Return price and volume of each slot."""
     from gridpact.core.model import Side
-    from gridpact.markets.blocks.io.orders import traded
+    from gridpact.markets.blocks.io.orders import list_fills
 
     bought_wh = [0] * len(order_file.slots)
-    for slot, order, energy_wh in traded(order_file, choice):
+    for slot, order, energy_wh in list_fills(order_file, choice):
         bought_wh[slot] += energy_wh if order.side == Side.BID else 0
     prices = choice.cleared.prices_micro_per_kwh
     return [

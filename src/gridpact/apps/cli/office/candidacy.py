@@ -1,4 +1,4 @@
-"""`community candidate` and `community join`: set up the folder of a fellow validator."""
+"""`community candidate` and `community join`: set up the folder of a partner validator."""
 
 from __future__ import annotations
 

@@ -105,7 +105,7 @@ def key_for_pages(folder: Path, passphrase_file: Path | None) -> SigningKey | No
     return None
 
 
-def tell_code(folder: Path, code: str) -> None:
+def print_recovery_code(folder: Path, code: str) -> None:
     """Print a recovery code."""
     from gridpact.community.office import command_line
 

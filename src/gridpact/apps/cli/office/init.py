@@ -9,7 +9,13 @@ import typer
 
 from gridpact.apps.cli.office import market_options as options
 from gridpact.apps.cli.office.allowances import check_first_terms, start_scheme
-from gridpact.apps.cli.office.commands import Folder, Passphrase, SharingKey, ask_twice, tell_code
+from gridpact.apps.cli.office.commands import (
+    Folder,
+    Passphrase,
+    SharingKey,
+    ask_twice,
+    print_recovery_code,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS
 
@@ -107,7 +113,7 @@ def init(
 
     def finish(aside: Path) -> None:
         if passphrase is not None:
-            tell_code(folder, new_code(aside / KEY, passphrase))
+            print_recovery_code(folder, new_code(aside / KEY, passphrase))
 
     source = command.get_parameter_source("time_zone")
     if country == "CH" and source is not None and source.name == "DEFAULT":

@@ -12,7 +12,7 @@ from gridpact.apps.cli.office.commands import (
     Passphrase,
     ask,
     ask_twice,
-    tell_code,
+    print_recovery_code,
 )
 from gridpact.apps.cli.office.runner import Runner
 from gridpact.core.errors import InputError, Problem
@@ -86,13 +86,13 @@ def key(
 def _replace_office_key(
     runner: Runner, passphrase_file: Path | None, new_passphrase_file: Path | None, *, is_lost: bool
 ) -> None:
-    from gridpact.community.actions.office_key import recovered, replace_key
+    from gridpact.community.actions.office_key import decrypt_with_recovery_code, replace_key
     from gridpact.community.office import KEY
     from gridpact.node.signer.keyfile import find_passphrase, unlock_with
 
     office, folder = runner.office, runner.office.folder
     if is_lost:
-        old = recovered(folder, ask("Recovery code: "))
+        old = decrypt_with_recovery_code(folder, ask("Recovery code: "))
     else:
         old = unlock_with(folder / KEY, passphrase_file=passphrase_file, prompt=ask)
     if new_passphrase_file is None:
@@ -101,7 +101,7 @@ def _replace_office_key(
         passphrase = find_passphrase(KEY, new_passphrase_file, None) or b""
     code = replace_key(office, old, passphrase)
     typer.echo(f"the ledger has the office's new key {office.public_key.hex()}")
-    tell_code(folder, code)
+    print_recovery_code(folder, code)
     typer.echo(
         "A running node or web app continues, but needs the new passphrase at its next start."
     )
@@ -129,7 +129,7 @@ def _replace_member_key(runner: Runner, member: str, public_key: bytes | None) -
     state = "suspended" if is_key_suspended(office, person) else "valid"
     moment = f"After {KEY_DELAY_DAYS} trading days"
     if needs_key_approval(office, person):
-        moment = "Once a fellow validator has approved it"
+        moment = "Once a partner validator has approved it"
     typer.echo(
         f"{person.member.name} trades with a key of their own, which stays {state} for now.\n"
         f"The ledger has announced the new key, {person.public_key}.\n"
@@ -137,7 +137,7 @@ def _replace_member_key(runner: Runner, member: str, public_key: bytes | None) -
     )
     if runs_by_itself(folder / LEDGER):
         typer.echo(
-            "A fellow validator can end the wait with: "
+            "A partner validator can end the wait with: "
             f"gridpact community approve FOLDER {person.id} KEY"
         )
 
@@ -149,7 +149,7 @@ def approve(
         str, typer.Argument(metavar="KEY", help="The new public key, as the member confirmed it.")
     ],
 ) -> None:
-    """Approve, as a fellow validator, the key that the office announced for a member.
+    """Approve, as a partner validator, the key that the office announced for a member.
 
     The office can then replace the member's lost key without waiting.
 

@@ -112,7 +112,7 @@ Validators = Annotated[
     list[Path] | None,
     typer.Option(
         metavar="FILE",
-        help="A fellow validator's file from `community candidate`. The first one becomes "
+        help="A partner validator's file from `community candidate`. The first one becomes "
         "the standby operator.",
         rich_help_panel=_VALIDATORS,
     ),
@@ -202,8 +202,8 @@ def read_founding(command: typer.Context, market: str) -> Founding:
     values = SimpleNamespace(**command.params)
     source = {"readings": values.readings} if "readings" in list_given(command) else {}
     candidates = [read_candidate(Path(path)) for path in values.validator or ()]
-    local_fellows = (values.local_validators or 1) - 1
-    default_engine = "pbft" if local_fellows else "embedded"
+    local_partners = (values.local_validators or 1) - 1
+    default_engine = "pbft" if local_partners else "embedded"
     if candidates:
         default_engine = candidates[0].engine
     return Founding(
@@ -219,7 +219,7 @@ def read_founding(command: typer.Context, market: str) -> Founding:
         consortium=Consortium(
             values.engine or default_engine,
             candidates,
-            local_fellows,
+            local_partners,
             values.host,
             values.port,
             values.voting,
@@ -281,9 +281,9 @@ def describe_validators(consortium: Consortium) -> Iterator[str]:
     yield from consortium.describe_voting()
     if consortium.candidates:
         yield f"  {names[0]} at {consortium.host}:{consortium.port} is the office's node"
-        for fellow in consortium.candidates:
-            fingerprint = fellow.to_admission().compute_fingerprint()
-            yield f"  {fellow.name} at {fellow.host}:{fellow.port}, fingerprint {fingerprint}"
+        for partner in consortium.candidates:
+            fingerprint = partner.to_admission().compute_fingerprint()
+            yield f"  {partner.name} at {partner.host}:{partner.port}, fingerprint {fingerprint}"
         yield (
             "ask each validator's operator for the fingerprint that `community candidate` printed"
         )
@@ -298,7 +298,7 @@ def describe_nodes(folder: Path, consortium: Consortium, genesis: Genesis) -> It
     node = node_command(folder, genesis)
     if consortium.candidates:
         yield f"chain {genesis_hash(genesis).hex()}"
-        yield f"send {folder / 'genesis.json'} to the fellow validators"
+        yield f"send {folder / 'genesis.json'} to the partner validators"
         yield "each runs `gridpact community join FOLDER --genesis genesis.json`, then its node"
         if genesis.rehearsal is not None:
             yield (
@@ -307,12 +307,12 @@ def describe_nodes(folder: Path, consortium: Consortium, genesis: Genesis) -> It
             )
         yield "start your own validator first:"
         yield f"  {node}"
-    elif consortium.local_fellows:
-        fellows = locate_local_validators(folder if folder.name else folder.resolve())
+    elif consortium.local_partners:
+        partners = locate_local_validators(folder if folder.name else folder.resolve())
         yield "start the validators first:"
         yield f"  {node}"
-        for fellow in genesis.validators[1:]:
-            yield "  " + shlex.join(["gridpact", "node", str(fellows / fellow.party)])
+        for partner in genesis.validators[1:]:
+            yield "  " + shlex.join(["gridpact", "node", str(partners / partner.party)])
     else:
         when = "from now on" if genesis.succession else "once members are admitted"
         yield f"{when}, `{node}` runs the market"

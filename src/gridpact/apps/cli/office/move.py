@@ -120,8 +120,8 @@ def _list_choices(command: typer.Context) -> list[str]:
         value = command.params[name]
         for item in value if isinstance(value, list | tuple) else [value]:
             if name == "validator":
-                fellow = read_candidate(Path(item))
-                choice = f"{fellow.name} ({fellow.to_admission().compute_fingerprint()})"
+                partner = read_candidate(Path(item))
+                choice = f"{partner.name} ({partner.to_admission().compute_fingerprint()})"
             else:
                 choice = str(item).removesuffix(" 00:00:00")
             choices.append(f"--{name.replace('_', '-')} {choice}")

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import Passphrase, ask, ask_twice, tell_code
+from gridpact.apps.cli.office.commands import Passphrase, ask, ask_twice, print_recovery_code
 from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar
@@ -151,7 +151,7 @@ def takeover(
         typer.echo(f"! {finding}")
     if result.retired is not None:
         typer.echo(f"! {result.retired} has the earlier records; erasure skips it, so delete it")
-    tell_code(folder, result.code)
+    print_recovery_code(folder, result.code)
     typer.echo("Restart the node with this key's passphrase, unless GRIDPACT_PASSPHRASE gives it")
     typer.echo("that one already. Until then, the members' agents do not trade.")
 

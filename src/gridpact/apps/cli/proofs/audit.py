@@ -131,7 +131,7 @@ def audit(
         how = _describe_coverage(report)
         typer.echo(f"audit {verdict}: {blocks} blocks, {report.transactions} transactions {how}")
         if report.record_hash:
-            typer.echo(f"last record  {report.record_hash}")
+            typer.echo(f"last block   {report.record_hash}")
             typer.echo(f"market root  {report.market_state_root}")
         if report.expected_height:
             typer.echo(f"expected     {_describe_expected_block(report)}")

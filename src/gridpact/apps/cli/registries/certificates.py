@@ -327,7 +327,7 @@ def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: Signin
     from gridpact.ledger.rules.transactions import Kind
     from gridpact.node.client.submission import barrier, runs_by_itself
     from gridpact.node.client.submitter import TransactionRequest
-    from gridpact.simulation.outsourcing.parent_chain import author, send_sound
+    from gridpact.simulation.outsourcing.parent_chain import author, submit_checked
 
     if not reports:
         return True
@@ -345,7 +345,7 @@ def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: Signin
     at_once = isinstance(signing, int) and not runs_by_itself(ledger)
     if at_once:
         written.append(barrier(entries, author(entries, OPERATOR, signing)))
-    send_sound(ledger, written)
+    submit_checked(ledger, written)
     return at_once
 
 

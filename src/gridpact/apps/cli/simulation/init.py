@@ -65,10 +65,10 @@ def init(
     findings: tuple[str, ...] = ()
     if source:
         from gridpact.apps.cli.interpretations import read_with_questions
-        from gridpact.energy.metering.folders import describe_skipped, listed
+        from gridpact.energy.metering.folders import describe_skipped, expand_folders
         from gridpact.simulation.scenario.survey import survey
 
-        files = listed([*source, *more])
+        files = expand_folders([*source, *more])
         zone_source = context.get_parameter_source("time_zone")
         is_default = zone_source is not None and zone_source.name == "DEFAULT"
         result = read_with_questions(

@@ -104,7 +104,7 @@ def load(
     async def run() -> dict[str, object]:
         from gridpact.node.rpc import RemoteEngine
 
-        engine = await _connect_with_timeout(RemoteEngine.connect(devnet.doors), network)
+        engine = await _connect_with_timeout(RemoteEngine.connect(devnet.sockets), network)
         try:
             if not (await engine.status()).leader:
                 text = (

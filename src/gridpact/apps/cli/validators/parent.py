@@ -25,14 +25,14 @@ def init(
     folder: Annotated[Path, typer.Argument(help="Folder to create for your validator.")],
     validator: Annotated[
         list[Path] | None,
-        typer.Option(metavar="FILE", help="A fellow validator's file from `community candidate`."),
+        typer.Option(metavar="FILE", help="A partner validator's file from `community candidate`."),
     ] = None,
     local_validators: LocalValidators = None,
     engine: Engine = None,
     host: Host = "127.0.0.1",
     port: Port = 7101,
 ) -> None:
-    """Found a parent chain. Without fellow validators, this computer keeps it alone.
+    """Found a parent chain. Without partner validators, this computer keeps it alone.
 
     Example: `gridpact ledger parent init region --local-validators 4`
     """
@@ -46,16 +46,16 @@ def init(
     consortium = Consortium(engine or default, candidates, (local_validators or 1) - 1, host, port)
     genesis = create_parent_chain(folder, consortium)
     typer.echo(f"parent chain {genesis_hash(genesis).hex()}")
-    for fellow in candidates:
-        fingerprint = fellow.to_admission().compute_fingerprint()
-        typer.echo(f"  {fellow.name} at {fellow.host}:{fellow.port}, fingerprint {fingerprint}")
+    for partner in candidates:
+        fingerprint = partner.to_admission().compute_fingerprint()
+        typer.echo(f"  {partner.name} at {partner.host}:{partner.port}, fingerprint {fingerprint}")
     if candidates:
-        typer.echo(f"send {folder / 'genesis.json'} to the fellow validators")
+        typer.echo(f"send {folder / 'genesis.json'} to the partner validators")
         typer.echo("each runs `gridpact community join FOLDER --genesis genesis.json`")
     homes = [folder] if genesis.seats else []
     if local_validators:
-        fellows = locate_local_validators(folder if folder.name else folder.resolve())
-        homes += [fellows / seat.name for seat in genesis.seats[1:]]
+        partners = locate_local_validators(folder if folder.name else folder.resolve())
+        homes += [partners / seat.name for seat in genesis.seats[1:]]
     typer.echo("start it, with the web app whose address communities set as `parent`:")
     for command, home in (*(("node", home) for home in homes), ("serve", folder)):
         typer.echo("  " + shlex.join(["gridpact", command, str(home)]))

@@ -17,7 +17,7 @@ from gridpact.apps.manual.generated.settings import (
     describe_instructions,
     describe_meter_settings,
 )
-from gridpact.core.errors import needed
+from gridpact.core.errors import describe_missing_package
 from gridpact.core.files import read_text
 
 _PLACEHOLDER = re.compile(r"^<!-- generated: (.+) -->$", re.MULTILINE)
@@ -66,6 +66,6 @@ def _generate(generator: Callable[[], Iterator[str]]) -> str:
         return "\n\n".join(filter(None, generator()))
     except ModuleNotFoundError as error:
         # The rest of the manual must stay readable in an installation without extras.
-        if not needed(error):
+        if not describe_missing_package(error):
             raise
-        return f"This part of the page needs the package {needed(error)}."
+        return f"This part of the page needs the package {describe_missing_package(error)}."

@@ -10,7 +10,7 @@ from litestar.params import JSONBody
 
 from gridpact.apps.client.contracts import CONTRACTS_PATH, STEP_PATH, Contract, Contracts
 from gridpact.apps.client.messages import SignedRequest
-from gridpact.apps.web.api.ledger import Sent
+from gridpact.apps.web.api.ledger import SignedTransaction
 from gridpact.apps.web.api.member import SIGNED_RESPONSES, build_signed_part, read_signed
 from gridpact.apps.web.api.problems import RESPONSES
 from gridpact.apps.web.member.supply.reader import ContractReader
@@ -47,7 +47,7 @@ async def contracts(request: WebRequest, data: JSONBody[SignedRequest]) -> Contr
 
 
 @post(STEP_PATH, status_code=200, include_in_schema=True, responses=RESPONSES)
-async def step(request: WebRequest, data: JSONBody[Sent]) -> Contract:
+async def step(request: WebRequest, data: JSONBody[SignedTransaction]) -> Contract:
     """Submit a signed offer, withdrawal, acceptance, price or ending that is dated today."""
     return await sync_to_thread(_submit, request, data)
 
@@ -57,7 +57,7 @@ def contracts_api() -> Part:
     return build_signed_part(contracts, step)
 
 
-def _submit(request: WebRequest, sent: Sent) -> Contract:
+def _submit(request: WebRequest, sent: SignedTransaction) -> Contract:
     context = get_context(request)
     # This comes before the write lock, which only members may hold.
     step = open_signed_step(

@@ -49,7 +49,7 @@ class Values(msgspec.Struct):
     values: list[Base64 | None]
 
 
-class Sent(msgspec.Struct, forbid_unknown_fields=True):
+class SignedTransaction(msgspec.Struct, forbid_unknown_fields=True):
     """A signed transaction."""
 
     envelope: Base64
@@ -60,7 +60,7 @@ class Sent(msgspec.Struct, forbid_unknown_fields=True):
 class Transactions(msgspec.Struct, forbid_unknown_fields=True):
     """Transactions to submit. Those of one sender must be in the order of their nonces."""
 
-    transactions: Annotated[list[Sent], msgspec.Meta(max_length=AT_ONCE)]
+    transactions: Annotated[list[SignedTransaction], msgspec.Meta(max_length=AT_ONCE)]
 
 
 class TransactionResult(msgspec.Struct):
@@ -132,7 +132,9 @@ def _require_public(keys: Sequence[str]) -> None:
         raise InputError(problems)
 
 
-async def _submit_all(engine: EnginePort, sent: Sequence[Sent]) -> list[TransactionResult]:
+async def _submit_all(
+    engine: EnginePort, sent: Sequence[SignedTransaction]
+) -> list[TransactionResult]:
     admissions = await asyncio.gather(
         *(engine.submit(transaction.envelope, transaction.payload) for transaction in sent)
     )

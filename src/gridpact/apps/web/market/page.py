@@ -13,7 +13,7 @@ from gridpact.apps.web.market.congestion import CongestedSpan, merge_spans
 from gridpact.apps.web.market.day import MarketDay
 from gridpact.apps.web.market.grid import GridSlot, compute_power_w
 from gridpact.apps.web.market.map.canvas import write_path
-from gridpact.apps.web.market.map.drawing import Drawing, draw_slot, format_loading, format_power
+from gridpact.apps.web.market.map.drawing import MapView, draw_slot, format_loading, format_power
 from gridpact.apps.web.market.reader import MarketState
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.views.energy.types import Slot
@@ -34,7 +34,7 @@ class Figure(NamedTuple):
 class MapCard(NamedTuple):
     """The map in each frame, with its caption."""
 
-    drawings: dict[str, Drawing]
+    drawings: dict[str, MapView]
     summary: str
     busiest_cable: str
     congestion: list[CongestedSpan]

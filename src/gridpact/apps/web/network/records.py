@@ -11,7 +11,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.node.duty_key import has_duties
-from gridpact.operations.duty import Overdue
+from gridpact.operations.duty import OverdueWork
 from gridpact.operations.overdue import report_overdue_work
 
 
@@ -53,7 +53,7 @@ def get_audit_time(context: RequestContext) -> datetime | None:
     return None if last is None else datetime.fromtimestamp(last.ended_s, context.now.tzinfo)
 
 
-def list_overdue_work(context: RequestContext) -> list[tuple[Overdue, datetime]] | None:
+def list_overdue_work(context: RequestContext) -> list[tuple[OverdueWork, datetime]] | None:
     """Return a market's late work, which can name members and files; None without duties."""
     if not has_duties(context.folder.path):
         return None

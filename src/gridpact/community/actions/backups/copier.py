@@ -37,7 +37,7 @@ from gridpact.ledger.policy.office import get_deputy
 from gridpact.node.office_copy.encryption import CopyWriter, Reference, seal_box
 from gridpact.node.office_copy.heads import ANCESTORS_MAX, Head, SignedHead, encode_for_signing
 from gridpact.node.office_copy.status import keeps_copies, read_copy_status, read_revision
-from gridpact.node.office_copy.store import FOLDER, SEALED, CopyStore, Sealing
+from gridpact.node.office_copy.store import FOLDER, SEALED, CopyStore, LastCopyNote
 from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import SigningKey
@@ -124,7 +124,7 @@ def _update(folder: Path, store: CopyStore, key: SigningKey, *, is_decided: bool
     signed = SignedHead(head, key.sign(encode_for_signing(head)))
     heads = [signed.position] if last is None else [signed.position, last.position]
     note = compute_fingerprint(snapshot.stamps), snapshot.revision, serials, pending_since_s
-    store.write_state(SEALED, Sealing(heads, *note))
+    store.write_state(SEALED, LastCopyNote(heads, *note))
     store.commit(signed)
     return True
 
@@ -137,7 +137,7 @@ def detect_older_records(folder: Path) -> None:
             store.drop_sealing()
 
 
-def _has_lost_changes(folder: Path, sealing: Sealing) -> bool:
+def _has_lost_changes(folder: Path, sealing: LastCopyNote) -> bool:
     """Return whether the database is missing, or is older than the one in the last copy."""
     try:
         with read_database(folder) as db:

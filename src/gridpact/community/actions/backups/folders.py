@@ -18,7 +18,7 @@ from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.membership.directory import seal_for_office
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.periods.issue_log import DOCUMENTS
-from gridpact.community.periods.mail import SENT, Sent
+from gridpact.community.periods.mail import SENT, DeliveryRecord
 from gridpact.community.periods.run_log import stop_runs
 from gridpact.community.restore import MARK, mark_as_backup
 from gridpact.community.views.anchoring import ANCHORING
@@ -125,7 +125,7 @@ def thin_out(folder: Path, target: Path) -> list[Path]:
     if (folder / MARK).exists():
         return []
     backups = list_backups(folder, target)
-    expired = [backups[time] for time in surplus(backups)]
+    expired = [backups[time] for time in list_surplus_backups(backups)]
     for path in expired:
         shutil.rmtree(path)
     return expired
@@ -146,7 +146,7 @@ def list_backups(folder: Path, target: Path) -> dict[datetime, Path]:
     return backups
 
 
-def surplus(times: Iterable[datetime]) -> list[datetime]:
+def list_surplus_backups(times: Iterable[datetime]) -> list[datetime]:
     """Return the times of backups that may be deleted, the earliest first."""
     times, kept = sorted(times), set[datetime]()
     for form, number in KEPT:
@@ -180,7 +180,7 @@ def check_copy(copy: Path) -> Office:
     office = Office.open(copy)
     _require_predecessors(office)
     for path in copy.glob(f"{DOCUMENTS}/*/{SENT}"):
-        read_list(path, Sent)
+        read_list(path, DeliveryRecord)
     return office
 
 

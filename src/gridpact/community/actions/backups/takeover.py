@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from gridpact.community.actions.backups.copier import RECOVERY, secure_records, update_copy
 from gridpact.community.actions.backups.records import OFFICE_ONLY, SHARED, is_record
-from gridpact.community.actions.office_key import new_code, recovered
+from gridpact.community.actions.office_key import decrypt_with_recovery_code, new_code
 from gridpact.community.agents import may_sign_for
 from gridpact.community.creation import require_empty
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
@@ -106,7 +106,7 @@ def open_with_code(folder: Path, head: Head, code: str) -> SigningKey:
     with TemporaryDirectory() as temporary:
         write_atomically(Path(temporary) / RECOVERY, head.recovery_file, OWNER_ONLY)
         try:
-            return recovered(Path(temporary), code)
+            return decrypt_with_recovery_code(Path(temporary), code)
         except InputError as error:
             text = "this recovery code does not open the copy; only the office's latest code does"
             raise _build_stop(folder, "copy_locked", text) from error

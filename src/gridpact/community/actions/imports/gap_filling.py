@@ -14,7 +14,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
 from gridpact.community.readings.estimates import with_estimates
-from gridpact.community.readings.settlement import awaits_files, settling
+from gridpact.community.readings.settlement import awaits_files, plan_settlement
 from gridpact.community.readings.updates import plan_reports
 from gridpact.community.views.completeness import find_first_day
 from gridpact.energy.tables.calendar import days_between
@@ -50,8 +50,10 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
     if start <= last_day:
         filled = with_estimates(office, people, {}, days_between(start, last_day))
     energies = {key: energy for key, energy in filled.items() if key[1] in days}
-    incomplete = settling(office, people, days, {}).waiting.keys() | (days & unsettled_days(office))
-    settlements = settling(office, people, incomplete, energies)
+    incomplete = plan_settlement(office, people, days, {}).waiting.keys() | (
+        days & unsettled_days(office)
+    )
+    settlements = plan_settlement(office, people, incomplete, energies)
     tasks = [*plan_reports(energies), *settlements.tasks]
     tasks += get_mode(office).plan_day_billing(tasks) if tasks else []
     return GapFilling(

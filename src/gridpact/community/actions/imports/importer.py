@@ -60,14 +60,14 @@ from gridpact.community.readings.operator_points import (
 )
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.quality import Marks, describe_ignored, find_marks
-from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.community.readings.versions import describe_unknown_age
 from gridpact.core.errors import Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message, Plain
-from gridpact.energy.metering.folders import describe_skipped, listed
+from gridpact.energy.metering.folders import describe_skipped, expand_folders
 from gridpact.energy.metering.types import FileFormat, ReadOptions
 from gridpact.ledger.days.intervals import slot_wh
 
@@ -206,7 +206,7 @@ def import_of(
     """
     require_issued(office)
     cancellations = list_cancellation_files(files)
-    skipped_files, files = describe_skipped(files), listed(files)
+    skipped_files, files = describe_skipped(files), expand_folders(files)
     people, mode = read_people(office.folder), get_mode(office)
     require_enrolled(office, people)
     members = [item.member for item in people]
@@ -284,7 +284,7 @@ def import_of(
     changed = {day for _, day in energies}
     days = sorted(changed.difference(silent))
     # An interrupted import may have left readings that no settlement has followed.
-    settlements = settling(office, people, {*changed, *silent, *unsettled}, energies)
+    settlements = plan_settlement(office, people, {*changed, *silent, *unsettled}, energies)
     tasks = [*plan_reports(energies), *settlements.tasks]
     tasks += mode.plan_day_billing(tasks)
     if readings.stated:

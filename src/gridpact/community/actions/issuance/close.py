@@ -84,7 +84,8 @@ def close(
         issue_date: the date on the documents, if it is not today.
         drafted: the result of `preview` for this state of the office, if the caller has it.
     Raises:
-        InputError: as `drafts`, or a document cannot be rendered. Nothing was changed.
+        InputError: as `preview_closed_bills`, or a document cannot be rendered. Nothing was
+            changed.
     """
     drafted_entries = office.entries
     office.finish(key)
@@ -94,7 +95,7 @@ def close(
     if drafted is not None and office.entries is drafted_entries:
         bills = drafted
     else:
-        bills = drafts(office, period, today, issue_date)
+        bills = preview_closed_bills(office, period, today, issue_date)
     facts = plan_facts(office, period).changed if bills else {}
     if bills:
         office.write(plan_fee_declaration(office), key)
@@ -110,10 +111,10 @@ def preview(
 ) -> list[ClosedBill]:
     """Return the bills that `close` would issue, including final trading days not yet billed."""
     office, lines = project_billing(office, get_mode(office).plan_day_billing())
-    return drafts(office, period, today, issue_date, projected=lines)
+    return preview_closed_bills(office, period, today, issue_date, projected=lines)
 
 
-def drafts(
+def preview_closed_bills(
     office: Office,
     period: str,
     today: date,

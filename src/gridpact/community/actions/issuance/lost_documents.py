@@ -27,7 +27,7 @@ _LOST_ROW = "lost"
 """The key of an adjustment that stands for no manual row of the records."""
 
 
-class Recovered(NamedTuple):
+class RecoveredDocument(NamedTuple):
     """A document with the ledger's total."""
 
     document: Document
@@ -64,7 +64,7 @@ class Sources:
                     return replace(candidate, check_code=code)
         return None
 
-    def reconstruct(self, entry: IssuedDocument, draft: Document) -> Recovered | None:
+    def reconstruct(self, entry: IssuedDocument, draft: Document) -> RecoveredDocument | None:
         """Return a draft with its PDF's rows, or else with a row for the rest of the total."""
         translator, rest_cents = Translator(draft.language), 0
         if (document := self._apply_pdf(entry, draft)) is None:
@@ -76,7 +76,7 @@ class Sources:
                 document = replace(draft, lines=(*draft.lines, row))
         if (note := translator.render(RECONSTRUCTED)) not in document.notes:
             document = replace(document, notes=(note, *document.notes))
-        return Recovered(document, rest_cents)
+        return RecoveredDocument(document, rest_cents)
 
     def has_pdf(self, entry: IssuedDocument, draft: Document) -> bool:
         """Return whether a PDF has the member and period of a draft, and the total of an entry."""

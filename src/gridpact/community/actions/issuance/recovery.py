@@ -22,7 +22,7 @@ from gridpact.community.actions.issuance.lost_bills import (
     find_origins,
     find_step,
 )
-from gridpact.community.actions.issuance.lost_documents import Recovered, Sources
+from gridpact.community.actions.issuance.lost_documents import RecoveredDocument, Sources
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.decisions import read_unproved, save_unproved
 from gridpact.community.database.invoices import ClosedBill, insert_bill, replace_content
@@ -123,19 +123,19 @@ class Recovery:
 
     def _match(
         self, item: BillKey, draft: ClosedBill, *, may_accept: bool
-    ) -> list[Recovered] | None:
+    ) -> list[RecoveredDocument] | None:
         """Return the documents of an entry, or None if one of them is not known."""
         entries, sources = self._lost[item].documents, self._sources
         codes = self._origins[item].codes if item in self._origins else []
         originals = [sources.find_original(entry) for entry in entries]
         if entries and all(originals):
-            return [Recovered(document) for document in originals if document]
+            return [RecoveredDocument(document) for document in originals if document]
         if len(entries) != len(draft.documents):
             return None
         results = []
         for entry, original, document in zip(entries, originals, draft.documents, strict=True):
             proved = original or sources.prove(entry, document, codes)
-            result = Recovered(proved) if proved else None
+            result = RecoveredDocument(proved) if proved else None
             if result is None and may_accept and item in self._accepted:
                 result = sources.reconstruct(entry, document)
             # An unknown row of a replacement could hide a correction that it did not have.
@@ -145,7 +145,11 @@ class Recovery:
         return results
 
     def _store(
-        self, step: Step, drafts: Drafts, found: dict[BillKey, list[Recovered]], key: SigningKey
+        self,
+        step: Step,
+        drafts: Drafts,
+        found: dict[BillKey, list[RecoveredDocument]],
+        key: SigningKey,
     ) -> None:
         office, facts = self._office, dict(drafts.facts)
         members = {item.member for item in found}
@@ -186,7 +190,7 @@ class Recovery:
                 if old.number not in unproved:
                     continue
                 original = self._sources.find_original(entry)
-                new = Recovered(original) if original else None
+                new = RecoveredDocument(original) if original else None
                 if new is None and unproved[old.number] and self._sources.has_pdf(entry, old):
                     new = self._sources.reconstruct(entry, old)
                 if new is None or new.document.number != old.number:

@@ -28,7 +28,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.issue_log import read_closed_bills, require_issued
 from gridpact.community.readings.gaps import days_with_readings, unread_points
 from gridpact.community.readings.operator_points import contradictions, latest_points
-from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import describe_waiting_days, find_stale_days
 from gridpact.community.trading.connections import write_buses
 from gridpact.core.errors import InputError, Problem
@@ -165,7 +165,7 @@ def plan_update(
             *error.problems,
             Message("Then read the member table again to settle the days."),
         ]
-    settlement = settling(office, people, days, {})
+    settlement = plan_settlement(office, people, days, {})
     tasks += settlement.tasks
     tasks += mode.plan_day_billing(tasks)
     before = {person.id: person.member for person in known}

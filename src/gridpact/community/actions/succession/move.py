@@ -93,7 +93,7 @@ if TYPE_CHECKING:
     from gridpact.node.signer.keyfile import SigningKey
 
 _RETIRED, _COMMITTED = MOVE_MARKS
-_FILES, _FELLOWS, _PARTS, _OPTIONS = "files", "validators", "parts", "options"
+_FILES, _PARTNERS, _PARTS, _OPTIONS = "files", "validators", "parts", "options"
 _PSEUDONYMS = "pseudonyms"
 _REPLACEMENT = "replacement"
 """Folder with the node's files for other validators, which supersede the installed ones."""
@@ -114,7 +114,7 @@ def require_idle(folder: Path) -> None:
 def begin_move(office: Office, destination: Destination, key: SigningKey) -> Genesis:
     """Prepare a move and commit it; return the new genesis. The caller holds the folder's lock."""
     folder, staging = office.folder, office.folder / MOVE
-    if destination.founding.consortium.local_fellows:
+    if destination.founding.consortium.local_partners:
         require_empty(locate_local_validators(folder.resolve()))
     author = author_of(office.entries, OFFICE, key)
     office.finish(key)
@@ -151,7 +151,7 @@ def _prepare(office: Office, destination: Destination, author: Author) -> Genesi
         plan = plan._replace(parts=parts)
         genesis = replace(genesis, succession=replace(genesis.succession, root=parts.root))
     genesis = replace(genesis, previous=_freeze_copy(office, frozen, destination, plan, author))
-    _write_node(files, staging / _FELLOWS, consortium, genesis)
+    _write_node(files, staging / _PARTNERS, consortium, genesis)
     write_durably(staging / _OPTIONS, msgspec.json.encode(destination.options))
     mode = (office.folder / SETTINGS).stat().st_mode & 0o777
     write_durably(files / SETTINGS, plan.settings.encode(), mode)
@@ -162,8 +162,8 @@ def _prepare(office: Office, destination: Destination, author: Author) -> Genesi
     return genesis
 
 
-def _write_node(files: Path, fellows: Path, consortium: Consortium, genesis: Genesis) -> None:
-    consortium.write_folders(files, fellows, genesis)
+def _write_node(files: Path, partners: Path, consortium: Consortium, genesis: Genesis) -> None:
+    consortium.write_folders(files, partners, genesis)
     with closing(LedgerStore.create(files / LEDGER, genesis)) as store:
         LiveLedger(store, consortium.engine)  # writes the first state
 
@@ -201,7 +201,7 @@ def replace_validators(folder: Path, consortium: Consortium, options: Sequence[s
         raise InputError(problems)
     genesis = assign_validators(genesis, consortium)
     with written_aside(staging / _REPLACEMENT) as aside:
-        _write_node(aside, staging / _FELLOWS, consortium, genesis)
+        _write_node(aside, staging / _PARTNERS, consortium, genesis)
     write_atomically(staging / _OPTIONS, msgspec.json.encode(options))
     install_files(folder)
     return genesis
@@ -238,8 +238,8 @@ def install_files(folder: Path) -> None:
         make_folder(folder / PREDECESSORS)
         frozen.rename(folder / PREDECESSORS / frozen.name)
         sync_folder(folder / PREDECESSORS)
-    if (staging / _FELLOWS).exists():
-        _install_fellows(staging / _FELLOWS, locate_local_validators(folder.resolve()))
+    if (staging / _PARTNERS).exists():
+        _install_partners(staging / _PARTNERS, locate_local_validators(folder.resolve()))
     if (staging / _REPLACEMENT).exists():
         for path in [path for pattern in _NODE_FILES for path in folder.glob(pattern)]:
             shutil.rmtree(path) if path.is_dir() else path.unlink()
@@ -265,7 +265,7 @@ def install_files(folder: Path) -> None:
             save_pseudonyms(db, pseudonyms)
 
 
-def _install_fellows(prepared: Path, target: Path) -> None:
+def _install_partners(prepared: Path, target: Path) -> None:
     """Copy the local validators' folders, which may lie on another file system."""
     keys = {path.read_bytes() for path in target.glob(f"*/{DUTY_KEY}")}
     # A killed run may have copied the folders already, and have deleted some of the originals.

@@ -69,7 +69,7 @@ class AgentVoting(QueueVoting):
             return
         self._accuracy, self._accuracy_height = response.accuracy, self._state.height
         if self._judging is not None and is_own(self._judging.payload):
-            self._judge_change(self._judging)
+            self._validate_change(self._judging)
 
     def end_turn(self) -> None:
         """Propose the block that ends a finished turn, once carbon accuracy scores are known."""
@@ -134,7 +134,7 @@ class AgentVoting(QueueVoting):
         notes = Round(queue, sorted(merits.items()), seed, holder, list(words), self._accuracy)
         return Change([(name, 1) for name in names], round_bytes(notes))
 
-    def _judge_change(self, proposal: PrePrepare) -> None:
+    def _validate_change(self, proposal: PrePrepare) -> None:
         """Accept a proposed committee only if the turn is over and its evidence leads to it."""
         if self._lacks_accuracy:
             self._request_accuracy()

@@ -70,14 +70,14 @@ class QueueVoting(Voting):
         queue = self._members.next_queue(self._state.view, names, evidence)
         return Change(list(weights), queue_bytes(queue))
 
-    def _judge_block(self, proposal: PrePrepare) -> None:
+    def _validate_block(self, proposal: PrePrepare) -> None:
         """Reject an application block once the turn is over; otherwise have it validated."""
         if self._is_due:
             self.on_judged(self._validation_token, b"")
         else:
-            super()._judge_block(proposal)
+            super()._validate_block(proposal)
 
-    def _judge_change(self, proposal: PrePrepare) -> None:
+    def _validate_change(self, proposal: PrePrepare) -> None:
         """Validate a membership change; ask the application only if voters or weights differ."""
         change = read_change(proposal.payload)
         if change is None or not self._is_valid_change(change):

@@ -24,7 +24,7 @@ class TurnVoting(Voting):
         """Reject the request: the application cannot change the committee."""
         self._state.effects.append(Refused(request.token, self._state.leader))
 
-    def _judge_change(self, proposal: PrePrepare) -> None:
+    def _validate_change(self, proposal: PrePrepare) -> None:
         change = read_change(proposal.payload)
         is_valid = change is not None and self.turns.is_valid(change)
         self.on_judged(self._validation_token, OWN_SUBJECT if is_valid else b"")

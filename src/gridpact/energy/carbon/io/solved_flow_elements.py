@@ -183,7 +183,7 @@ def _read_curve(row: TableReader) -> CoalCurve | None:
     for key, default in (("eta", 1.0), ("xi", 1.0), ("mu", 0.0)):
         values[key] = table.real(key, 0.0, 1.0, default=default)
     table.finish()
-    return CoalCurve(**values) if table.sound else None
+    return CoalCurve(**values) if table.is_valid else None
 
 
 def _read_store(row: TableReader, name: str, kind: SourceKind) -> Store | None:
@@ -203,10 +203,10 @@ def _read_store(row: TableReader, name: str, kind: SourceKind) -> Store | None:
             table.problem(
                 f"{direction}_efficiency", "0 is not allowed; allowed: above 0 and up to 1"
             )
-    if energy > capacity and table.sound:
+    if energy > capacity and table.is_valid:
         message = f"{energy:g} is not allowed; allowed: 0 to capacity_mwh, {capacity:g}"
         table.problem("energy_mwh", f"{message}; correct one of them")
-    if capacity == 0.0 and table.sound:
+    if capacity == 0.0 and table.is_valid:
         table.problem("capacity_mwh", "must be above 0; give the capacity, or remove the store")
     table.finish()
     return Store(name, energy, carbon, efficiency[0], efficiency[1], capacity)

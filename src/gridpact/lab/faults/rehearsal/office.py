@@ -21,9 +21,9 @@ from gridpact.ledger.rules.keys import slot_key
 from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.operations.view import read_ledger
 
-FELLOWS = ("standby", "stadtwerk", "gemeinde")
+PARTNERS = ("standby", "stadtwerk", "gemeinde")
 """The founding organisations besides the operator. The first is the standby operator."""
-DEPUTY = FELLOWS[1]
+DEPUTY = PARTNERS[1]
 GENESIS = "genesis.json"
 OPENING_S, GATE_S, WAIT_S = 90, 8, 30
 """Durations in real seconds of the founding, of a gate and of the wait for readings.
@@ -86,7 +86,7 @@ class RehearsalOffice:
         options += ["--engine", consortium.engine, "--host", self.switch.add_host(OPERATOR)]
         for term, real_s in (("opening", OPENING_S), ("gate", GATE_S), ("wait", WAIT_S)):
             options += ["--term", f"{term}={real_s * speed}s"]
-        for name in FELLOWS:
+        for name in PARTNERS:
             options += ["--validator", await self.create_candidate(name)]
         await consortium.run(OPERATOR, "community", "init", OPERATOR, *options)
         shutil.copy(self.folder / GENESIS, consortium.folder)
@@ -96,7 +96,7 @@ class RehearsalOffice:
         text = path.read_text("utf-8").replace("final_values = true", "final_values = false")
         path.write_text(text, "utf-8")
         consortium.start(OPERATOR)
-        for name in FELLOWS:
+        for name in PARTNERS:
             await self.join(name)
         await consortium.wait_until_caught_up()
         self.files.mkdir()

@@ -17,7 +17,7 @@ from gridpact.core.codec import encode
 from gridpact.core.errors import InputError, Problem
 from gridpact.lab.simulator.faults import KINDS
 from gridpact.lab.simulator.host import Host, Violation
-from gridpact.lab.simulator.schedule import BEARS_LIARS, plan_of
+from gridpact.lab.simulator.schedule import TOLERATES_BYZANTINE, plan_of
 from gridpact.lab.simulator.trial import Trial
 from gridpact.ledger.anchoring.types import ChainValidator
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
@@ -110,7 +110,7 @@ class SlaveRun:
     """
 
     def __init__(self, number: int) -> None:
-        engine = BEARS_LIARS[number % len(BEARS_LIARS)]
+        engine = TOLERATES_BYZANTINE[number % len(TOLERATES_BYZANTINE)]
         # The parent knows only the initial members.
         kinds = [kind for kind in KINDS if kind != "members"]
         plan = plan_of(engine, Profile.HARDENED, number, kinds)

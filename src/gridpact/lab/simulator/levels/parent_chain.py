@@ -40,7 +40,7 @@ from gridpact.ledger.kernel.envelope import (
     sealed_payload,
     unsigned_envelope,
 )
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.storage.rows import StoredTransaction
 from gridpact.node.storage.store import LedgerStore
@@ -71,7 +71,7 @@ class MasterLedger(LedgerStore):
         for chain, slave in slaves.items():
             draft, name = self.state.draft(0), slave.genesis.chain
             body = RegisterChain(chain, name, slave.engine, slave.validators, 0, 0)
-            apply_register_chain(Claimed(RULES, draft, name, b""), body, None)
+            apply_register_chain(DeferredContext(RULES, draft, name, b""), body, None)
             draft.commit()
 
     def entries(

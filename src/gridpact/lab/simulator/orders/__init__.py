@@ -2,6 +2,6 @@
 
 from gridpact.lab.simulator.orders.exploration import Orders, explore, search
 from gridpact.lab.simulator.orders.mutants import BROKEN_ORDERS
-from gridpact.lab.simulator.orders.search import Found
+from gridpact.lab.simulator.orders.search import SearchResult
 
-__all__ = ["BROKEN_ORDERS", "Found", "Orders", "explore", "search"]
+__all__ = ["BROKEN_ORDERS", "Orders", "SearchResult", "explore", "search"]

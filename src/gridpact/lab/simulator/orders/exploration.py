@@ -12,8 +12,8 @@ from gridpact.consensus.engines import protocol_of
 from gridpact.consensus.protocol import ConsensusProtocol
 from gridpact.consensus.raft import Profile
 from gridpact.lab.simulator.host import Violation
-from gridpact.lab.simulator.orders.search import Found, Search
-from gridpact.lab.simulator.orders.start_states import Beginning, beginnings_of
+from gridpact.lab.simulator.orders.search import Search, SearchResult
+from gridpact.lab.simulator.orders.start_states import StartState, beginnings_of
 from gridpact.lab.simulator.paper_protocols import PAPERS
 from gridpact.lab.simulator.trial import LIVENESS
 from gridpact.node.runtime.workers import worker_pool
@@ -27,7 +27,7 @@ class Orders:
     profile: Profile
     depth: int
     seconds: float
-    found: dict[str, Found]
+    found: dict[str, SearchResult]
     """Search result of each start state."""
 
     @property
@@ -36,30 +36,30 @@ class Orders:
         return sum(result.states for result in self.found.values())
 
     @property
-    def violations(self) -> dict[str, Found]:
+    def violations(self) -> dict[str, SearchResult]:
         """Results of the start states that led to a safety violation."""
         return {
             name: result for name, result in self.found.items() if result.rule not in {"", LIVENESS}
         }
 
     @property
-    def liveness_failures(self) -> dict[str, Found]:
+    def liveness_failures(self) -> dict[str, SearchResult]:
         """Results of the start states after which no new block was committed."""
         return {name: result for name, result in self.found.items() if result.rule == LIVENESS}
 
-    def replay(self, found: Found) -> str:
+    def replay(self, found: SearchResult) -> str:
         """Return the shortest command that reproduces a violation."""
         words = ["gridpact lab consensus", self.protocol, "--profile", self.profile.value]
         return " ".join((*words, "--orders", str(found.depth)))
 
 
-def search(protocol: ConsensusProtocol, beginning: Beginning, depth: int) -> Found:
+def search(protocol: ConsensusProtocol, beginning: StartState, depth: int) -> SearchResult:
     """Explore all interleavings of up to `depth` events from a start state."""
     try:
         group, moment = beginning.begin(protocol)
     except Violation as violation:
         words = "the violation occurs while the start state is set up"
-        return Found(rule=violation.rule, words=violation.words, order=(words,))
+        return SearchResult(rule=violation.rule, words=violation.words, order=(words,))
     return Search(group, moment).run(depth)
 
 
@@ -86,7 +86,7 @@ def explore(
     return Orders(protocol, profile, depth, perf_counter() - started, ordered)
 
 
-def _search(protocol: str, profile: Profile, beginning: str, depth: int) -> Found:
+def _search(protocol: str, profile: Profile, beginning: str, depth: int) -> SearchResult:
     known = _protocol(protocol, profile)
     return search(known, beginnings_of(known)[beginning], depth)
 

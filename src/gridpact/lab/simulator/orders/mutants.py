@@ -20,7 +20,7 @@ from gridpact.lab.simulator.byzantine_mutants import (
     WaitingReplica,
 )
 from gridpact.lab.simulator.orders.exploration import search
-from gridpact.lab.simulator.orders.search import Found
+from gridpact.lab.simulator.orders.search import SearchResult
 from gridpact.lab.simulator.orders.start_states import (
     ANY_TIME,
     DECIDED,
@@ -30,7 +30,7 @@ from gridpact.lab.simulator.orders.start_states import (
     LEFT,
     PREPARED,
     TWO_FACES,
-    Beginning,
+    StartState,
 )
 from gridpact.lab.simulator.trial import LIVENESS
 
@@ -46,11 +46,11 @@ class BrokenOrder:
     replica: type[PbftReplica]
     rule: str
     """The property that must be violated."""
-    beginning: Beginning
+    beginning: StartState
     depth: int = 0
     """Number of events after the start state that suffice to expose the bug."""
 
-    def search(self) -> Found:
+    def search(self) -> SearchResult:
         """Explore all interleavings of the mutant up to `depth`."""
         broken = copy(self.protocol)
         broken.replica_kind = self.replica

@@ -16,7 +16,7 @@ Layer = dict[Moment, tuple[int, frozenset[int]]]
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class SearchResult:
     """The result of a search from one start state."""
 
     states: int = 0
@@ -52,7 +52,7 @@ class Search:
         self._at: tuple[int, int | str] = (0, TIME)
         """Current position: a state number, and the event or description that follows it."""
 
-    def run(self, depth: int) -> Found:
+    def run(self, depth: int) -> SearchResult:
         """Explore all interleavings of up to `depth` events, until the first violation."""
         try:
             layer = self._add_time_steps({self._first: (0, frozenset())})
@@ -65,9 +65,9 @@ class Search:
             return self._build_result(violation.rule, violation.words, self._depth, self._order())
         return self._build_result()
 
-    def _build_result(self, *violation: Any) -> Found:
+    def _build_result(self, *violation: Any) -> SearchResult:
         steps, slowest_ms = len(self._group.steps), self._liveness.slowest * self._group.unit_ms
-        return Found(len(self._events), self._tried, steps, slowest_ms, *violation)
+        return SearchResult(len(self._events), self._tried, steps, slowest_ms, *violation)
 
     def _check(self, layer: Layer) -> None:
         """Check that a new block is committed from each state once faults stop."""

@@ -24,7 +24,7 @@ A, B, C, D = range(4)
 
 
 @dataclass(frozen=True, slots=True)
-class Beginning:
+class StartState:
     """A start state: a group and the script that sets it up."""
 
     names: str
@@ -130,29 +130,29 @@ TWO_FACES = "the leader equivocates across a partition"
 LEFT = "one replica leaves the view while another commits"
 
 ANY_TIME = {
-    FIRST: Beginning("abcd", _nothing),
-    DECIDED: Beginning("abcd", _decided_by_one),
-    FORGOTTEN: Beginning("abcd", _forgotten),
-    PREPARED: Beginning("abcd", _prepared_by_one),
-    APART: Beginning("abcd", _views_apart),
-    TWO_BLOCKS: Beginning("abcda", _two_blocks, "a"),
-    SIGNED: Beginning("abcd", _signed_by_leader, "a"),
+    FIRST: StartState("abcd", _nothing),
+    DECIDED: StartState("abcd", _decided_by_one),
+    FORGOTTEN: StartState("abcd", _forgotten),
+    PREPARED: StartState("abcd", _prepared_by_one),
+    APART: StartState("abcd", _views_apart),
+    TWO_BLOCKS: StartState("abcda", _two_blocks, "a"),
+    SIGNED: StartState("abcd", _signed_by_leader, "a"),
 }
 """Start states for protocols that tolerate unbounded delays."""
 IN_TIME = {
-    FIRST: Beginning("abc", _nothing),
-    TWO_BLOCKS: Beginning("abca", _two_blocks, "a"),
-    TWO_FACES: Beginning("abca", _two_blocks, "a", cut=((A, C), (B, D), (A, D))),
-    DECIDED: Beginning("abc", _decided_by_one, may_be_late=True),
-    FORGOTTEN: Beginning("abc", _forgotten, may_be_late=True),
-    PREPARED: Beginning("abc", _prepared_by_one, may_be_late=True),
-    LEFT: Beginning("abca", _left_by_one, "a", cut=((A, B), (C, D), (A, D))),
+    FIRST: StartState("abc", _nothing),
+    TWO_BLOCKS: StartState("abca", _two_blocks, "a"),
+    TWO_FACES: StartState("abca", _two_blocks, "a", cut=((A, C), (B, D), (A, D))),
+    DECIDED: StartState("abc", _decided_by_one, may_be_late=True),
+    FORGOTTEN: StartState("abc", _forgotten, may_be_late=True),
+    PREPARED: StartState("abc", _prepared_by_one, may_be_late=True),
+    LEFT: StartState("abca", _left_by_one, "a", cut=((A, B), (C, D), (A, D))),
 }
 """Start states for protocols that tolerate Byzantine faults only with timely messages."""
-FIVE = Beginning("abcdea", _two_blocks, "a", cut=((0, 3), (0, 4), (1, 5), (2, 5), (0, 5)))
+FIVE = StartState("abcdea", _two_blocks, "a", cut=((0, 3), (0, 4), (1, 5), (2, 5), (0, 5)))
 """Equivocating twins in a group of five, where a majority is smaller than a PBFT quorum."""
 
 
-def beginnings_of(protocol: ConsensusProtocol) -> dict[str, Beginning]:
+def beginnings_of(protocol: ConsensusProtocol) -> dict[str, StartState]:
     """Return the start states that suit a protocol."""
     return IN_TIME if protocol.finality is Finality.SYNCHRONOUS else ANY_TIME

@@ -24,7 +24,7 @@ Vote = tuple[int, int]
 _decode_frame = msgspec.msgpack.Decoder(Frame).decode
 
 
-class SigningWatch:
+class SigningChecker:
     """Checks the votes of the one validator that is rolled back.
 
     A guard can only protect the votes that an honest peer stored, and then showed to it.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from gridpact.consensus.frames import signed
+from gridpact.consensus.frames import build_signed_bytes
 from gridpact.consensus.pbft.messages import Commit
 from gridpact.consensus.raft.messages import VoteReply
 from gridpact.lab.simulator.schedule import CHAIN
@@ -30,7 +30,9 @@ class LyingGuard(Guard):
             *((receiver, VoteReply(_FAR, granted=True, trial=False)) for receiver in "ab"),
         ]
         forged = [
-            Statement(peer, signed(CHAIN, peer, receiver, encode_message(vote)), signature)
+            Statement(
+                peer, build_signed_bytes(CHAIN, peer, receiver, encode_message(vote)), signature
+            )
             for receiver, vote in votes
         ]
         borrowed = [replace(known, signer=peer) for known in self.witness.list_stored()[:2]]

@@ -17,11 +17,11 @@ from gridpact.consensus.state_machine import (
     Received,
     Replica,
 )
-from gridpact.lab.simulator.commit_invariants import DecisionWatch
+from gridpact.lab.simulator.commit_invariants import DecisionChecker
 from gridpact.lab.simulator.faults import Action
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.keys import Keyring
-from gridpact.lab.simulator.rollbacks.invariants import NO_FALSE_ALARM, SigningWatch, Vote
+from gridpact.lab.simulator.rollbacks.invariants import NO_FALSE_ALARM, SigningChecker, Vote
 from gridpact.lab.simulator.rollbacks.liar import LyingGuard
 from gridpact.lab.simulator.rollbacks.validator import (
     GUARD_PREFIX,
@@ -102,7 +102,7 @@ def _make_subject(
 ) -> Subject:
     subject = subject_of(plan, keys, by_name, make)
     if plan.rules is not None:
-        subject.watch = DecisionWatch()  # Raft's own checker assumes that no disk loses a record
+        subject.watch = DecisionChecker()  # Raft's own checker assumes that no disk loses a record
     return subject
 
 
@@ -136,7 +136,7 @@ class RollbackTrial(Trial):
         self.rollbacks = 0
         """Number of times that the operator has allowed the silent validator."""
         is_quorum = self._make_validators(self._victim).is_quorum
-        self._signing = SigningWatch(self._protocol.promises.grammar, is_quorum)
+        self._signing = SigningChecker(self._protocol.promises.grammar, is_quorum)
         self._step, world.step = world.step, self._observe  # type: ignore[method-assign]
         world.sent = self._check_sent
         snapshot_us, rollback_us = sorted(random.sample(range(plan.active_us), 2))

@@ -11,7 +11,7 @@ from gridpact.consensus.pbft.messages import Certificate, PrePrepare
 from gridpact.consensus.pbft.state_transfer import StateTransfer
 from gridpact.consensus.pbft.voting import OWN_SUBJECT, Voting
 from gridpact.consensus.state_machine import Effect, Judge
-from gridpact.consensus.votes import Vouches, vouching
+from gridpact.consensus.votes import Vouches, build_vouch_check
 from gridpact.lab.simulator.seats.trial import CHECKPOINTS, MEMBERSHIP
 from gridpact.lab.simulator.subjects import MakeReplica, with_parts
 from gridpact.lab.simulator.trial import LIVENESS
@@ -30,7 +30,7 @@ class RetiredKeyChecker(Checker):
 
     def vouching_in(self, view: int) -> Vouches:
         """Return a check that passes under the view's keys or the first ones."""
-        current, first = super().vouching_in(view), vouching(self._chain, self._verifier)
+        current, first = super().vouching_in(view), build_vouch_check(self._chain, self._verifier)
         return lambda *signed: current(*signed) or first(*signed)
 
 
@@ -39,7 +39,9 @@ class LatestKeyChecker(Checker):
 
     def vouching_in(self, view: int) -> Vouches:
         """Return a check under the latest keys."""
-        return vouching(self._chain, CertifiedKeys(self._verifier, self._history.latest.keys))
+        return build_vouch_check(
+            self._chain, CertifiedKeys(self._verifier, self._history.latest.keys)
+        )
 
 
 class CheckerReplica(PbftReplica):
@@ -94,7 +96,7 @@ class AnyKeyTransfer(StateTransfer):
 class TrustingVoting(Voting):
     """Votes for a membership change without having the application validate it."""
 
-    def _judge_change(self, proposal: PrePrepare) -> None:
+    def _validate_change(self, proposal: PrePrepare) -> None:
         self.on_judged(self._validation_token, OWN_SUBJECT)
 
 
@@ -111,7 +113,7 @@ class _AnyKeys(tuple[tuple[str, bytes], ...]):
 class RetiredKeyVoting(Voting):
     """Votes for a block although the ledger has retired a key that would commit it."""
 
-    def _judge_block(self, proposal: PrePrepare) -> None:
+    def _validate_block(self, proposal: PrePrepare) -> None:
         token, voters = self._validation_token, self._state.members.voters
         self._state.effects.append(Judge(token, proposal.payload, voters, (), _AnyKeys()))
 

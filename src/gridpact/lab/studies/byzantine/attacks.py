@@ -9,7 +9,7 @@ from gridpact.consensus.pbft.certificates import read_proof
 from gridpact.consensus.pbft.messages import ViewChange
 from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.state_machine import Replica
-from gridpact.lab.simulator.byzantine import Liar
+from gridpact.lab.simulator.byzantine import ByzantineReplica
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.studies.consensus.attacks import (
     ANN,
@@ -39,7 +39,9 @@ def repeating_voter() -> tuple[bool, bool]:
     """
 
     def wrap(host: Host, honest: Replica) -> Replica:
-        return Liar(honest, lambda send: (send,) * COPIES) if host.name == "c" else honest
+        return (
+            ByzantineReplica(honest, lambda send: (send,) * COPIES) if host.name == "c" else honest
+        )
 
     world = world_of(PBFT, FIVE, wrap=wrap)
     begin(world)

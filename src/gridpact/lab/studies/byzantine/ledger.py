@@ -76,10 +76,10 @@ async def _clear_hour(folder: Path, market: Market, clearings: Sequence[Submissi
         wallet = Wallet(keys, engine.genesis_hash)
         trader = DayTrader(engine, scenario, profiles, wallet)
         outbox, first = trader.outbox, profiles.slots[0]
-        await outbox.send_sound(registrations(scenario, trader.players.meters, outbox))
+        await outbox.submit_checked(registrations(scenario, trader.players.meters, outbox))
         await trader.open_day(0)
         place = PlaceBid(outbox.market, first.start_s)
-        await outbox.send_sound(
+        await outbox.submit_checked(
             outbox.by(name, Kind.BID, place, BidPayload(bid)) for name, bid in market.bids.items()
         )
         await outbox.move([first], Phase.CLOSED)

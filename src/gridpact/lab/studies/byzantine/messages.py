@@ -14,7 +14,7 @@ from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.state_machine import Effect, Event, Propose, Replica, TimerFired
 from gridpact.core.errors import invariant
-from gridpact.lab.simulator.byzantine import Liar
+from gridpact.lab.simulator.byzantine import ByzantineReplica
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.world import World
 from gridpact.lab.studies.replicas import (
@@ -62,7 +62,7 @@ class Block:
     """Time from the leader's proposal until all delegates had committed."""
 
 
-class BusyReplica(Liar):
+class BusyReplica(ByzantineReplica):
     """A replica whose host processes the signature work of its steps sequentially.
 
     The replica handles each event immediately, but the effects are released only after the

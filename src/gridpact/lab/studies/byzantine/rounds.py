@@ -12,7 +12,7 @@ from math import inf
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED as HARDENED_SDBFT
 from gridpact.consensus.state_machine import Effect, Event, Propose, Replica, TimerFired
 from gridpact.core.codec import encode, sha256
-from gridpact.lab.simulator.byzantine import Liar, only_to
+from gridpact.lab.simulator.byzantine import ByzantineReplica, only_to
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.studies.byzantine.clearing import ACCEPTED, Market, Result
 from gridpact.lab.studies.replicas import (
@@ -98,7 +98,7 @@ def simulate_round(market: Market, profile: str, case: Case) -> Round:
     return _RoundSimulation(market, profile, case).run()
 
 
-class _WithoutTimers(Liar):
+class _WithoutTimers(ByzantineReplica):
     """An honest replica whose timers never fire."""
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
@@ -127,7 +127,7 @@ class _RoundSimulation:
     def _wrap(self, host: Host, honest: Replica) -> Replica:
         if self._case.no_timeouts:
             return _WithoutTimers(honest, lambda send: (send,))
-        return Liar(honest, only_to(())) if host.name == self._case.silent else honest
+        return ByzantineReplica(honest, only_to(())) if host.name == self._case.silent else honest
 
     def _record(self, at_us: int, sender: str, receiver: str, data: bytes) -> None:
         at_ms = (at_us - self._begun_us) / US_PER_MS

@@ -68,8 +68,8 @@ async def _sign_sales(folder: Path, limits: list[UnitLimits | None]) -> list[boo
     async with hosted(EMBEDDED, folder, genesis_of(scenario, keys)) as engine:
         trader = DayTrader(engine, scenario, profiles, Wallet(keys, engine.genesis_hash))
         outbox, slot = trader.outbox, profiles.slots[0]
-        await outbox.send_sound(registrations(scenario, trader.players.meters, outbox))
-        await outbox.send_sound(
+        await outbox.submit_checked(registrations(scenario, trader.players.meters, outbox))
+        await outbox.submit_checked(
             outbox.by_operator(Kind.UNIT_LIMITS, SetUnitLimits(seller, 0), unit)
             for seller, unit in zip(sellers, limits, strict=True)
             if unit is not None
@@ -81,7 +81,7 @@ async def _sign_sales(folder: Path, limits: list[UnitLimits | None]) -> list[boo
             contract = contract_id(outbox.market, slot.start_s, terms)
             signature = countersign(engine.genesis_hash, keys.pair(buyer)[1], contract)
             signed = SignedTerms(terms, signature)
-            await outbox.send_sound([outbox.by(seller, Kind.CONTRACT, body, signed)])
+            await outbox.submit_checked([outbox.by(seller, Kind.CONTRACT, body, signed)])
         await outbox.move([slot], Phase.CLOSED)
         deals = [position_key("deals", seller, outbox.market, slot.start_s) for seller in sellers]
         return [stored is not None for stored in await engine.values(deals)]

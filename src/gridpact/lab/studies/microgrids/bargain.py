@@ -87,7 +87,7 @@ class Misreport:
     """Payoff of misreporting a cost to the market, in currency."""
 
     who: str
-    told: str
+    reported: str
     honest: float
     """Gain with a truthful bid."""
     gain: float
@@ -102,9 +102,9 @@ class Misreport:
 def misreport(window: MicrogridWindow, number: int, permille: int) -> Misreport:
     """Let a microgrid report a scaled green-shortage cost, and value the outcome at true costs."""
     truth = window.bids[number]
-    told = truth.shortage_micro_per_kwh * permille // 1000
+    reported = truth.shortage_micro_per_kwh * permille // 1000
     bids = list(window.bids)
-    bids[number] = msgspec.structs.replace(truth, shortage_micro_per_kwh=told)
+    bids[number] = msgspec.structs.replace(truth, shortage_micro_per_kwh=reported)
     honest = clear_window(window)
     manipulated = clear_window(_with_bids(window, bids))
     true_cost = (
@@ -113,7 +113,7 @@ def misreport(window: MicrogridWindow, number: int, permille: int) -> Misreport:
     )
     return Misreport(
         who=window.ids[number],
-        told=f"{permille / 1000:g} times its green-shortage cost",
+        reported=f"{permille / 1000:g} times its green-shortage cost",
         honest=bargain_of(honest).gains[number],
         gain=honest.certificate.alone_cost_nano[number] / NANO_PER_CURRENCY - true_cost,
     )

@@ -29,7 +29,12 @@ from gridpact.markets.microgrid.agents.sites import ForecastError, MicrogridSite
 from gridpact.markets.microgrid.bargaining import agreements_of
 from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT, plan_of, verify
 from gridpact.markets.microgrid.io.window import MicrogridWindow
-from gridpact.markets.microgrid.settlement import NO_AGREEMENT, Metered, bargain_lines, deliver
+from gridpact.markets.microgrid.settlement import (
+    NO_AGREEMENT,
+    MicrogridReading,
+    bargain_lines,
+    deliver,
+)
 from gridpact.markets.microgrid.solver.proposal import propose
 
 if TYPE_CHECKING:
@@ -166,7 +171,7 @@ def settle(
     """Deliver, meter and settle a slot, and update the storage levels."""
     terms = window.terms
     metered = {
-        name: Metered(bid.renewable_wh[period], bid.load_wh[period], "")
+        name: MicrogridReading(bid.renewable_wh[period], bid.load_wh[period], "")
         for name, bid in zip(window.ids, window.bids, strict=True)
     }
     tariff = SlotTariff(

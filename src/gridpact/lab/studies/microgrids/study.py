@@ -229,7 +229,7 @@ def _manipulation_table(
         (f"{name} bids as two halves", honest, split_in_two(window, number))
         for number, name in enumerate(window.ids)
     ]
-    gains += [(f"{lie.who} reports {lie.told}", lie.honest, lie.gain) for lie in lies]
+    gains += [(f"{lie.who} reports {lie.reported}", lie.honest, lie.gain) for lie in lies]
     picks = (
         f"The proposer of hour {choice.period} chooses {choice.who}'s no-trade cost in that hour "
         "among the optimal plans"

@@ -69,8 +69,12 @@ def _unaccounted(studies: Studies) -> float:
 
 def _list_judgements(studies: Studies, excluded: tuple[str, ...]) -> list[bool]:
     """Return for each kind of answer whether comparing two providers judges it correctly."""
-    told = numbers(studies, "tracing", "told")
-    return [told[kind].double == (kind == HONEST) for kind in told if kind not in excluded]
+    attack_checks = numbers(studies, "tracing", "told")
+    return [
+        attack_checks[kind].double == (kind == HONEST)
+        for kind in attack_checks
+        if kind not in excluded
+    ]
 
 
 def _cost(studies: Studies, protocol: str) -> Cost:

@@ -9,8 +9,8 @@ from typing import Any, cast
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.raft import RaftMessage, RaftReplica
 from gridpact.consensus.state_machine import Decide, Overdue, Replica
-from gridpact.lab.simulator.byzantine import Liar, equivocate, other_payloads, two_faced
-from gridpact.lab.simulator.commit_invariants import DecisionWatch
+from gridpact.lab.simulator.byzantine import ByzantineReplica, equivocate, other_payloads, two_faced
+from gridpact.lab.simulator.commit_invariants import DecisionChecker
 from gridpact.lab.simulator.faults import Action, arrange, heal, links_between
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.schedule import Plan
@@ -54,7 +54,7 @@ class FaultTolerance:
     """One of `OUTCOMES`, for a partition of the leader and two members from the other four."""
 
 
-class HonestWatch(DecisionWatch):
+class HonestCommitChecker(DecisionChecker):
     """Safety checker that compares only the commits of honest members.
 
     Args:
@@ -123,7 +123,7 @@ def _run_equivocation(protocol: str, count: int, seed: int, times: int = 1) -> s
     """
     plan = plan_for(protocol, MEMBERS, seed)
     if count and plan.rules is not None:
-        return _outcome(plan, _let_first_lead, 1, _lying_leader)
+        return _outcome(plan, _let_first_lead, 1, _build_equivocating_leader)
     middle = (count + MEMBERS + 1) // 2
 
     def slow(trial: Trial, until_us: int) -> None:
@@ -149,14 +149,17 @@ def _let_first_lead(trial: Trial, until_us: int) -> None:
     arrange(trial.world, [Action(trial.world.now_us, until_us, "transfer", (0,))])
 
 
-def _lying_leader(name: str, *others: Any) -> Replica:
+def _build_equivocating_leader(name: str, *others: Any) -> Replica:
     """Return a Raft replica; the first member equivocates to half of the others."""
     replica = RaftReplica(name, *others)
     if name != "n0":
         return replica
     framing: Framing[RaftMessage] = others[3]
     deceived = [f"n{index}" for index in range(1, MEMBERS // 2 + 1)]
-    return cast(Replica, Liar(replica, equivocate(framing, RaftMessage, deceived, other_payloads)))
+    return cast(
+        Replica,
+        ByzantineReplica(replica, equivocate(framing, RaftMessage, deceived, other_payloads)),
+    )
 
 
 def _leader_first(trial: Trial) -> list[Host]:
@@ -178,7 +181,7 @@ def _outcome(
         liars: number of Byzantine members, counted from the first.
     """
     trial = Trial(replace(plan, think_us=plan.unit_us // 4), replica=replica)
-    world, watch = trial.world, HonestWatch(plan.names[:liars])
+    world, watch = trial.world, HonestCommitChecker(plan.names[:liars])
     world.watch, heights = watch, watch.heights
     healed_us = (CALM_UNITS + FAULTY_UNITS) * plan.unit_us
     known = 0

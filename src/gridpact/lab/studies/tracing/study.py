@@ -70,7 +70,7 @@ class TracingResults:
     real: Trace
     coal_t_per_mwh: FloatArray
     masked: dict[str, MaskedResult]
-    told: dict[str, CheckResults]
+    attack_checks: dict[str, CheckResults]
     degrees_shown: dict[str, bool]
     """Whether each mask reveals the degree of every bus to the provider."""
 
@@ -140,7 +140,8 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
     results = run_case()
     progress(1, 1)
     # The first entry is the honest case, which passes without being a missed attack.
-    missed = [attack for attack, passed in results.told.items() if passed.double][1:]
+    missed = [attack for attack, passed in results.attack_checks.items() if passed.double][1:]
+    attack_count = len(results.attack_checks) - 1
     real = results.real
     total = float(real.source_t_per_h.sum())
     revealing = [name for name, reveals in results.degrees_shown.items() if reveals]
@@ -158,7 +159,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
             "loads_t_per_h": float(real.load_t_per_h.sum()),
             "losses_t_per_h": float(real.loss_t_per_h.sum()),
             "residual_t_per_h": float(real.residual_t_per_h[0]),
-            "told": results.told,
+            "told": results.attack_checks,
             "degrees_shown": results.degrees_shown,
         },
         [
@@ -180,8 +181,8 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
             Claim(
                 "comparing the answers of two providers ensures correct results",
                 "yes",
-                f"{len(results.told) - 1 - len(missed)} of {len(results.told) - 1} kinds of wrong "
-                "answers are detected",
+                f"{attack_count - len(missed)} of {attack_count} kinds of wrong answers "
+                "are detected",
                 "; ".join(f"missed: {attack}" for attack in missed),
             ),
             Claim(
@@ -262,7 +263,7 @@ def _attack_table(results: TracingResults) -> Table:
         ("providers' behaviour", "comparison", "residual check"),
         [
             (attack, describe(passed.double, index == 0), describe(passed.residual, index == 0))
-            for index, (attack, passed) in enumerate(results.told.items())
+            for index, (attack, passed) in enumerate(results.attack_checks.items())
         ],
         "The paper compares two answers. Our residual check substitutes an answer into the "
         "equations and needs only one provider.",

@@ -125,7 +125,7 @@ class BilateralAgents(HouseholdAgents):
                     self._members, run.target_wh, offers, *arguments
                 )
             ]
-        await self._outbox.send_sound(sent)
+        await self._outbox.submit_checked(sent)
 
     async def _publish(self, runs: Sequence[_Run]) -> None:
         """Publish an offer for each member with energy to sell."""
@@ -143,7 +143,7 @@ class BilateralAgents(HouseholdAgents):
             ).items()
         ]
         market = self._scenario.market_id
-        await self._outbox.send_sound(
+        await self._outbox.submit_checked(
             self._outbox.by(
                 offer.seller,
                 Kind.CONTRACT_OFFER,

@@ -45,7 +45,7 @@ from gridpact.operations.agents.contract import AgentContext, MarketAgent
 from gridpact.operations.agents.instructions import Cents, PriceLimits, convert_cents
 from gridpact.operations.agents.limits import cap_wh
 from gridpact.operations.agents.quoting import StandingLimits
-from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
+from gridpact.operations.duty import Context, OverdueWork, Request, Step, Wake
 from gridpact.operations.view import LedgerView
 
 REVIEWS = 12
@@ -99,13 +99,13 @@ def plan_contracts(context: _Context) -> Iterator[Step]:
             yield Wake(opened_s + (reviews + 1) * review_s)
 
 
-def _report_unknown_members(context: _Context, since_s: int) -> Iterator[Overdue]:
+def _report_unknown_members(context: _Context, since_s: int) -> Iterator[OverdueWork]:
     instructions = context.instructions
     for name in sorted({*instructions.sell_to, *instructions.buy_from, *instructions.prefer}):
         party = context.view.party(name)
         if party is None or not party.roles & Role.MEMBER:
             what = f"find the member {name}, whom the instructions of {context.member} name"
-            yield Overdue(what, since_s, context.member)
+            yield OverdueWork(what, since_s, context.member)
 
 
 def _offer(context: _Context, plan: DayPlan) -> Iterator[Request]:

@@ -55,7 +55,7 @@ class BilateralSettings(SettingsReader):
             table.integer("power_factor_permille", -PERMILLE, PERMILLE, default=PERMILLE),
         )
         # The equipment's power is unknown until the profiles are read, so assume the worst case.
-        if table.sound and compute_output_range(unit.to_limits(0)) is None:
+        if table.is_valid and compute_output_range(unit.to_limits(0)) is None:
             given = ", ".join(f"{key} = {table.given(key)}" for key in table.names())
             row.problem(
                 "limits",

@@ -30,7 +30,7 @@ from gridpact.operations.agents.dispatch import Action, Dispatch
 from gridpact.operations.agents.instructions import convert_cents
 from gridpact.operations.agents.limits import cap_wh
 from gridpact.operations.agents.quoting import StandingLimits
-from gridpact.operations.duty import Overdue, Request, Step
+from gridpact.operations.duty import OverdueWork, Request, Step
 from gridpact.operations.view import LedgerView
 
 _Context = AgentContext[BlockInstructions]
@@ -58,7 +58,7 @@ def _plan_day(context: _Context, day: _Day, placed: Mapping[int, PlacedOrders]) 
     """Plan a day's orders. Within the member's limits, its blocks come before its quotes."""
     market, missing, totals = context.market, [], Totals()
     for choice in _choose_blocks(context, day, totals):
-        if isinstance(choice, Overdue):
+        if isinstance(choice, OverdueWork):
             yield choice
         else:
             missing.append(choice)
@@ -99,7 +99,7 @@ def _plan_quotes(context: _Context, day: _Day, blocks: Totals) -> Iterator[Reque
 
 def _choose_blocks(
     context: _Context, day: _Day, totals: Totals
-) -> Iterator[tuple[int, BlockPayload] | Overdue]:
+) -> Iterator[tuple[int, BlockPayload] | OverdueWork]:
     """Yield each block of a day, or why it cannot be placed, and add its energy to `totals`."""
     market, billing_day = context.market, day[min(day)].billing_day
     weekday = get_args(Weekday)[date.fromisoformat(billing_day).weekday()]
@@ -116,7 +116,7 @@ def _choose_blocks(
                 continue
             reason = _BEYOND_PLANT if verdict == Verdict.BEYOND_DEVICES else _BEYOND_GRID
         what = f"place block {number} on {billing_day}: {reason}"
-        yield Overdue(what, context.now_s, context.member)
+        yield OverdueWork(what, context.now_s, context.member)
 
 
 def _build_order(

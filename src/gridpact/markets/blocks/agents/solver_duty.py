@@ -15,7 +15,7 @@ from gridpact.markets.blocks.book import book_from
 from gridpact.markets.blocks.clearing import clear_day
 from gridpact.markets.blocks.terms import BestProposal, PlacedOrders, ProposalBody, best_key
 from gridpact.markets.requests.suggested_price import band_of
-from gridpact.operations.duty import Context, Job, Overdue, Request, Step
+from gridpact.operations.duty import Context, Job, OverdueWork, Request, Step
 from gridpact.operations.leaders import distrusts_results
 
 
@@ -56,7 +56,7 @@ def _read_orders(context: Context, starts: range) -> dict[tuple[str, int], Place
     }
 
 
-def _report_unsolved(context: Context, plan: DayPlan) -> Iterator[Overdue]:
+def _report_unsolved(context: Context, plan: DayPlan) -> Iterator[OverdueWork]:
     """Alert the operator if a day with block orders was cleared without a solver's proposal."""
     keys = [
         position_key("block-results", member, plan.market.market, plan.starts[index])
@@ -65,7 +65,7 @@ def _report_unsolved(context: Context, plan: DayPlan) -> Iterator[Overdue]:
     ]
     if keys and all(context.view.value(key) is None for key in keys):
         what = f"check the solver: the blocks of {plan.day.day} got no valid result in time"
-        yield Overdue(what, plan.compute_gate_s(plan.starts[0]), "operator")
+        yield OverdueWork(what, plan.compute_gate_s(plan.starts[0]), "operator")
 
 
 def _solve(

@@ -226,14 +226,14 @@ def write_traded(path: Path, file_day: FileDay, choice: Choice) -> None:
     text = io.StringIO(newline="")
     text.write("order_id,slot,side,energy_wh,price_micro_per_kwh,payment_nano\n")
     writer = csv.writer(text, lineterminator="\n")
-    for slot, order, energy_wh in traded(file_day, choice):
+    for slot, order, energy_wh in list_fills(file_day, choice):
         price = choice.cleared.prices_micro_per_kwh[slot]
         names = cell_text(order.order_id), file_day.slots[slot], order.side.name.lower()
         writer.writerow((*names, energy_wh, price, money_nano(price, energy_wh)))
     write_atomically(path, text.getvalue().encode())
 
 
-def traded(file_day: FileDay, choice: Choice) -> Iterator[tuple[int, FileOrder, int]]:
+def list_fills(file_day: FileDay, choice: Choice) -> Iterator[tuple[int, FileOrder, int]]:
     """Yield (slot, order, energy) of every fill, by slot and with blocks first."""
     begins = {entry.block: entry.later_slots for entry in choice.accepted}
     parts: list[list[tuple[int, FileOrder, int]]] = [[] for _ in file_day.slots]

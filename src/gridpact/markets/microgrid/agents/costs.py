@@ -12,7 +12,7 @@ from gridpact.markets.microgrid.demand_steps import loss_nano
 from gridpact.markets.microgrid.settlement import (
     NO_AGREEMENT,
     Delivery,
-    Metered,
+    MicrogridReading,
     bargain_lines,
     deliver,
     exchange_wh,
@@ -123,7 +123,7 @@ def realised_cost_nano(
     truth: MicrogridBid,
     period: int,
     agreement: Agreement,
-    metered: Metered,
+    metered: MicrogridReading,
     delivery: Delivery,
     received_wh: int,
     lines: list[BillLine],

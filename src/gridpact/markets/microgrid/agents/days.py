@@ -17,7 +17,7 @@ from gridpact.markets.microgrid.settings import (
     site_of,
     storage_of,
 )
-from gridpact.markets.microgrid.settlement import Metered
+from gridpact.markets.microgrid.settlement import MicrogridReading
 from gridpact.simulation.scenario import load_profiles, prices_of
 
 if TYPE_CHECKING:
@@ -96,10 +96,13 @@ class Day:
             for bid, (turbine, storage) in zip(bids, plants, strict=True)
         ]
 
-    def metered(self, index: int) -> list[Metered]:
+    def metered(self, index: int) -> list[MicrogridReading]:
         """Return the readings of each microgrid's two meters in a slot."""
         period = index - self.first
-        return [Metered(bid.renewable_wh[period], bid.load_wh[period], "") for bid in self.truth]
+        return [
+            MicrogridReading(bid.renewable_wh[period], bid.load_wh[period], "")
+            for bid in self.truth
+        ]
 
 
 def first_window(scenario: Scenario) -> tuple[MicrogridTerms, list[MicrogridBid]]:

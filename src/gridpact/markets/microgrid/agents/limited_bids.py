@@ -11,7 +11,7 @@ from gridpact.core.units import W_PER_KW
 from gridpact.ledger.rules.device_limits import get_rating
 from gridpact.markets.microgrid.agents.bids import build_bid
 from gridpact.markets.microgrid.bid_limits import FirstPeriod, fit_period
-from gridpact.operations.duty import Overdue
+from gridpact.operations.duty import OverdueWork
 
 if TYPE_CHECKING:
     from gridpact.core.model import MicrogridBid, Storage
@@ -40,7 +40,9 @@ def build_limited_bid(
     return replace(bid, turbine=replace(site.turbine, energy_max_wh=first.turbine_wh))
 
 
-def report_unregistered_battery(context: AgentContext[MicrogridInstructions]) -> Iterator[Overdue]:
+def report_unregistered_battery(
+    context: AgentContext[MicrogridInstructions],
+) -> Iterator[OverdueWork]:
     """Report a battery that is stronger than the registered one, which can restrict its use."""
     battery, rating = context.instructions.battery, get_rating(context.view, context.member)
     if battery is None or rating.output_w is None:
@@ -50,4 +52,4 @@ def report_unregistered_battery(context: AgentContext[MicrogridInstructions]) ->
             f"bid the battery's full {battery.power_kw:g} kW: the office has registered "
             f"{registered_w / W_PER_KW:g} kW; correct the column 'battery kW' or the instructions"
         )
-        yield Overdue(what, context.now_s, context.member)
+        yield OverdueWork(what, context.now_s, context.member)

@@ -32,7 +32,7 @@ from gridpact.operations.agents.contract import AgentContext, MarketAgent
 from gridpact.operations.agents.dispatch import Action, Dispatch
 from gridpact.operations.agents.instructions import convert_cents
 from gridpact.operations.agents.standard_profile import ANNUAL_KWH, StandardProfile
-from gridpact.operations.duty import Context, Overdue, Request, Step
+from gridpact.operations.duty import Context, OverdueWork, Request, Step
 from gridpact.operations.view import LedgerView
 
 _Context = AgentContext[MicrogridInstructions]
@@ -55,7 +55,7 @@ def plan_bid(context: _Context) -> Iterator[Step]:
         return
     bid = _build_member_bid(context, start_s)
     if problem := _find_problem(context, bid):
-        yield Overdue(f"bid: {problem}", context.now_s, member)
+        yield OverdueWork(f"bid: {problem}", context.now_s, member)
     else:
         kind, body, payload = build_bid_transaction(PlaceBid(market.market, start_s), bid)
         yield Request(kind, body, payload, "place a bid")

@@ -17,7 +17,7 @@ from gridpact.ledger.rules.transactions import Kind, ProposeClearing
 from gridpact.markets.microgrid.bargaining import clearing_key, tariffs_of_window, terms_of_window
 from gridpact.markets.microgrid.demand_steps import with_steps
 from gridpact.markets.microgrid.rules import BargainRules
-from gridpact.operations.duty import Context, Job, Overdue, Request, Step, Wake
+from gridpact.operations.duty import Context, Job, OverdueWork, Request, Step, Wake
 from gridpact.operations.leaders import compute_turn_s, distrusts_results
 from gridpact.operations.view import LedgerView
 
@@ -112,7 +112,7 @@ def _plan_job(context: Context, start_s: int, due_s: int | None, excluded: int =
     return Job(what, solve, due_s)
 
 
-def _report_unsolved(context: Context, responsible: str) -> Iterator[Overdue]:
+def _report_unsolved(context: Context, responsible: str) -> Iterator[OverdueWork]:
     """Report the latest cleared slot that had bids as overdue, if it produced no agreements."""
     view, market = context.view, context.market.market
     for plan in reversed(context.list_plans()):
@@ -124,7 +124,7 @@ def _report_unsolved(context: Context, responsible: str) -> Iterator[Overdue]:
             if all(view.value(key) is None for key in keys):
                 slot = _format_start(context, start_s)
                 what = f"check the solver: the slot of {slot} got no valid result in time"
-                yield Overdue(what, plan.compute_gate_s(start_s), responsible)
+                yield OverdueWork(what, plan.compute_gate_s(start_s), responsible)
             return
 
 

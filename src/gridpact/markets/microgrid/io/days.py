@@ -28,7 +28,7 @@ from gridpact.core.model import (
 from gridpact.core.units import SECONDS_PER_HOUR, UWH_PER_WH
 from gridpact.markets.microgrid.demand_steps import lower_steps
 from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
-from gridpact.markets.microgrid.settings import Bargaining, Site, SiteStep
+from gridpact.markets.microgrid.settings import BargainSettings, Site, SiteStep
 from gridpact.simulation.scenario.loader import builtin_scenario
 from gridpact.simulation.scenario.market_settings import ORDERS_PER_SLOT
 from gridpact.simulation.scenario.members import DEFAULT_AGENT
@@ -125,7 +125,7 @@ def _of_window(window: MicrogridWindow, name: str, days: int, sources: tuple[str
         profiles=profiles,
         members=_members(names, sites),
         mechanism="microgrid",
-        settings=Bargaining(end_micro_per_kwh=terms.end_micro_per_kwh),
+        settings=BargainSettings(end_micro_per_kwh=terms.end_micro_per_kwh),
     )
 
 

@@ -10,7 +10,7 @@ from gridpact.core.model.microgrids import PERIODS_MAX, STEPS_MAX
 from gridpact.core.units import PERMILLE, PICO_PER_NANO, QUANTITY_MAX
 from gridpact.markets.microgrid.rules import LONGEST_DAY_S, PLACES_MAX
 from gridpact.markets.microgrid.settings import (
-    Bargaining,
+    BargainSettings,
     Site,
     SiteStep,
     bargaining_of,
@@ -32,7 +32,7 @@ SQUARE_MAX = 2**13
 With this limit, the cost still fits into a bid for slots as short as half a minute.
 """
 OF_HOMES = ("forecast", "planning", "quoting", "season_days", "shade_max_percent")
-DEFAULTS = Bargaining()
+DEFAULTS = BargainSettings()
 
 
 class MicrogridSettings(SettingsReader):
@@ -40,11 +40,11 @@ class MicrogridSettings(SettingsReader):
 
     any_prices = False
 
-    def market(self, market: TableReader, agents: TableReader) -> Bargaining:
+    def market(self, market: TableReader, agents: TableReader) -> BargainSettings:
         """Read the bargaining prices and the forecast errors."""
         market.refuse(OF_ORDERS, "microgrids bid costs and limits, not orders")
         agents.refuse(OF_HOMES, "microgrids have their own forecasting and planning rules")
-        return Bargaining(
+        return BargainSettings(
             end_micro_per_kwh=market.integer(
                 "end_micro_per_kwh", 0, QUANTITY_MAX, default=DEFAULTS.end_micro_per_kwh
             ),
@@ -137,7 +137,7 @@ def _lower_steps(table: TableReader, site: Site) -> tuple[SiteStep, ...]:
             shortage_micro_per_kwh=row.integer("shortage_micro_per_kwh", 0, QUANTITY_MAX),
         )
         row.finish()
-        if row.sound and step.shortage_micro_per_kwh >= before:
+        if row.is_valid and step.shortage_micro_per_kwh >= before:
             message = (
                 f"{step.shortage_micro_per_kwh} is not below the previous step's shortage cost, "
                 f"{before}"
@@ -145,7 +145,7 @@ def _lower_steps(table: TableReader, site: Site) -> tuple[SiteStep, ...]:
             row.problem(
                 "shortage_micro_per_kwh", f"{message}; list the steps by decreasing shortage cost"
             )
-        if row.sound and step.green_permille > left:
+        if row.is_valid and step.green_permille > left:
             message = f"{step.green_permille} exceeds the remaining green demand, {left}"
             row.problem(
                 "green_permille", f"{message}; lower it, or raise the microgrid's green_permille"

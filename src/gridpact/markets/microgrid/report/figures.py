@@ -32,7 +32,7 @@ class Part(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Drawing:
+class PlotData:
     """Data that all plots of a run share."""
 
     result: RunResult
@@ -108,7 +108,7 @@ def net_sold_wh(slot: MicrogridSlot, number: int) -> int:
     return sold - sum(flow.energy_wh for flow in agreed.purchases)
 
 
-def position_figure(drawing: Drawing) -> Figure:
+def position_figure(drawing: PlotData) -> Figure:
     """Plot each microgrid's net sales by slot."""
     slots = drawing.outcome.slots
     traded = [
@@ -128,7 +128,7 @@ def position_figure(drawing: Drawing) -> Figure:
     )
 
 
-def storage_figure(drawing: Drawing) -> Figure:
+def storage_figure(drawing: PlotData) -> Figure:
     """Draw the content of each storage after each slot, at its output, stacked."""
     slots = drawing.outcome.slots
     data = [
@@ -147,7 +147,7 @@ def storage_figure(drawing: Drawing) -> Figure:
     )
 
 
-def penalty_figure(drawing: Drawing) -> Figure:
+def penalty_figure(drawing: PlotData) -> Figure:
     """Plot each microgrid's compensation for undelivered energy, stacked by slot."""
     slots, timeline = drawing.outcome.slots, drawing.timeline
     data = []
@@ -167,7 +167,7 @@ def penalty_figure(drawing: Drawing) -> Figure:
     )
 
 
-def cost_figure(drawing: Drawing) -> Figure:
+def cost_figure(drawing: PlotData) -> Figure:
     """Plot the total cost of all microgrids by slot, with and without trade."""
     outcome, timeline = drawing.outcome, drawing.timeline
     hover = f"%{{y:,.2f}} {drawing.currency}"
@@ -193,7 +193,7 @@ def cost_figure(drawing: Drawing) -> Figure:
 
 
 def _steps(
-    drawing: Drawing,
+    drawing: PlotData,
     part: Part,
     *,
     per_kwh: int = WH_PER_KWH,

@@ -23,7 +23,7 @@ from gridpact.core.text.times import lengths_text, start_text, zone_of
 from gridpact.markets.microgrid.outcome import MicrogridOutcome
 from gridpact.markets.microgrid.report.figures import (
     DRAWN_MAX,
-    Drawing,
+    PlotData,
     cost_figure,
     penalty_figure,
     position_figure,
@@ -35,8 +35,8 @@ from gridpact.simulation.reports.market import MarketReport
 from gridpact.simulation.reports.page.elements import (
     Heading,
     Section,
+    build_plot_section,
     csv_link,
-    plotted,
     save_row,
     wide_table,
 )
@@ -202,7 +202,7 @@ class MicrogridReport(MarketReport):
 
     def sections(self, timeline: Timeline) -> list[Section]:
         """Return the sections on totals, trade and costs."""
-        drawing = Drawing(self.result, self.outcome, timeline)
+        drawing = PlotData(self.result, self.outcome, timeline)
         many = len(self.names) > DRAWN_MAX
         some = f" {timeline.note}" if timeline.note else ""
         some += (
@@ -231,7 +231,7 @@ class MicrogridReport(MarketReport):
 
     def details(self, timeline: Timeline) -> list[Section]:
         """Return the sections on penalties and storage."""
-        drawing = Drawing(self.result, self.outcome, timeline)
+        drawing = PlotData(self.result, self.outcome, timeline)
         return [
             self._penalties(drawing),
             self._plot_section(
@@ -344,7 +344,7 @@ class MicrogridReport(MarketReport):
         table = wide_table("Solver of each slot", headings, rows)
         return [Section("solvers", "Solvers", joined(tag("p", caption), table))]
 
-    def _penalties(self, drawing: Drawing) -> Section:
+    def _penalties(self, drawing: PlotData) -> Section:
         missing_wh = self.together.missing_wh
         if not missing_wh:
             note = tag("p", "Everything that was sold was delivered.")
@@ -356,4 +356,4 @@ class MicrogridReport(MarketReport):
         return self._plot_section("penalties", "Penalties", caption, penalty_figure(drawing))
 
     def _plot_section(self, name: str, title: str, caption: str, figure: Figure) -> Section:
-        return plotted(name, title, caption, figure, self.result.scenario.name)
+        return build_plot_section(name, title, caption, figure, self.result.scenario.name)

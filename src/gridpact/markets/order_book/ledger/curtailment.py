@@ -13,7 +13,7 @@ import msgspec
 
 from gridpact.core.model import Contract, Phase, SlotContracts, SlotState, Verdict
 from gridpact.ledger.kernel import Draft
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import position_group, slot_key
 from gridpact.ledger.rules.transactions import Curtail, CurtailedTrade, CurtailmentPayload
 
@@ -26,7 +26,7 @@ class ContractCopy(NamedTuple):
     contract: Contract
 
 
-def apply_curtail(claimed: Claimed, body: Curtail, payload: CurtailmentPayload) -> Verdict:
+def apply_curtail(claimed: DeferredContext, body: Curtail, payload: CurtailmentPayload) -> Verdict:
     """Record the curtailed energy and the binding constraint in both sides' contracts.
 
     The contracts' escrow stays until settlement.
@@ -68,7 +68,7 @@ def copies_of(draft: Draft, body: Curtail) -> dict[int, list[ContractCopy]]:
     return copies
 
 
-def curtail(call: Call | Claimed, body: Curtail, payload: CurtailmentPayload) -> Verdict:
+def curtail(call: Call | DeferredContext, body: Curtail, payload: CurtailmentPayload) -> Verdict:
     """Validate a request to curtail trades of a cleared slot.
 
     Rejections: UNKNOWN_SLOT, NOT_CLEARED, UNKNOWN_TRADE, CURTAILMENT_WRONG.

@@ -7,9 +7,9 @@ from gridpact.ledger.kernel import Draft
 from gridpact.ledger.orderbook.rules import book_rules
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Sale
-from gridpact.ledger.rules.metered_settlement import Readings, Settling, latest_readings
+from gridpact.ledger.rules.metered_settlement import MeteredSettlement, Readings, latest_readings
 from gridpact.ledger.rules.postings import SlotPostings
-from gridpact.ledger.rules.slots import archived, readings_of
+from gridpact.ledger.rules.slots import archive_slot, readings_of
 from gridpact.ledger.settlement import (
     choose_readings,
     deliverable_wh,
@@ -21,7 +21,7 @@ from gridpact.ledger.settlement.carbon import purchases_wh
 from gridpact.markets.order_book.ledger.metered_volume import contracts_of
 
 
-class FirmMarket(Settling):
+class FirmMarket(MeteredSettlement):
     """Settles contracts in full, and each member's imbalance at the grid tariffs."""
 
     def bills(
@@ -74,7 +74,7 @@ class FirmMarket(Settling):
             ]
             postings.correct(owner, [line for line in lines if line is not None])
         postings.close()
-        return archived(draft, market, start_s, slot, postings, self.archived)
+        return archive_slot(draft, market, start_s, slot, postings, self.archived)
 
     def purchases_wh(
         self, draft: Draft, market: Market, start_s: int, _: SlotState

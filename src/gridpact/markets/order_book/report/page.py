@@ -12,7 +12,12 @@ from gridpact.core.text.times import slot_text, zone_of
 from gridpact.markets.order_book.report.curves import OrderBook, order_book
 from gridpact.markets.order_book.report.figure import order_book_figure
 from gridpact.simulation.reports.market import MarketReport
-from gridpact.simulation.reports.page.elements import Heading, Section, plotted, wide_table
+from gridpact.simulation.reports.page.elements import (
+    Heading,
+    Section,
+    build_plot_section,
+    wide_table,
+)
 
 if TYPE_CHECKING:
     from gridpact.simulation.reports.timeline import Timeline
@@ -58,7 +63,9 @@ class OrderBookReport(MarketReport):
         if book is None:
             return Section(NAME, TITLE, tag("p", "Nobody placed an order."))
         figure = order_book_figure(book, self.currency, at_the_curves=self.at_the_curves)
-        return plotted(NAME, TITLE, self._write_caption(book), figure, result.scenario.name)
+        return build_plot_section(
+            NAME, TITLE, self._write_caption(book), figure, result.scenario.name
+        )
 
     def gates(self) -> list[Section]:
         """Return a table of totals by gate number, or no section if slots have one gate."""

@@ -26,7 +26,7 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.exclusive_billing import is_day_taken
-from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.seats import separates_duties
 from gridpact.ledger.rules.terms import get_terms_on, is_date
@@ -80,7 +80,7 @@ def settle_timed_day(call: Call, body: SettleTimedDay, _: None) -> Verdict:
     return settle_day(call, body, None)
 
 
-def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
+def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
     """Post a day to the period's bills, or only the corrections if it was settled before.
 
     Rejections: DAY_ENDED, SLOTS_OVERLAP, READINGS_MISSING, RANGE_WRONG if the day does not exist or
@@ -163,7 +163,7 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
 
 
 def _has_implausible_price(
-    claimed: Claimed, body: SettleDay, days: Mapping[str, MemberDay]
+    claimed: DeferredContext, body: SettleDay, days: Mapping[str, MemberDay]
 ) -> bool:
     """Return whether the office of several validators charges far more than their retail price."""
     terms = get_terms_on(claimed.draft, body.market, body.day)

@@ -27,7 +27,13 @@ from gridpact.markets.sharing.settings import agreement_of
 from gridpact.simulation.reports.baseline import WITHOUT_MARKET, describe_baseline
 from gridpact.simulation.reports.market import MarketReport
 from gridpact.simulation.reports.names import labels_of, member_name
-from gridpact.simulation.reports.page.elements import Heading, Section, plot, plotted, wide_table
+from gridpact.simulation.reports.page.elements import (
+    Heading,
+    Section,
+    build_plot_section,
+    plot,
+    wide_table,
+)
 from gridpact.simulation.reports.page.market_figures import price_figure
 from gridpact.simulation.reports.totals import Account, accounts_of, all_accounts, range_text
 from gridpact.simulation.reports.winners import sides_of
@@ -148,7 +154,11 @@ class SharingReport(MarketReport):
             f"than the retail tariff. {timeline.note}"
         )
         figure = price_figure(self.result, timeline)
-        return [plotted("prices", "Prices and volumes", caption, figure, self.result.scenario.name)]
+        return [
+            build_plot_section(
+                "prices", "Prices and volumes", caption, figure, self.result.scenario.name
+            )
+        ]
 
     def details(self, timeline: Timeline) -> list[Section]:
         """Return the sections on totals by member and by pair."""

@@ -26,13 +26,13 @@ from gridpact.energy.carbon.masking.checks import AGREEMENT_TOLERANCE, differenc
 from gridpact.energy.carbon.masking.provider import price_clear, solve_clear
 from gridpact.ledger.settlement.arbitration import (
     CENTRE,
-    Answered,
     Effect,
     Hire,
     Job,
     Mode,
-    NotAnswered,
     Pay,
+    ProviderResponse,
+    ProviderTimeout,
     Strike,
     start,
     step,
@@ -41,7 +41,7 @@ from gridpact.simulation.outsourcing.providers.protocol import (
     DeclinedError,
     ProtocolError,
     Task,
-    framed,
+    encode_frame,
     read_result,
     task_of,
 )
@@ -107,7 +107,7 @@ class AnswerJudge:
         )
 
 
-def judge_of(problem: Problem, units: Sequence[tuple[CoalCurve, float]]) -> AnswerJudge:
+def build_verifier(problem: Problem, units: Sequence[tuple[CoalCurve, float]]) -> AnswerJudge:
     """Return the verifier of providers' tracing results for one snapshot."""
     return AnswerJudge(problem, price_clear(*_split_units(units)))
 
@@ -133,14 +133,14 @@ async def outsource(
         InputError: a name, amount or power is invalid.
     """
     terms = terms or Terms()
-    judge = judge_of(problem, units)
+    judge = build_verifier(problem, units)
 
-    async def ask(name: str) -> Answered[Answer] | NotAnswered:
+    async def ask(name: str) -> ProviderResponse[Answer] | ProviderTimeout:
         if name == CENTRE:
-            return Answered(name, compute_in_house(problem, units))
+            return ProviderResponse(name, compute_in_house(problem, units))
         reply = await hire(problem, units, providers[name], terms)
         answer = None if reply is None else reply.opened()
-        return NotAnswered(name) if answer is None else Answered(name, answer)
+        return ProviderTimeout(name) if answer is None else ProviderResponse(name, answer)
 
     eligible = [name for name in providers if standings.may_hire(name, cycle)]
     job: Job[Answer]
@@ -172,7 +172,7 @@ class Reply:
     @property
     def hashes(self) -> tuple[bytes, bytes]:
         """SHA-256 of the task and of the answer as transmitted, for recording on a ledger."""
-        return sha256(framed(self.task)), sha256(self.data)
+        return sha256(encode_frame(self.task)), sha256(self.data)
 
     def opened(self) -> Answer | None:
         """Unmask the answer; return None if the provider declined.

@@ -93,7 +93,7 @@ _tasks = msgspec.msgpack.Decoder(Task)
 _results = msgspec.msgpack.Decoder(Result | Refused)
 
 
-def framed(message: Task | Result | Refused) -> bytes:
+def encode_frame(message: Task | Result | Refused) -> bytes:
     """Encode a message as a frame; raise FrameError if it exceeds the size limit."""
     return frame(_encoder.encode(message), FRAME_BYTES_MAX)
 

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Sequence
 
 from gridpact.node.runtime.frames import FrameError, read_frame
-from gridpact.simulation.outsourcing.providers.protocol import FRAME_BYTES_MAX, Task, framed
+from gridpact.simulation.outsourcing.providers.protocol import FRAME_BYTES_MAX, Task, encode_frame
 
 HONEST = (sys.executable, "-m", "gridpact.simulation.outsourcing.providers")
 """Command that starts an honest provider."""
@@ -38,7 +38,7 @@ class Provider:
         """
         try:
             async with asyncio.timeout(timeout_s if self._timeout_s is None else self._timeout_s):
-                return await self._exchange(framed(task))
+                return await self._exchange(encode_frame(task))
         except (TimeoutError, ConnectionError, asyncio.IncompleteReadError, FrameError):
             await self.close()
             return None

@@ -20,7 +20,7 @@ from gridpact.simulation.outsourcing.providers.protocol import (
     ProtocolError,
     Refused,
     Result,
-    framed,
+    encode_frame,
     read_task,
     result_of,
 )
@@ -47,10 +47,10 @@ def serve(
         except ConnectionResetError:
             return
         except FrameError as error:
-            sink.write(framed(_build_rejection(0, error)))
+            sink.write(encode_frame(_build_rejection(0, error)))
             sink.flush()
             return
-        sink.write(framed(response))
+        sink.write(encode_frame(response))
         sink.flush()
 
 

@@ -20,7 +20,7 @@ PAPERS_SHOWN_MAX = 100
 AFTER, BEFORE = " after corrections", " before corrections"
 
 
-class Paper(NamedTuple):
+class ProofSubject(NamedTuple):
     """Subject of one proof: a daily bill, before or after corrections."""
 
     participant_id: str
@@ -31,23 +31,23 @@ class Paper(NamedTuple):
     """Total of the bill, + when the member receives it."""
 
 
-def papers_by_member(result: RunResult) -> dict[str, list[Paper]]:
+def papers_by_member(result: RunResult) -> dict[str, list[ProofSubject]]:
     """List the provable bills by member and day, each corrected total before the original one."""
     corrected = {(note.participant_id, note.day) for note in result.credits}
     papers = []
     for bill in result.bills:
         state = BEFORE if (bill.participant_id, bill.day) in corrected else ""
-        papers.append(Paper(bill.participant_id, bill.day, state, bill.bill.total_nano))
+        papers.append(ProofSubject(bill.participant_id, bill.day, state, bill.bill.total_nano))
     for credit in result.credits:
         total_nano = credit.note.billed_nano + credit.note.change.total_nano
-        papers.append(Paper(credit.participant_id, credit.day, AFTER, total_nano))
-    members: dict[str, list[Paper]] = {}
+        papers.append(ProofSubject(credit.participant_id, credit.day, AFTER, total_nano))
+    members: dict[str, list[ProofSubject]] = {}
     for paper in sorted(papers):  # "after" sorts before "before"
         members.setdefault(paper.participant_id, []).append(paper)
     return members
 
 
-def proofs_section(result: RunResult, papers: Sequence[Paper], digits: int) -> Html:
+def proofs_section(result: RunResult, papers: Sequence[ProofSubject], digits: int) -> Html:
     """Render the commands for each of a member's bills; all but the first are collapsed."""
     if result.ledger.path is None or not papers:
         return Html()
@@ -78,7 +78,7 @@ def proofs_section(result: RunResult, papers: Sequence[Paper], digits: int) -> H
     )
 
 
-def _render_proof(result: RunResult, paper: Paper, digits: int) -> Html:
+def _render_proof(result: RunResult, paper: ProofSubject, digits: int) -> Html:
     """Render the statement that a proof establishes, and the commands that make and verify it."""
     commands = credit_commands if paper.state == AFTER else bill_commands
     amount = money_fixed(abs(paper.total_nano), digits)

@@ -175,7 +175,7 @@ def plot(figure: Figure, stem: str) -> Html:
     )
 
 
-def plotted(name: str, title: str, words: str, figure: Figure, stem: str) -> Section:
+def build_plot_section(name: str, title: str, words: str, figure: Figure, stem: str) -> Section:
     """Build a section that consists of one paragraph and a plot."""
     return Section(name, title, joined(tag("p", words), plot(figure, stem)), (figure,))
 

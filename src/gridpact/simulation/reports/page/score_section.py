@@ -9,7 +9,12 @@ from gridpact.core.text.markup import joined, tag
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
 from gridpact.simulation.reports.export.tables import csv_text
 from gridpact.simulation.reports.names import labels_of, member_name
-from gridpact.simulation.reports.page.elements import Heading, Section, plotted, wide_table
+from gridpact.simulation.reports.page.elements import (
+    Heading,
+    Section,
+    build_plot_section,
+    wide_table,
+)
 from gridpact.simulation.reports.page.plots import Figure, frame, title
 from gridpact.simulation.scenario.setting_effects import explain_unused_voting
 
@@ -31,7 +36,7 @@ def score_sections(result: RunResult) -> list[Section]:
             "fulfilled contracts and falls with unfulfilled ones."
         )
         figure = credit_figure(result.scores, labels_of(result))
-        sections.append(plotted("credit", "Credit", words, figure, result.scenario.name))
+        sections.append(build_plot_section("credit", "Credit", words, figure, result.scenario.name))
     if not result.scores or explain_unused_voting(result.engine):
         return sections
     if result.scores[-1].delegates:

@@ -22,9 +22,9 @@ from gridpact.simulation.reports.names import labels_of
 from gridpact.simulation.reports.page.bill_table import bills_table
 from gridpact.simulation.reports.page.elements import (
     Section,
+    build_plot_section,
     command_list,
     pairs,
-    plotted,
     small_table,
 )
 from gridpact.simulation.reports.page.plots import Figure
@@ -84,7 +84,7 @@ def energy_section(result: RunResult, market: MarketReport, figure: Figure) -> S
             f" {energy_text(totals.spilled_wh)} of PV generation were curtailed because of line "
             "capacity or export limits."
         )
-    return plotted("energy", "Energy", words, figure, result.scenario.name)
+    return build_plot_section("energy", "Energy", words, figure, result.scenario.name)
 
 
 def _exchange(totals: Totals) -> str:

@@ -15,7 +15,7 @@ from tests.support.ledger_harness import Bench
 from tests.unit.apps.cli.small_run import SCENARIO, Outcome, call, write_scenario
 
 from gridpact.core.model import Side
-from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
+from gridpact.ledger.app.application import BlockResult, Candidate, UndecodableTransaction
 from gridpact.ledger.kernel.blocks import Proposal
 from gridpact.node import LedgerStore, SimulatedKeys
 
@@ -267,7 +267,9 @@ class WrittenDeals(DealBench):
         self.store.save_initial(dict(Bench(genesis).application.state.entries))
         super().__init__(slots=2)
 
-    def _execute(self, proposal: Proposal, candidates: list[Candidate | Unreadable]) -> BlockResult:
+    def _execute(
+        self, proposal: Proposal, candidates: list[Candidate | UndecodableTransaction]
+    ) -> BlockResult:
         result = super()._execute(proposal, candidates)
         self.store.save_block(proposal, candidates, result)
         return result

@@ -106,14 +106,14 @@ def serve_ledger(home: Path) -> Iterator[None]:
     async def serve() -> None:
         engine = await EmbeddedEngine.start(LedgerStore.open(home / "ledger"))
         status = "validator-1", "embedded", engine.genesis_hash, 0, b"", b"", "", 0, 0
-        door = LocalApi(engine, lambda number: NodeStatus(number, *status))
+        rpc_server = LocalApi(engine, lambda number: NodeStatus(number, *status))
         try:
-            await door.start(rpc_socket_path(home))
+            await rpc_server.start(rpc_socket_path(home))
             ready.set()
             await asyncio.to_thread(over.wait)
         finally:
             ready.set()
-            await door.close()
+            await rpc_server.close()
             await engine.close()
 
     thread = threading.Thread(target=asyncio.run, args=(serve(),))

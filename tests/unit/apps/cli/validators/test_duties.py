@@ -120,14 +120,14 @@ def test_a_validator_without_a_quorum_lists_the_overdue_work(tmp_path, monkeypat
         patch.setattr(time, "time", lambda: now - SECONDS_PER_DAY)
         options = ("--rehearsal", 1, "--local-validators", 2, "--engine", "raft")
         folder = init(tmp_path, "auction", *options)
-    fellow = locate_local_validators(folder) / "validator-2"
+    partner = locate_local_validators(folder) / "validator-2"
 
     def fetch_overdue():
         with suppress(ConnectionRefusedError):
             return json.loads(get(port, "/health")[1])["overdue"]
 
     monkeypatch.setenv("GRIDPACT_METRICS", str(port))
-    with start("node", fellow):
+    with start("node", partner):
         wait_until(fetch_overdue)
         what = "set the tariff of 2026-11-01"
         work = {"what": what, "since_s": at(1), "responsible": "price authority"}

@@ -101,7 +101,7 @@ def test_a_devnet_that_is_killed_politely_stops_its_validators(network: Devnet) 
     process = subprocess.Popen([sys.executable, "-c", command, "devnet", "--out", home.parent])
 
     async def until_it_answers() -> None:
-        await (await RemoteEngine.connect(network.doors)).close()
+        await (await RemoteEngine.connect(network.sockets)).close()
 
     asyncio.run(until_it_answers())
     process.terminate()

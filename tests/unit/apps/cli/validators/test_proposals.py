@@ -4,7 +4,7 @@ import json
 import time
 
 import pytest
-from tests.support.consortium import approve_by_fellows, found_consortium, key_of
+from tests.support.consortium import approve_by_partners, found_consortium, key_of
 from tests.support.governance import changes, enact, propose
 from tests.support.ledger_harness import decided_by, engine_of
 from tests.support.trading_community import day, init, run
@@ -114,14 +114,14 @@ def test_another_validators_text_cannot_control_the_terminal(tmp_path):
 def test_the_validators_name_a_deputy_and_hand_it_the_office(tmp_path):
     folder = found_consortium(tmp_path)
     run("proposal", "new", folder, "--deputy", f"validator-2={DEPUTY_KEY}", "--limit", "99,50")
-    approve_by_fellows(folder, 1)
+    approve_by_partners(folder, 1)
     assert json.loads(run("proposal", "list", folder, "--json"))["policy"] == {
         "fees": None,
         "limit_cents": 9950,
         "deputy": {"name": "validator-2", "public_key": DEPUTY_KEY},
     }
     run("proposal", "new", folder, "--hand-over")
-    assert "Hand the office to the deputy validator-2" in approve_by_fellows(folder, 2)
+    assert "Hand the office to the deputy validator-2" in approve_by_partners(folder, 2)
     with read_ledger(folder / "ledger") as view:
         assert view.party("office").public_key.hex() == DEPUTY_KEY
     assert "has the office already" in call("proposal", "new", folder, "--hand-over").err

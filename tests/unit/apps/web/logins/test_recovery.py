@@ -38,7 +38,7 @@ def test_an_interrupted_recovery_is_repeated_and_the_server_goes_on(browser, cod
     new_code = html.fromstring(recover(browser, code.lower()).text).findtext(".//pre")
     key = unlock(folder / KEY, NEW.encode()).public
     assert old != key == Office.open(folder).public_key == jobs.require_key().public
-    assert office_key.recovered(folder, new_code).public == key
+    assert office_key.decrypt_with_recovery_code(folder, new_code).public == key
     with jobs.open_locked():
         assert new_code in browser.get(PATH).text
     browser.post(f"{PATH}/done")

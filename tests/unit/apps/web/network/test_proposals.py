@@ -6,7 +6,7 @@ from html import unescape
 from urllib.parse import urlsplit
 
 import pytest
-from tests.support.consortium import approve_by_fellows, found_consortium, key_of
+from tests.support.consortium import approve_by_partners, found_consortium, key_of
 from tests.support.site_client import connect
 from tests.support.trading_community import admit, day, run
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
@@ -47,7 +47,7 @@ def test_the_office_casts_the_deciding_vote_on_the_network_page(folder):
     assert "network_fee=4" in run("community", "terms", folder)
 
 
-def test_a_fellow_votes_from_its_own_folder(folder):
+def test_a_partner_votes_from_its_own_folder(folder):
     run("proposal", "new", folder, "--grant", "validator-3=issuer")
     assert "needs your vote" not in run("community", "status", folder)
     home = key_of(folder, 2).parent
@@ -86,7 +86,7 @@ def test_the_form_proposes_a_limit_a_deputy_and_the_hand_over(folder):
         assert "99.50" in words_of(client.post(NEW, data={"kind": "limit", "limit": "99,5"}))
         assert 'aria-invalid="true"' in client.post(NEW, data=deputy | {"key": "12"}).text
         client.post(NEW, data=deputy | {"key": key})
-        approve_by_fellows(folder, 2)
+        approve_by_partners(folder, 2)
         assert "The deputy is validator-2" in words_of(client.get("/network/proposals"))
         page = client.post(NEW, data={"kind": "deputy", "step": "hand-over"})
         assert "Hand the office to the deputy validator-2" in words_of(page)

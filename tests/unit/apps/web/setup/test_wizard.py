@@ -18,7 +18,7 @@ from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.office.settings.market_fields import DESIGNS
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
-from gridpact.community.actions.office_key import recovered
+from gridpact.community.actions.office_key import decrypt_with_recovery_code
 from gridpact.community.office import KEY, Office
 from gridpact.core.registry import MARKETS
 from gridpact.node.signer.keyfile import unlock
@@ -117,7 +117,7 @@ def test_a_sharing_community_is_created_and_served(tmp_path):
     assert (settings.netting, settings.payout_after_collection) == (True, True)
     assert (settings.prices.shared, office.sharing_key) == (14.5, "static")
     assert unlock(wizard.folder / KEY, PASSPHRASE.encode()).public == office.public_key
-    assert recovered(wizard.folder, code).public == office.public_key
+    assert decrypt_with_recovery_code(wizard.folder, code).public == office.public_key
 
 
 def test_an_organisers_market_needs_only_a_name(tmp_path):

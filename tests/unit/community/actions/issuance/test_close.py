@@ -17,7 +17,7 @@ from tests.support.tariff_settings import init
 from gridpact.community import clock
 from gridpact.community.actions.issuance import issue
 from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close, drafts
+from gridpact.community.actions.issuance.close import close, preview_closed_bills
 from gridpact.community.actions.members import ImportMembers
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.periods import pdf_files
@@ -112,7 +112,7 @@ def test_members_names_the_missing_details_at_which_close_stops(office, details,
     plan = ImportMembers(office.folder.parent / "members.csv").plan(office, TODAY)
     assert ("member_incomplete" in [item.code for item in plan.findings]) != is_complete
     with nullcontext() if is_complete else pytest.raises(InputError):
-        drafts(office, PERIOD, TODAY)
+        preview_closed_bills(office, PERIOD, TODAY)
 
 
 def test_a_bic_with_spaces_is_compacted(office):
@@ -198,7 +198,7 @@ def test_missing_files_are_written_again_and_each_pdf_is_rendered_once(office, m
 def test_documents_that_were_issued_without_a_pdf_recover(office, monkeypatch):
     """Version 0.1 numbered documents with a malformed BIC or a text that no font has."""
     set_town(office, NO_FONT)
-    first, second = drafts(office, PERIOD, TODAY)
+    first, second = preview_closed_bills(office, PERIOD, TODAY)
     (invoice,) = first.documents
     invoice = replace(invoice, seller=replace(invoice.seller, bic="ABCD AT WW"))
     bills = [structs.replace(first, documents=[invoice]), second]
@@ -233,10 +233,12 @@ def test_a_period_can_be_closed_from_the_day_after_its_end(office):
         (date(2026, 11, 29), "date_in_future"),
     ):
         with pytest.raises(InputError) as caught:
-            drafts(office, PERIOD, today, date(2026, 11, 30))
+            preview_closed_bills(office, PERIOD, today, date(2026, 11, 30))
         assert [problem.code for problem in caught.value.problems] == [code]
     first = date(2026, 12, 1)
-    assert [bill.documents[0].issued for bill in drafts(office, PERIOD, first)] == [first] * 2
+    assert [bill.documents[0].issued for bill in preview_closed_bills(office, PERIOD, first)] == [
+        first
+    ] * 2
 
 
 def test_an_earlier_future_date_does_not_block_later_documents(office):
@@ -287,5 +289,5 @@ def test_a_period_that_holds_only_corrections_cannot_be_skipped(office):
 def test_a_community_without_members_has_nothing_to_close(tmp_path):
     assert init(tmp_path / "empty").exit_code == 0
     with pytest.raises(InputError) as caught:
-        drafts(Office.open(tmp_path / "empty"), PERIOD, TODAY)
+        preview_closed_bills(Office.open(tmp_path / "empty"), PERIOD, TODAY)
     assert caught.value.problems[0].code == "no_members"

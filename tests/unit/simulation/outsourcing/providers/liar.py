@@ -14,7 +14,11 @@ import numpy as np
 from gridpact.energy.carbon.masking import solve_masked
 from gridpact.energy.carbon.masking.masks import MaskedProblem
 from gridpact.node.runtime.frames import FrameReader
-from gridpact.simulation.outsourcing.providers.protocol import FRAME_BYTES_MAX, Refused, framed
+from gridpact.simulation.outsourcing.providers.protocol import (
+    FRAME_BYTES_MAX,
+    Refused,
+    encode_frame,
+)
 from gridpact.simulation.outsourcing.providers.worker import answer, serve
 
 READ = partial(os.read, 0)
@@ -75,15 +79,15 @@ def wire(kind: str) -> None:
     while True:
         good = answer(tasks.wait(READ), solve_masked)
         if kind == "number-of-another":
-            sink.write(framed(msgspec.structs.replace(good, number=good.number + 1)))
+            sink.write(encode_frame(msgspec.structs.replace(good, number=good.number + 1)))
         elif kind == "refuses":
-            sink.write(framed(Refused(good.version, good.number, "too busy")))
+            sink.write(encode_frame(Refused(good.version, good.number, "too busy")))
         elif kind == "noise":
             sink.write(b"\x00\x00\x00\x03\xff\x00\xff")
         elif kind == "huge":
             sink.write(b"\xff\xff\xff\xff")
         elif kind == "half":
-            sink.write(framed(good)[:-5])
+            sink.write(encode_frame(good)[:-5])
             sink.flush()
             return
         sink.flush()

@@ -59,7 +59,7 @@ def run(*providers: Provider, terms: Terms | None = None, standings: Standings |
 
 def assert_right(outcome: JobOutcome) -> None:
     assert outcome.job.stage is Stage.ACCEPTED
-    answer = outcome.job.stands
+    answer = outcome.job.accepted
     assert answer is not None
     assert difference(answer.x_mw, solve_clear(problem())) < AGREEMENT_TOLERANCE
     carbon = [float(c.t_per_mwh(np.float64(p))) for c, p in zip(CURVES, (400, 100), strict=True)]
@@ -136,7 +136,7 @@ def test_four_nodes_of_the_paper() -> None:
         finally:
             await asyncio.gather(*(provider.close() for provider in providers.values()))
 
-    answer = asyncio.run(job()).job.stands
+    answer = asyncio.run(job()).job.accepted
     assert answer is not None
     assert answer.coal_t_per_mwh == pytest.approx([0.293370, 0.289088], abs=0.6e-6)
     rho = answer.x_mw @ answer.t_per_mwh / problem_of(flow).through_mw

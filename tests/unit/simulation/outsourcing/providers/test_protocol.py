@@ -29,7 +29,7 @@ from gridpact.simulation.outsourcing.providers.protocol import (
     Refused,
     Result,
     Task,
-    framed,
+    encode_frame,
     read_result,
     read_task,
     task_of,
@@ -45,7 +45,7 @@ REPLACE = msgspec.structs.replace
 
 
 def encode_message(message: Task | Result | Refused) -> bytes:
-    return framed(message)[LENGTH_BYTES:]
+    return encode_frame(message)[LENGTH_BYTES:]
 
 
 def answers(data: bytes) -> list[bytes]:
@@ -65,7 +65,7 @@ def test_task_and_result_round_trip_exactly() -> None:
     assert (problem.matrix != MASKED.matrix).nnz == 0
     np.testing.assert_array_equal(problem.right, MASKED.right)
     np.testing.assert_array_equal(curves.powers, PRICED.powers)
-    first, second = answers(framed(TASK) + framed(REPLACE(TASK, number=8)))
+    first, second = answers(encode_frame(TASK) + encode_frame(REPLACE(TASK, number=8)))
     np.testing.assert_array_equal(read_result(first, TASK)[0], solve_masked(MASKED))
     with pytest.raises(ProtocolError, match="task 8; expected version 1, task 7"):
         read_result(second, TASK)
@@ -101,7 +101,7 @@ def test_invalid_tasks_are_rejected(change: dict[str, Any], words: str) -> None:
     bad = REPLACE(TASK, **change)
     with pytest.raises(ProtocolError, match=words):
         read_task(encode_message(bad))
-    refused, good = answers(framed(bad) + framed(TASK))
+    refused, good = answers(encode_frame(bad) + encode_frame(TASK))
     with pytest.raises(DeclinedError, match=words):
         read_result(refused, TASK)
     read_result(good, TASK)
@@ -110,17 +110,17 @@ def test_invalid_tasks_are_rejected(change: dict[str, Any], words: str) -> None:
 def test_a_singular_task_is_refused() -> None:
     zero = REPLACE(TASK, value=bytes(len(TASK.value)))
     with pytest.raises(DeclinedError, match="singular"):
-        read_result(answers(framed(zero))[0], TASK)
+        read_result(answers(encode_frame(zero))[0], TASK)
 
 
 def test_a_length_is_refused_before_anything_is_read() -> None:
-    (refused,) = answers((FRAME_BYTES_MAX + 1).to_bytes(LENGTH_BYTES, "big") + framed(TASK))
+    (refused,) = answers((FRAME_BYTES_MAX + 1).to_bytes(LENGTH_BYTES, "big") + encode_frame(TASK))
     with pytest.raises(ProtocolError, match="task 0; expected"):
         read_result(refused, TASK)
 
 
 def test_a_cut_stream_ends_quietly() -> None:
-    assert answers(framed(TASK)[:-1]) == []
+    assert answers(encode_frame(TASK)[:-1]) == []
     assert answers(b"\x00\x00") == []
 
 

@@ -68,7 +68,7 @@ class Marker(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Drawing:
+class MapView:
     """Everything that the map's template needs."""
 
     plan: Plan
@@ -88,7 +88,7 @@ class Drawing:
 
 def draw_slot(
     plan: Plan, places: Sequence[Place], flow: Flow | None, translator: Translator, *, by_home: bool
-) -> Drawing:
+) -> MapView:
     """Draw single homes or whole streets, and the power flow if there is one."""
     canvas = plan.canvas.copy()
     is_wide = canvas.size.real > NARROW_WIDTH
@@ -150,7 +150,7 @@ def draw_slot(
     arrows = [] if flow is None else list(_list_arrows(plan, flow))
     # Sellers come last, so that their neighbours do not cover them.
     ordered = list(reversed(markers.values()))
-    return Drawing(plan, cables, overloads, arrows, ordered, [x for x in labels if x is not None])
+    return MapView(plan, cables, overloads, arrows, ordered, [x for x in labels if x is not None])
 
 
 def format_power(translator: Translator, power_w: int) -> str:

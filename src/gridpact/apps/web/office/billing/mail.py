@@ -21,8 +21,8 @@ from gridpact.community.mail_server import address_of
 from gridpact.community.views.documents import (
     DOCUMENTS,
     SENT,
+    DeliveryRecord,
     Letter,
-    Sent,
     by_hand,
     letters_of,
     list_paper_members,
@@ -51,7 +51,7 @@ def describe_delivery(snapshot: Snapshot, period: Period) -> Delivery:
     """Find out which documents have reached their members, and how the others will."""
     office = snapshot.office
     letters, has_server = letters_of(office, period.name), bool(office.settings.mail.server)
-    records = read_list(office.folder / DOCUMENTS / period.name / SENT, Sent)
+    records = read_list(office.folder / DOCUMENTS / period.name / SENT, DeliveryRecord)
     on_paper = list_paper_members(office)
     return Delivery(
         has_server,

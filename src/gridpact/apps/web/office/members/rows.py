@@ -35,7 +35,7 @@ _CHIPS: dict[Status, tuple[Message, str]] = {
 _NO_ENERGY = Totals()
 
 
-class Standing(NamedTuple):
+class MemberRowState(NamedTuple):
     """A member's state, which does not depend on the days for which energy is shown."""
 
     person: Person
@@ -64,7 +64,7 @@ class Standing(NamedTuple):
 class MemberRow(NamedTuple):
     """A row of the list."""
 
-    standing: Standing
+    standing: MemberRowState
     energy: Totals
 
     @property
@@ -80,11 +80,11 @@ def list_rows(context: RequestContext, first: date, last: date) -> list[MemberRo
     return [MemberRow(item, energy.get(key, _NO_ENERGY)) for key, item in standings.items()]
 
 
-_latest: dict[tuple[object, ...], dict[str, Standing]] = {}
+_latest: dict[tuple[object, ...], dict[str, MemberRowState]] = {}
 _lock = Lock()
 
 
-def read_standings(snapshot: Snapshot, now: datetime) -> Mapping[str, Standing]:
+def read_standings(snapshot: Snapshot, now: datetime) -> Mapping[str, MemberRowState]:
     """Return the members' states by id, reusing them until the office writes."""
     # A market settles a day's last slots without the office, so the result also expires hourly.
     key = snapshot.office.folder, snapshot.office_marks, now.date(), now.hour
@@ -95,7 +95,7 @@ def read_standings(snapshot: Snapshot, now: datetime) -> Mapping[str, Standing]:
         return _latest[key]
 
 
-def _compute_standings(snapshot: Snapshot, today: date) -> dict[str, Standing]:
+def _compute_standings(snapshot: Snapshot, today: date) -> dict[str, MemberRowState]:
     amounts = defaultdict(list)
     for amount in read_finances(snapshot, today).open_amounts:
         amounts[amount.member].append(amount)
@@ -117,7 +117,9 @@ def _compute_standings(snapshot: Snapshot, today: date) -> dict[str, Standing]:
         owed_cents = sum(amount.due.cents for amount in own)
         by_debit = can_debit and member.mandate is not None
         standings.append(
-            Standing(person, sites[person.id], statuses, owed_cents, by_debit, action, search_text)
+            MemberRowState(
+                person, sites[person.id], statuses, owed_cents, by_debit, action, search_text
+            )
         )
     order = get_args(Status)
     standings.sort(

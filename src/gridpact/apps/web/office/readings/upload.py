@@ -28,7 +28,7 @@ from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.execution import apply_plan, require_seen
+from gridpact.community.actions.execution import apply_plan, require_confirmed_digest
 from gridpact.community.actions.imports.importer import Import
 from gridpact.community.actions.imports.statements import Resemblance, classify_file
 from gridpact.community.actions.readings import ImportReadings
@@ -155,7 +155,7 @@ def import_readings(request: WebRequest, key: FromPath[str]) -> Redirect:
         # Planning also resolves the user's choices, so `perform` would read the files twice.
         with community.jobs.open_locked() as office:
             action, plan = upload.plan(office)
-            require_seen(action, plan, seen)
+            require_confirmed_digest(action, plan, seen)
             session = open_session(request, office, progress)
             outcome = apply_plan(action, plan, session, identify_request(request))
         community.uploads.remove(key)

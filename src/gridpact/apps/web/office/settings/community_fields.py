@@ -12,7 +12,7 @@ from babel import Locale
 from stdnum import bic, iban
 from stdnum.eu import at_02
 
-from gridpact.apps.web.office.settings.controls import Choice, Choices, Flag, Lines, Number, Text
+from gridpact.apps.web.office.settings.controls import Choice, Choices, Flag, Number, Text, TextList
 from gridpact.apps.web.office.settings.fields import Dating, Field
 from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
@@ -176,7 +176,7 @@ AUTOMATIC_CLOSING = Field(
     ),
 )
 NOTES = Field(
-    "notes", Message("Notes on every invoice"), Lines(), Message("One sentence on each line.")
+    "notes", Message("Notes on every invoice"), TextList(), Message("One sentence on each line.")
 )
 ACKNOWLEDGED = Field(
     "acknowledged",

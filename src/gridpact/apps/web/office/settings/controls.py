@@ -54,7 +54,7 @@ class Text:
 
 
 @dataclass(frozen=True, slots=True)
-class Lines:
+class TextList:
     """A list of texts, one on each line."""
 
     kind: ClassVar[str] = "lines"

@@ -11,7 +11,7 @@ from litestar import Response, get, post
 from gridpact.apps.web.actions import start
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.settings.community_fields import HOST
-from gridpact.apps.web.office.settings.controls import Lines, Number, Text
+from gridpact.apps.web.office.settings.controls import Number, Text, TextList
 from gridpact.apps.web.office.settings.editing import (
     PATH,
     begin_saving,
@@ -38,7 +38,7 @@ FIELDS = (
     Field(
         "mailbox.senders",
         Message("Accepted senders"),
-        Lines(),
+        TextList(),
         Message(
             "One address on each line, or a whole domain such as @example.org. Addresses can be "
             "forged, so use a mailbox that only the grid operator knows."
@@ -47,7 +47,7 @@ FIELDS = (
     Field(
         "mailbox.statement_senders",
         Message("Senders of bank statements"),
-        Lines(),
+        TextList(),
         Message(
             "Their statements are booked without review. A forged one can mark invoices as paid "
             "and release payouts. If you enter your bank under accepted senders instead, each "

@@ -17,7 +17,7 @@ from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import SESSION, RequestContext, WebRequest, get_context
 from gridpact.community.actions.backups.copier import RECOVERY
-from gridpact.community.actions.office_key import recovered, replace_key
+from gridpact.community.actions.office_key import decrypt_with_recovery_code, replace_key
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.office import KEY
 from gridpact.core.errors import GridpactError, InputError
@@ -67,7 +67,9 @@ async def _open_key(context: RequestContext, form: Form, code: str) -> SigningKe
     site, folder = context.site, context.folder.path
     try:
         site.code_limiter.begin(*_ATTEMPT, site.now_s())
-        key = await get_running_loop().run_in_executor(HASHING, recovered, folder, code)
+        key = await get_running_loop().run_in_executor(
+            HASHING, decrypt_with_recovery_code, folder, code
+        )
     except RateLimitError as error:
         form.reject("code", describe_wait(error))
     except InputError:

@@ -122,10 +122,10 @@ class Rig:
     async def open(
         self, engine: EmbeddedEngine | ScriptedEngine, name: str = "val-1"
     ) -> RecordingServer:
-        door = RecordingServer(engine, name)
-        await door.start(self.path(name))
-        self._stack.push_async_callback(door.close)
-        return door
+        rpc_server = RecordingServer(engine, name)
+        await rpc_server.start(self.path(name))
+        self._stack.push_async_callback(rpc_server.close)
+        return rpc_server
 
     async def open_at(self, name: str, height: int, validators: list[str]) -> None:
         """Start the server of a node that waited for these validators at the end of round 7."""
@@ -136,9 +136,9 @@ class Rig:
         def waited_for(market: str, number: int) -> list[str]:
             return validators if (market, number) == ("lv1", 7) else []
 
-        door = LocalApi(ScriptedEngine(), own, waited_for)
-        await door.start(self.path(name))
-        self._stack.push_async_callback(door.close)
+        rpc_server = LocalApi(ScriptedEngine(), own, waited_for)
+        await rpc_server.start(self.path(name))
+        self._stack.push_async_callback(rpc_server.close)
 
     def path(self, name: str = "val-1") -> Path:
         return self.folder / f"{name}.sock"
@@ -230,12 +230,14 @@ def tariff_body(rig: Rig) -> Wire:
 def test_concurrent_submissions_share_one_request_in_order(run: Run) -> None:
     async def work(rig: Rig) -> None:
         engine = ScriptedEngine()
-        door = await rig.open(engine)
+        rpc_server = await rig.open(engine)
         remote = await rig.connect()
         items = [(b"%d" % number, b"payload") for number in range(remote_module.SUBMIT_MAX + 3)]
         await asyncio.gather(*(remote.submit(*item) for item in items))
         assert engine.submitted == items
-        sizes = [len(request.items) for request in door.requests if isinstance(request, Submit)]
+        sizes = [
+            len(request.items) for request in rpc_server.requests if isinstance(request, Submit)
+        ]
         assert sizes == [remote_module.SUBMIT_MAX, 3]
 
     run(work)
@@ -244,14 +246,14 @@ def test_concurrent_submissions_share_one_request_in_order(run: Run) -> None:
 def test_large_batches_are_split_within_the_message_limit(run: Run) -> None:
     async def work(rig: Rig) -> None:
         engine = ScriptedEngine()
-        door = await rig.open(engine)
+        rpc_server = await rig.open(engine)
         remote = await rig.connect()
         items = [(b"%d" % number, bytes(65_536)) for number in range(400)]
         assert sum(len(payload) for _, payload in items) > MESSAGE_BYTES_MAX
         told = await asyncio.gather(*(remote.submit(*item) for item in items))
         assert set(told) == {Verdict.ACCEPTED}
         assert engine.submitted == items
-        await door.close()
+        await rpc_server.close()
         again = ScriptedEngine()
         await rig.open(again)
         await remote.status()
@@ -363,16 +365,16 @@ def test_server_bug_is_reported_instead_of_hanging(run: Run) -> None:
 def test_malformed_message_ends_only_its_connection(run: Run, data: bytes) -> None:
     async def work(rig: Rig) -> None:
         engine = ScriptedEngine()
-        door = await rig.open(engine)
+        rpc_server = await rig.open(engine)
         remote = await rig.connect()
-        before = list(door.requests)
+        before = list(rpc_server.requests)
         reader, writer = await rig.raw()
         writer.write(encode_frame(Status(7)))
         assert await read(reader, ANSWERS) == status("val-1", 7)
         writer.write(data)
         assert await reader.read() == b""
         assert (await remote.status()).height == 3
-        assert [*before, Status(7)] == door.requests[: len(before) + 1]
+        assert [*before, Status(7)] == rpc_server.requests[: len(before) + 1]
         assert engine.submitted == []
 
     run(work)
@@ -380,14 +382,14 @@ def test_malformed_message_ends_only_its_connection(run: Run, data: bytes) -> No
 
 def test_disconnect_within_a_message_is_cleaned_up(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        door = await rig.open(ScriptedEngine())
+        rpc_server = await rig.open(ScriptedEngine())
         remote = await rig.connect()
         reader, writer = await rig.raw()
         writer.write(encode_frame(Status(7))[:-1])
         writer.write_eof()
         assert await reader.read() == b""
         await remote.status()
-        assert len(door._clients) == 1
+        assert len(rpc_server._clients) == 1
 
     run(work)
 
@@ -429,13 +431,13 @@ def test_oversized_response_is_an_error(run: Run, monkeypatch: pytest.MonkeyPatc
 def test_an_answer_of_another_kind_is_an_error(run: Run) -> None:
     async def work(rig: Rig) -> None:
         engine = ScriptedEngine()
-        door = await rig.open(engine)
+        rpc_server = await rig.open(engine)
         remote = await rig.connect()
 
         async def wrong(request: Request) -> NodeStatus:
             return status("val-1", request.number)
 
-        door._answer = wrong  # type: ignore[method-assign]
+        rpc_server._answer = wrong  # type: ignore[method-assign]
         with pytest.raises(LocalApiError, match="of the type NodeStatus"):
             await remote.values([CLOCK])
 
@@ -449,13 +451,13 @@ def test_concurrent_requests_per_client_are_limited(
 
     async def work(rig: Rig) -> None:
         engine = ScriptedEngine()
-        door = await rig.open(engine)
+        rpc_server = await rig.open(engine)
         reader, writer = await rig.raw()
         for number in range(1, 4):
             writer.write(encode_frame(Receipts(number, [])))
         other = await rig.connect()
         await other.status()
-        assert sum(isinstance(request, Receipts) for request in door.requests) == 2
+        assert sum(isinstance(request, Receipts) for request in rpc_server.requests) == 2
         engine.answers.set()
         numbers = {(await read(reader, ANSWERS)).number for _ in range(3)}
         assert numbers == {1, 2, 3}
@@ -539,8 +541,8 @@ def test_a_long_path_leaves_nothing_in_a_shared_folder(
     assert path == rpc_socket_path(home / ".." / home.name) == home / "door.sock"
 
     async def work(rig: Rig) -> None:
-        door = LocalApi(ScriptedEngine(), lambda number: status("far", number))  # type: ignore[arg-type]
-        await door.start(path)
+        rpc_server = LocalApi(ScriptedEngine(), lambda number: status("far", number))  # type: ignore[arg-type]
+        await rpc_server.start(path)
         try:
             remote = await RemoteEngine.connect([path])
             assert (await remote.status()).name == "far"
@@ -548,7 +550,7 @@ def test_a_long_path_leaves_nothing_in_a_shared_folder(
             assert path.is_socket()
             assert list(shared.iterdir()) == [], "nothing that a killed validator would leave"
         finally:
-            await door.close()
+            await rpc_server.close()
         assert not path.exists()
 
     run(work)
@@ -668,33 +670,33 @@ def test_resubmission_is_retried_on_a_full_mempool(run: Run) -> None:
 def test_closed_client_raises_and_does_not_reconnect(run: Run) -> None:
     async def work(rig: Rig) -> None:
         engine = ScriptedEngine()
-        door = await rig.open(engine)
+        rpc_server = await rig.open(engine)
         remote = await rig.connect()
-        door.silent = True
+        rpc_server.silent = True
         waiting = [
             asyncio.create_task(remote.receipts([bytes(32)])),
             asyncio.create_task(remote.submit(b"x", b"")),
             asyncio.create_task(remote.values([CLOCK])),
         ]
-        await door.asked.wait()
+        await rpc_server.asked.wait()
         await remote.close()
         for asked in (*waiting, remote.status(), remote.submit(b"x", b"")):
             with pytest.raises(LocalApiError, match="closed"):
                 await asked
         await remote.close()
         await asyncio.sleep(0)
-        assert not door._clients
+        assert not rpc_server._clients
 
     run(work)
 
 
 def test_closing_the_server_releases_pending_requests(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        door = await rig.open(ScriptedEngine())
+        rpc_server = await rig.open(ScriptedEngine())
         reader, writer = await rig.raw()
         writer.write(encode_frame(Receipts(1, [])) + encode_frame(Status(2)))
         await read(reader, ANSWERS)
-        await door.close()
+        await rpc_server.close()
         assert await reader.read() == b""
 
     run(work)
