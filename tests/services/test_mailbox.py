@@ -22,7 +22,7 @@ from gridpact.apps.cli import app
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
 from gridpact.community.actions.readings import ImportReadings
-from gridpact.community.mailbox import fetching, imap
+from gridpact.community.mailbox import download, imap
 from gridpact.community.office import Office
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.readings.deliveries import ARCHIVE
@@ -90,7 +90,7 @@ def run_until_killed(folder, environment, target, number):
         if destination.parent.name == target and next(counter) == number:
             os.kill(os.getpid(), signal.SIGKILL)
 
-    os.replace, fetching.BATCH, imap.TIMEOUT_S = move_and_die, 2, None
+    os.replace, download.BATCH, imap.TIMEOUT_S = move_and_die, 2, None
     run("inbox", folder, "--min-age", 0)
 
 
@@ -199,7 +199,7 @@ def test_a_skipped_mail_stops_no_other_and_is_named_until_it_is_removed(
     server, tmp_path, monkeypatch
 ):
     folder = make_folder(tmp_path, server, "skipped")
-    monkeypatch.setattr(fetching, "MESSAGE_MAX_MB", 0.01)
+    monkeypatch.setattr(download, "MESSAGE_MAX_MB", 0.01)
     large, cut = build_mail(("large.csv", bytes(10_000))), build_mail(("cut.csv", bytes(999)))[:-99]
     server.deliver("skipped", [large, cut, build_mail(("a.csv", b"1"))])
     assert fetch(folder) == (["a.csv"], ["mail_skipped"] * 2)

@@ -181,7 +181,7 @@ def test_an_entry_costs_two_messages_a_follower(members: int) -> None:
     for number in range(1, 4):
         world.step(leader, Propose(number, b"entry %d" % number))
         world.run(world.now_us + 500_000)
-    assert len(trial.watch.heights) == 3
+    assert len(trial.checker.heights) == 3
     assert world.messages - before == 3 * 2 * (members - 1)
 
 

@@ -49,7 +49,7 @@ class Script:
         for name in NAMES:
             self.keys.signer(name)
         self.world = World(NAMES, self.make, network, Random(1), disk_us=100)
-        self.world.watch = self.watch = RaftChecker(self.world.by_name)
+        self.world.checker = self.checker = RaftChecker(self.world.by_name)
         self.hosts = dict(zip(NAMES, self.world.hosts, strict=True))
         for host in self.world.hosts:
             self.world.start(host)
@@ -118,7 +118,7 @@ class Script:
 def test_weights_that_count_when_applied_lose_a_trade() -> None:
     script = Script(ChangeAtApply())
     script.play()
-    assert script.watch.payloads == [TRADE], "A decides with A and B: 60 of 100 under the new"
+    assert script.checker.payloads == [TRADE], "A decides with A and B: 60 of 100 under the new"
     assert script.hosts["a"].replica.membership.configuration.number == 1
     assert script.hosts["c"].replica.membership.configuration.number == 0
     with pytest.raises(Violation) as caught:
@@ -139,7 +139,7 @@ def test_without_an_observer_the_trade_is_overwritten() -> None:
 
         on_refuse = on_read_ready
 
-    script.world.watch, script.world.clients = None, Recorder()
+    script.world.checker, script.world.clients = None, Recorder()
     script.play()
     script.other_side()
     (height,) = executed["a"]
@@ -154,12 +154,12 @@ def test_without_an_observer_the_trade_is_overwritten() -> None:
 def test_a_joint_change_keeps_it() -> None:
     script = Script(JointChange())
     script.play()
-    assert script.watch.payloads == [TRADE]
+    assert script.checker.payloads == [TRADE]
     script.other_side()
     assert script.hosts["c"].replica.role is not Role.LEADER, "under the new weights 40 of 100"
     script.cut("abcde")
     script.pass_ms(2000)
-    assert script.watch.payloads == [TRADE]
+    assert script.checker.payloads == [TRADE]
     for host in script.world.hosts:
         assert host.count == 1
         assert host.replica.membership.configuration.number == 2

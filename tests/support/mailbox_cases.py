@@ -48,7 +48,7 @@ class MemoryFolder:
 
     def __init__(self, monkeypatch, *mails):
         self.mails, self.passwords = list(mails), []
-        monkeypatch.setattr("gridpact.community.mailbox.fetching.open_mailbox", self._open)
+        monkeypatch.setattr("gridpact.community.mailbox.download.open_mailbox", self._open)
 
     def _open(self, _mailbox, password):
         self.passwords.append(password)

@@ -20,7 +20,7 @@ from gridpact.node.health.metrics import (
     Metrics,
     OverdueWork,
 )
-from gridpact.node.health.voting_watch import VotingMonitor
+from gridpact.node.health.voting_monitor import VotingMonitor
 from gridpact.node.office_copy.exchange import CopyExchange, open_exchange
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange

@@ -50,10 +50,10 @@ class Transcript:
         self._read = msgspec.msgpack.Decoder(protocol.promises.grammar).decode
         world.sent = self._record_send
         world.clients = None
-        self._watch, world.watch = world.watch, self
+        self._checker, world.checker = world.checker, self
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(self._watch, name)
+        return getattr(self._checker, name)
 
     def _record_send(self, at_us: int, sender: str, peer: str, data: bytes) -> None:
         message = self._read(msgspec.msgpack.decode(data, type=Frame).body)
@@ -65,7 +65,7 @@ class Transcript:
 
     def on_decide(self, host: Host, effect: Decide) -> None:
         self._note(host, f"decides {effect.payload.decode()}")
-        self._watch.on_decide(host, effect)
+        self._checker.on_decide(host, effect)
 
     def _note(self, host: Host, what: str) -> None:
         self.said.append(TranscriptLine(self._world.now_us, host.name, "", what))
@@ -142,7 +142,7 @@ def a_lost_turn(world: World) -> None:
         world.step(world.hosts[0], Propose(1, b"block %d" % number))
         world.run(world.now_us + SECOND_US)
     world.crash(world.hosts[0])
-    world.watch.said.clear()
+    world.checker.said.clear()
     world.step(world.hosts[1], Overdue())
     world.run(world.now_us + 5 * SECOND_US)
     world.step(world.hosts[1], Propose(1, b"the last"))
@@ -151,14 +151,14 @@ def a_lost_turn(world: World) -> None:
 
 def an_election(world: World) -> None:
     """Four have had their turn, one was away; agents elect the fifth validator in its place."""
-    assert isinstance(world.watch, Transcript)
+    assert isinstance(world.checker, Transcript)
     world.crash(world.hosts[3])
     while world.hosts[0].replica.state.members.names == tuple("abcd"):
         leader = world.leader()
         if leader is None:
             world.step(world.hosts[0], Overdue())
         else:
-            world.watch.said.clear()
+            world.checker.said.clear()
             world.step(leader, Propose(1, b"block %d" % world.now_us))
         world.run(world.now_us + SECOND_US)
 

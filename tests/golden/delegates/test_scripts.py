@@ -98,7 +98,7 @@ class Script(Answers):
             self.world = connect_hosts(names, lambda host, _: plain_replica(host, names), 1)
             for host in self.world.hosts:
                 self.world.start(host)
-        self.world.clients, self.world.sent, self.world.watch = self, self.record_send, None
+        self.world.clients, self.world.sent, self.world.checker = self, self.record_send, None
 
     def propose(self, name: str, payload: str) -> None:
         self.world.step(self.host(name), Propose(1, payload.encode()))

@@ -54,9 +54,9 @@ def world_of(
         return (liars or {}).get(host.name, lambda same: same)(honest)
 
     world = connect_hosts(names, make, seed, delay_us)
-    world.watch = watch = DecisionChecker()
+    world.checker = checker = DecisionChecker()
     begin(world)
-    return world, watch
+    return world, checker
 
 
 def connect_hosts(

@@ -145,7 +145,7 @@ def test_a_forged_ticket_is_suspected_and_changes_nothing() -> None:
 
 def test_a_leader_that_forges_reports_is_replaced(monkeypatch: pytest.MonkeyPatch) -> None:
     """The leader claims that all supervisors missed `b`, but lacks their signatures."""
-    honest, judge = AgentVoting._derive_change, AgentVoting._is_valid_change
+    honest, validate = AgentVoting._derive_change, AgentVoting._is_valid_change
 
     def forge(voting, shown, holder, words):  # type: ignore[no-untyped-def]
         if voting._state.name == "a" and holder == "a":
@@ -157,7 +157,9 @@ def test_a_leader_that_forges_reports_is_replaced(monkeypatch: pytest.MonkeyPatc
 
     monkeypatch.setattr(AgentVoting, "_derive_change", forge)
     monkeypatch.setattr(
-        AgentVoting, "_is_valid_change", lambda v, change: v._state.name == "a" or judge(v, change)
+        AgentVoting,
+        "_is_valid_change",
+        lambda v, change: v._state.name == "a" or validate(v, change),
     )
     world, _ = world_of("abcd", protocol=AGENTS)
     decide(world, 1)
@@ -220,7 +222,7 @@ def test_a_round_without_accuracy_has_its_released_encoding() -> None:
 
 def test_a_leader_rejects_requests_while_it_waits_for_the_accuracy() -> None:
     world, _ = world_of("abcd", protocol=AGENTS)
-    world.judge_us = SECOND_US * 3 // 10  # the answer then comes after the next request
+    world.validation_us = SECOND_US * 3 // 10  # the answer then comes after the next request
     for number in range(BLOCKS - 1):
         propose(world, b"block %d" % number)
     leader = world.hosts[0]

@@ -95,7 +95,7 @@ def forged_turn(turn: Turn) -> Turn:
 
 
 def test_a_leader_that_forges_points_is_replaced(monkeypatch: pytest.MonkeyPatch) -> None:
-    honest, judge = Turns.block, Turns.is_valid
+    honest, validate = Turns.block, Turns.is_valid
 
     def forge(turns: Turns) -> bytes:
         block = honest(turns)
@@ -107,7 +107,7 @@ def test_a_leader_that_forges_points_is_replaced(monkeypatch: pytest.MonkeyPatch
         return change_bytes(Change(change.voters, notes))
 
     def approve(turns: Turns, change: Change) -> bool:
-        return turns._state.name == "a" or judge(turns, change)
+        return turns._state.name == "a" or validate(turns, change)
 
     monkeypatch.setattr(Turns, "block", forge)
     monkeypatch.setattr(Turns, "is_valid", approve)

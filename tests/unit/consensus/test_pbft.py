@@ -46,18 +46,18 @@ from gridpact.lab.simulator.host import Violation
 @pytest.mark.parametrize("count", [1, 2, 4, 7])
 def test_the_message_count_per_block_matches_the_paper(count: int) -> None:
     """Source: [CASTRO99], figure 1: pre-prepare, prepare, commit, without request and reply."""
-    world, watch = world_of([chr(ord("a") + number) for number in range(count)])
+    world, checker = world_of([chr(ord("a") + number) for number in range(count)])
     for number in range(3):
         before = world.messages
         propose(world, b"block %d" % number)
         others = count - 1
         assert world.messages - before == others + others * others + count * others
-    assert watch.payloads == [b"block %d" % number for number in range(3)]
+    assert checker.payloads == [b"block %d" % number for number in range(3)]
     assert {host.count for host in world.hosts} == {3}
 
 
 def test_a_crashed_leader_is_replaced_once_transactions_are_overdue() -> None:
-    world, watch = world_of("abcd")
+    world, checker = world_of("abcd")
     world.crash(world.hosts[0])
     world.run(world.now_us + 60 * SECOND_US)
     assert {host.replica.leader for host in world.up()} == {"a"}, "nobody misses anything"
@@ -65,7 +65,7 @@ def test_a_crashed_leader_is_replaced_once_transactions_are_overdue() -> None:
     world.run(world.now_us + 20 * SECOND_US)
     assert {host.replica.leader for host in world.up()} == {"b"}
     propose(world, b"block")
-    assert watch.payloads == [b"block"]
+    assert checker.payloads == [b"block"]
     world.start(world.hosts[0])
     world.run(world.now_us + SECOND_US)
     assert (world.hosts[0].count, world.hosts[0].replica.leader) == (1, "b")
@@ -73,16 +73,16 @@ def test_a_crashed_leader_is_replaced_once_transactions_are_overdue() -> None:
 
 def test_an_idle_leader_keeps_its_view_with_an_empty_block() -> None:
     """A replica with overdue transactions cannot tell an idle leader from a crashed one."""
-    world, watch = world_of("abcd")
+    world, checker = world_of("abcd")
     world.step(world.hosts[2], Overdue())
     world.run(world.now_us + 60 * SECOND_US)
     assert {host.replica.term for host in world.hosts} == {0}
     propose(world, b"block")
-    assert watch.payloads == [b"block"]
+    assert checker.payloads == [b"block"]
 
 
 def test_a_deposed_leader_serves_no_stale_read() -> None:
-    world, watch = world_of("abcd")
+    world, checker = world_of("abcd")
     world.clients = answers = Answers()
     first, second = world.hosts[:2]
     world.step(first, ReadRequest(1))
@@ -94,7 +94,7 @@ def test_a_deposed_leader_serves_no_stale_read() -> None:
     world.run(world.now_us + 20 * SECOND_US)
     world.step(second, Propose(2, b"unseen"))
     world.run(world.now_us + SECOND_US)
-    assert watch.payloads == [b"unseen"]
+    assert checker.payloads == [b"unseen"]
     assert first.replica.leader == "a", "as far as it knows"
     world.step(first, ReadRequest(3))
     world.run(world.now_us + SECOND_US)
@@ -114,17 +114,17 @@ def test_a_replica_that_missed_the_last_block_polls_for_it() -> None:
 
 
 def test_an_invalid_block_causes_a_view_change() -> None:
-    world, watch = world_of("abcd")
-    honest = world.judge
-    world.judge = lambda host, data: (
+    world, checker = world_of("abcd")
+    honest = world.validate
+    world.validate = lambda host, data: (
         honest(host, data) if host.name == "a" or data != b"bad" else b""
     )
     propose(world, b"bad")
     world.run(world.now_us + 20 * SECOND_US)
-    assert watch.payloads == []
+    assert checker.payloads == []
     assert {host.replica.leader for host in world.hosts} == {"b"}
     propose(world, b"good")
-    assert watch.payloads == [b"good"]
+    assert checker.payloads == [b"good"]
 
 
 def run_under_faults(
@@ -147,11 +147,11 @@ def run_under_faults(
     Raises:
         Violation: Hosts or clients observed different orders.
     """
-    world, watch = world_of(names, seed, liars=liars)
+    world, checker = world_of(names, seed, liars=liars)
     world.compact_every = 7
     clients = ClosedClients(
         world,
-        watch,
+        checker,
         count=4,
         think_us=200_000,
         patience_us=10 * SECOND_US,
@@ -188,11 +188,11 @@ def run_under_faults(
     miss(None)
     world.run(begun_us + 24 * lasts_us)
     clients.stopped = True
-    before = len(watch.heights)
+    before = len(checker.heights)
     world.run(world.now_us + 60 * SECOND_US)
     for number in range(60):
-        if len(watch.heights) > before and {host.count for host in world.hosts} == {
-            len(watch.heights)
+        if len(checker.heights) > before and {host.count for host in world.hosts} == {
+            len(checker.heights)
         }:
             break
         if world.leader():
@@ -258,7 +258,7 @@ def commit_on_leader_only() -> list[bytes]:
         return None if lost and isinstance(message, Commit) else message
 
     liars = {name: lying(name, "bcd", withhold) for name in "abcd"}
-    world, watch = world_of("abcd", liars=liars)
+    world, checker = world_of("abcd", liars=liars)
     first = world.hosts[0]
     world.step(first, Propose(1, b"decided"))
     world.run(world.now_us + SECOND_US // 10)
@@ -270,8 +270,8 @@ def commit_on_leader_only() -> list[bytes]:
     propose(world, b"next")
     world.start(first)
     world.run(world.now_us + SECOND_US)
-    assert {host.count for host in world.hosts} == {len(watch.payloads)}
-    return watch.payloads
+    assert {host.count for host in world.hosts} == {len(checker.payloads)}
+    return checker.payloads
 
 
 def test_a_block_committed_by_one_replica_survives_a_view_change() -> None:
@@ -292,33 +292,33 @@ def test_at_most_one_block_of_an_equivocating_leader_commits() -> None:
             return PrePrepare(message.view, message.height, b"other")
         return message
 
-    world, watch = world_of("abcd", liars={"a": lying("a", "cd", other)})
+    world, checker = world_of("abcd", liars={"a": lying("a", "cd", other)})
     propose(world, b"one")
-    assert watch.payloads == []
+    assert checker.payloads == []
     world.run(world.now_us + 20 * SECOND_US)
     assert {host.replica.leader for host in world.hosts} == {"b"}
     propose(world, b"honest")
-    assert watch.payloads == [b"other", b"honest"], "two had prepared the other one"
+    assert checker.payloads == [b"other", b"honest"], "two had prepared the other one"
 
 
 def test_quorums_count_weight_rather_than_replicas() -> None:
     """Three of five replicas hold more than two thirds of the weight."""
     weights = {"a": 2, "b": 2, "c": 2, "d": 1, "e": 1}
-    world, watch = world_of("abcde", weights=weights)
+    world, checker = world_of("abcde", weights=weights)
     for host in world.hosts[3:]:
         world.crash(host)
     propose(world, b"heavy")
-    assert watch.payloads == [b"heavy"]
+    assert checker.payloads == [b"heavy"]
     world.crash(world.hosts[2])
     propose(world, b"light")
-    assert watch.payloads == [b"heavy"]
+    assert checker.payloads == [b"heavy"]
 
 
 def test_a_replica_that_missed_the_checkpoints_compacts_when_it_repeats_its_own() -> None:
-    world, watch = world_of("abcd")
+    world, checker = world_of("abcd")
     propose(world, b"erased")
     *others, late = world.hosts
-    compact = Compact(1, watch.snapshot(late))
+    compact = Compact(1, checker.snapshot(late))
     propose(world, b"kept")
     world.crash(late)
     for host in others:
@@ -334,11 +334,11 @@ def test_a_replica_that_missed_the_checkpoints_compacts_when_it_repeats_its_own(
 
 
 def test_state_transfer_requires_a_stable_checkpoint() -> None:
-    world, watch = world_of("abcd")
+    world, checker = world_of("abcd")
     world.crash(world.hosts[3])
     for number in range(4):
         propose(world, b"%d" % number)
-    data = watch.snapshot(world.hosts[0])
+    data = checker.snapshot(world.hosts[0])
     for host in world.hosts[:3]:
         world.step(host, Compact(4, data))
     world.run(world.now_us + SECOND_US)

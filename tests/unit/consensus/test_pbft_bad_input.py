@@ -356,7 +356,7 @@ def test_truncated_or_altered_frames_are_rejected(protocol: PbftProtocol) -> Non
 
 @BOTH
 def test_a_flood_from_one_replica_does_not_stop_progress(protocol: PbftProtocol) -> None:
-    world, watch = world_of("abcd", protocol=protocol)
+    world, checker = world_of("abcd", protocol=protocol)
     for message, view, height in product(samples(), VIEWS, HEIGHTS):
         changed = msgspec.structs.replace(message, view=view, height=height)
         for host in world.hosts[:3]:
@@ -364,7 +364,7 @@ def test_a_flood_from_one_replica_does_not_stop_progress(protocol: PbftProtocol)
     world.run(world.now_us + SECOND_US)  # lets the leader answer the overdue reports
     for number in range(3):
         propose(world, b"block %d" % number)
-    assert watch.payloads == [b"block 0", b"block 1", b"block 2"]
+    assert checker.payloads == [b"block 0", b"block 1", b"block 2"]
     assert {host.replica.state.view for host in world.hosts[:3]} == {0}
 
 
@@ -384,21 +384,21 @@ def test_echoes_beyond_the_window_are_not_stored() -> None:
 @BOTH
 def test_a_proposal_for_a_future_view_displaces_no_other(protocol: PbftProtocol) -> None:
     """Every replica leads some future view and can propose for it at any time."""
-    world, watch = world_of("abcd", protocol=protocol)
+    world, checker = world_of("abcd", protocol=protocol)
     leader = world.hosts[0].replica.state.members.leader
     far = next(view for view in range(1_000, 0, -1) if leader(view, 1) == "b")
     for host in world.hosts:
         if host.name != "b":
             deliver(world, host, "b", PrePrepare(far, 1, b"far"))
     propose(world, b"block")
-    assert watch.payloads == [b"block"]
+    assert checker.payloads == [b"block"]
     world.run(world.now_us + 60 * SECOND_US)
     assert {host.replica.state.view for host in world.hosts} == {0}, "nobody misses anything"
 
 
 def test_equivocation_does_not_block_earlier_heights() -> None:
     """Leaders rotate within a view, and `b` equivocates about its next height in each view."""
-    world, watch = world_of("abcd", protocol=HARDENED)
+    world, checker = world_of("abcd", protocol=HARDENED)
 
     def lie(_: object) -> None:
         for host in world.hosts:
@@ -417,4 +417,4 @@ def test_equivocation_does_not_block_earlier_heights() -> None:
         for host in world.hosts:
             world.step(host, Overdue())
         world.run(world.now_us + SECOND_US)
-    assert len(watch.payloads) > 5
+    assert len(checker.payloads) > 5

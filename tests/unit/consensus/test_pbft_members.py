@@ -61,7 +61,7 @@ class Proofs:
 
 @pytest.mark.parametrize("protocol", [PBFT, HARDENED], ids=lambda variant: variant.name)
 def test_proofs_verify_from_the_genesis_membership(protocol: PbftProtocol) -> None:
-    world, watch = world_of("abcdef", weights=FIRST, protocol=protocol)
+    world, checker = world_of("abcdef", weights=FIRST, protocol=protocol)
     world.clients = proofs = Proofs()
     blocks = 0
     for weights in (
@@ -75,7 +75,7 @@ def test_proofs_verify_from_the_genesis_membership(protocol: PbftProtocol) -> No
         for _ in range(3):
             propose(world, b"block %d" % blocks)
             blocks += 1
-    assert len(watch.payloads) == blocks
+    assert len(checker.payloads) == blocks
     assert {host.count for host in world.hosts} == {blocks}
     assert dict(world.hosts[5].replica.state.members.voters) == {"a": 5, "b": 4, "c": 4, "f": 4}
 
@@ -121,15 +121,15 @@ def test_a_restarted_replica_learns_the_new_membership() -> None:
 
 
 def test_a_change_that_the_application_rejects_is_not_committed() -> None:
-    world, watch = world_of("abcde", weights=FIRST)
-    world.judge = lambda host, _: b"yes" if host.name == "a" else b""
+    world, checker = world_of("abcde", weights=FIRST)
+    world.validate = lambda host, _: b"yes" if host.name == "a" else b""
     change(world, a=1)
     world.run(world.now_us + 20 * SECOND_US)
     assert {host.replica.state.members.names for host in world.hosts} == {tuple("abcd")}
     assert world.leader() is not world.hosts[0]
-    world.judge = lambda *_: b"yes"
+    world.validate = lambda *_: b"yes"
     propose(world, b"block")
-    assert watch.payloads == [b"block"]
+    assert checker.payloads == [b"block"]
 
 
 @pytest.mark.parametrize(
@@ -151,7 +151,7 @@ def test_invalid_change_blocks_are_not_decoded(payload: bytes) -> None:
 
 
 def test_a_replica_that_left_its_view_alone_still_names_the_leader() -> None:
-    world, watch = world_of("abcd")
+    world, checker = world_of("abcd")
     alone = world.hosts[3]
     links = [*links_between(world, 0b1000, 0b0111), *links_between(world, 0b0111, 0b1000)]
     for link in links:
@@ -171,7 +171,7 @@ def test_a_replica_that_left_its_view_alone_still_names_the_leader() -> None:
     world.run(world.now_us + 10 * SECOND_US)
     assert PBFT.view(alone.replica).leadership().leader == "b"
     propose(world, b"block")
-    assert watch.payloads == [b"block"]
+    assert checker.payloads == [b"block"]
 
 
 def test_a_replica_that_left_its_view_alone_names_the_leader_while_blocks_keep_coming() -> None:
@@ -215,7 +215,7 @@ def test_a_change_certifies_one_key_for_each_member_at_most(keys: Keys) -> None:
 
 def measure_transfer(known: int, missed: int) -> int:
     """Let a replica catch up after changes of weights; return the longest message's size."""
-    world, watch = world_of("abcd")
+    world, checker = world_of("abcd")
     first, late = world.hosts[0], world.hosts[3]
     for day in range(known):
         change(world, a=5 + day % 2, b=5, c=5, d=6)
@@ -223,7 +223,7 @@ def measure_transfer(known: int, missed: int) -> int:
     world.crash(late)
     for day in range(missed):
         change(world, a=6 + day % 2, b=6, c=6, d=5)
-    compact = Compact(first.replica.state.height, watch.snapshot(first))
+    compact = Compact(first.replica.state.height, checker.snapshot(first))
     for host in world.up():
         world.step(host, compact)
     world.run(world.now_us + SECOND_US)

@@ -37,9 +37,9 @@ def world_of(names: str) -> tuple[World, DecisionChecker]:
         return PlainReplica(host.name, names, host.disk.records, PATIENCE_MS, framing(host.name))
 
     world = connect_hosts(names, make, 1)
-    world.watch = watch = DecisionChecker()
+    world.checker = checker = DecisionChecker()
     begin(world)
-    return world, watch
+    return world, checker
 
 
 def offer(world: World, count: int, first: int = 0) -> None:
@@ -57,32 +57,32 @@ def partition(world: World, seconds: int, side: int) -> None:
 
 
 def test_a_block_commits_after_two_rounds_of_confirmations() -> None:
-    world, watch = world_of("abcd")
+    world, checker = world_of("abcd")
     offer(world, 1)
     replica = world.hosts[0].replica
-    assert watch.payloads == [b"block 0"]
+    assert checker.payloads == [b"block 0"]
     assert replica.height == 1 + replica.depth == 9
     offer(world, 20, first=1)
-    assert sorted(watch.payloads) == sorted(b"block %d" % number for number in range(21))
+    assert sorted(checker.payloads) == sorted(b"block %d" % number for number in range(21))
     assert {host.count for host in world.hosts} == {21}
 
 
 def test_a_crashed_delegate_misses_its_slots_and_catches_up() -> None:
-    world, watch = world_of("abcd")
+    world, checker = world_of("abcd")
     world.crash(world.hosts[1])
     offer(world, 8)
-    assert len(watch.payloads) == 6
+    assert len(checker.payloads) == 6
     world.start(world.hosts[1])
     world.run(world.now_us + SECOND_US)
     assert {host.count for host in world.hosts} == {6}
 
 
 def test_a_short_partition_heals() -> None:
-    world, watch = world_of("abcd")
+    world, checker = world_of("abcd")
     partition(world, 1, 0b0011)
     offer(world, 8)
     assert {host.count for host in world.hosts} == {8}
-    assert len(watch.payloads) == 8
+    assert len(checker.payloads) == 8
 
 
 def test_a_long_partition_forks_the_chain() -> None:
@@ -141,7 +141,7 @@ def test_invalid_blocks_are_reported_and_dropped(
 
 
 def test_a_committed_payload_is_not_committed_again() -> None:
-    world, watch = world_of("abcd")
+    world, checker = world_of("abcd")
     offer(world, 1)
     replica = world.hosts[2].replica
     data = framing("a").seal(Offer(b"block 0"), "c")
@@ -149,7 +149,7 @@ def test_a_committed_payload_is_not_committed_again() -> None:
         effect for effect in replica.step(Received("a", data), 0) if isinstance(effect, Decide)
     ]
     world.run(world.now_us + 5 * SECOND_US)
-    assert watch.payloads == [b"block 0"]
+    assert checker.payloads == [b"block 0"]
 
 
 @pytest.mark.parametrize("seed", range(6))

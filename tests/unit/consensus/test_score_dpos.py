@@ -134,14 +134,14 @@ def approve_own(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def assert_first_proposer_is_banned() -> None:
     """Run past the end of `a`'s turn, and assert that the others reject its block and ban it."""
-    world, watch = world_of("abcd", protocol=SCORE)
+    world, checker = world_of("abcd", protocol=SCORE)
     propose_all(world, BLOCKS + 1)
     world.run(world.now_us + 30 * SECOND_US)
     propose_all(world, BLOCKS, first=50)
     queue = queue_of(world, 1)
     assert queue.banned == [("a", BANNED_ELECTIONS)]
     assert "a" not in queue.waiting
-    assert len(watch.payloads) >= 2 * BLOCKS
+    assert len(checker.payloads) >= 2 * BLOCKS
 
 
 @pytest.mark.parametrize("hides", [True, False])
@@ -159,11 +159,11 @@ def test_an_equivocating_delegate_is_banned_permanently(hides: bool) -> None:
     def lying(honest: PbftReplica) -> ByzantineReplica:
         return ByzantineReplica(honest, equivocate(framing("a"), PbftMessage, "d", tamper))
 
-    world, watch = world_of("abcd", protocol=SCORE, liars={"a": lying})
+    world, checker = world_of("abcd", protocol=SCORE, liars={"a": lying})
     propose_all(world, 1)
     world.run(world.now_us + 10 * SECOND_US)
     propose_all(world, 4 * BLOCKS - 1, first=1)
-    assert watch.payloads == [b"block %d" % number for number in range(4 * BLOCKS)]
+    assert checker.payloads == [b"block %d" % number for number in range(4 * BLOCKS)]
     queue = queue_of(world)
     assert queue.waiting == list("bcd")
     assert queue.banned == [("a", FOR_GOOD - 1)]

@@ -167,8 +167,8 @@ def test_a_delegate_behind_the_snapshot_receives_it() -> None:
 def test_an_invalid_block_changes_the_leader_at_once() -> None:
     """Source: [AEPS22], 3.3, case 2: the altered result is rejected."""
     world, seen = world_of(3)
-    honest = world.judge
-    world.judge = lambda host, data: (
+    honest = world.validate
+    world.validate = lambda host, data: (
         honest(host, data) if host.name == "a" or data == b"good" else b""
     )
     propose(world, b"altered")
@@ -181,8 +181,8 @@ def test_an_invalid_block_changes_the_leader_at_once() -> None:
 def test_an_orphan_block_does_not_stop_the_chain() -> None:
     """Its parent never arrives, so no application ever finishes validating it."""
     world, seen = world_of(3)
-    honest = world.judge
-    world.judge = lambda host, data: honest(host, data) if data == b"good" else None
+    honest = world.validate
+    world.validate = lambda host, data: honest(host, data) if data == b"good" else None
     propose(world, b"floating")
     world.run(world.now_us + 30 * SECOND_US)
     assert world.leader() is not world.hosts[0]
@@ -194,7 +194,7 @@ def test_an_orphan_block_does_not_stop_the_chain() -> None:
 def test_slow_validation_extends_the_timeout(judge_s: int, changes: int) -> None:
     """Delegates exclude their own validation time, and give each next leader more time."""
     world, seen = world_of(3)
-    world.judge_us = judge_s * SECOND_US
+    world.validation_us = judge_s * SECOND_US
     leaders = []
     while not seen.by_host:
         leader = world.leader()
@@ -219,11 +219,11 @@ def run_under_crashes(seed: int) -> int:
         Violation: Delegates or clients observed different orders.
     """
     world, _ = world_of(3, seed)
-    watch = DecisionChecker()
-    world.watch, world.compact_every = watch, 7
+    checker = DecisionChecker()
+    world.checker, world.compact_every = checker, 7
     clients = ClosedClients(
         world,
-        watch,
+        checker,
         count=4,
         think_us=200_000,
         patience_us=40 * SECOND_US,
@@ -253,7 +253,7 @@ def run_under_crashes(seed: int) -> int:
     clients.stopped = True
     world.run(begun_us + 30 * down_us)
     clients.check()
-    assert {host.count for host in world.hosts} == {len(watch.heights)}
+    assert {host.count for host in world.hosts} == {len(checker.heights)}
     return clients.acknowledged
 
 
@@ -265,7 +265,7 @@ def test_clients_see_one_order_while_delegates_crash(seed: int) -> None:
 def run_partitioned_leader() -> list[bytes]:
     """Let a partitioned leader and then its successor propose, and return the commits."""
     world, _ = world_of(3)
-    world.watch = watch = DecisionChecker()
+    world.checker = checker = DecisionChecker()
     first, second, _ = world.hosts
     arrange(world, [Action(world.now_us, world.now_us + 20 * SECOND_US, "partition", (1,))])
     world.run(world.now_us + 1)
@@ -275,7 +275,7 @@ def run_partitioned_leader() -> list[bytes]:
     assert world.leader() is second
     world.step(second, Propose(1, b"together"))
     world.run(world.now_us + 60 * SECOND_US)
-    return watch.payloads
+    return checker.payloads
 
 
 def test_a_partitioned_leader_commits_nothing() -> None:

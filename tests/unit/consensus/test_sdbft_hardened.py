@@ -22,7 +22,7 @@ from gridpact.lab.simulator.world import World
 @pytest.mark.parametrize("count", [1, 3, 4, 5])
 def test_each_delegate_leads_for_one_block(count: int) -> None:
     """Source: [AEPS22], 2.2: the leader rotates with every round."""
-    world, watch = world_of("abcdefg"[:count], protocol=HARDENED)
+    world, checker = world_of("abcdefg"[:count], protocol=HARDENED)
     leaders = []
     others = count - 1
     for number in range(count + 1):
@@ -35,18 +35,18 @@ def test_each_delegate_leads_for_one_block(count: int) -> None:
         expected = others + count * others + others * others + 2 * count * others
         assert world.messages - before == expected
     assert leaders == [*"abcdefg"[:count], "a"]
-    assert watch.payloads == [b"block %d" % number for number in range(count + 1)]
+    assert checker.payloads == [b"block %d" % number for number in range(count + 1)]
     assert {host.count for host in world.hosts} == {count + 1}
 
 
 def test_a_crashed_leader_is_skipped() -> None:
-    world, watch = world_of("abc", protocol=HARDENED)
+    world, checker = world_of("abc", protocol=HARDENED)
     world.crash(world.hosts[0])
     world.step(world.hosts[2], Overdue())
     world.run(world.now_us + 20 * SECOND_US)
     assert {host.replica.leader for host in world.up()} == {"b"}
     propose(world, b"block")
-    assert watch.payloads == [b"block"]
+    assert checker.payloads == [b"block"]
 
 
 def test_a_read_during_a_commit_is_redirected_to_the_next_leader() -> None:

@@ -92,7 +92,7 @@ def test_the_hardened_profile_commits_a_withheld_block_under_the_next_leader() -
         message = read(msgspec.msgpack.decode(send.data, type=Frame).body)
         return () if type(message).__name__ in keeps else (send,)
 
-    world, watch = world_of(
+    world, checker = world_of(
         "abc", liars={"a": lambda honest: ByzantineReplica(honest, withhold)}, protocol=HARDENED
     )
     world.step(world.hosts[0], Propose(1, b"one"))
@@ -105,5 +105,5 @@ def test_the_hardened_profile_commits_a_withheld_block_under_the_next_leader() -
     world.run(world.now_us + 20 * SECOND_US)
     world.step(world.hosts[1], Overdue())
     world.run(world.now_us + 20 * SECOND_US)
-    assert watch.payloads == [b"one"]
+    assert checker.payloads == [b"one"]
     assert {host.count for host in world.hosts[1:]} == {1}

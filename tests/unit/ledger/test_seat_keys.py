@@ -108,7 +108,9 @@ def test_rules_6_have_no_rotation() -> None:
 def test_validators_vote_only_under_the_ledgers_keys(payload, label, subject) -> None:
     bench, fed = make_bench(), []
     bench.accept(rotate(bench, OWN, "second"))
-    ledger = SimpleNamespace(application=bench.application, engine="pbft", judge=lambda _: b"\x00")
+    ledger = SimpleNamespace(
+        application=bench.application, engine="pbft", validate=lambda _: b"\x00"
+    )
     weights = tuple(bench.application.engine_state.validators)
     rotated = ((OWN, key(label).public),) if label else ()
     checks = ProposalChecks(ledger, SimpleNamespace(feed=fed.append), lambda: weights)

@@ -10,7 +10,7 @@ from gridpact.community.actions.types import ActionOutcome, DirectAction, Sessio
 from gridpact.community.demo_guard import require_real
 from gridpact.community.findings import Finding, Level
 from gridpact.community.mail_password import has_mail_password, read_mail_password
-from gridpact.community.mailbox.fetching import FetchReport, fetch_mail
+from gridpact.community.mailbox.download import FetchReport, fetch_mail
 from gridpact.community.mailbox.state import check_mailbox
 from gridpact.community.readings.inbox import is_complete, scan_inbox
 from gridpact.core.errors import InputError, Problem

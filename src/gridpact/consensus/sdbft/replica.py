@@ -232,11 +232,11 @@ class SdbftReplica:
     def _on_propose(self, token: int, payload: bytes) -> None:
         """Validate a payload before sending it to all delegates. Source: step 2."""
         if self.may_propose and 0 < len(payload) <= PAYLOAD_MAX:
-            self._judge(payload)
+            self._validate(payload)
         else:
             self._effects.append(Refused(token, self.leader))
 
-    def _judge(self, payload: bytes) -> None:
+    def _validate(self, payload: bytes) -> None:
         """Ask the application to validate a proposal. Source: step 3."""
         self._asked += 1
         self.proposal, self._validation_token = payload, self._asked
@@ -280,7 +280,7 @@ class SdbftReplica:
             if message.turn > self.turn:
                 self._begin_turn(message.turn)
             if self._is_free:
-                self._judge(message.payload)
+                self._validate(message.payload)
 
     def _on_approval(self, peer: str, message: Approval, data: bytes) -> None:
         """As the leader, collect a signature. Source: step 4."""

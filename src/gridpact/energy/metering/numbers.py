@@ -11,7 +11,7 @@ import polars as pl
 from gridpact.energy.metering.detection.vocabulary import NO_VALUE
 from gridpact.energy.metering.rows import concatenate
 from gridpact.energy.tables import fixed_point
-from gridpact.energy.tables.encoded import split_distinct
+from gridpact.energy.tables.dictionary_text import split_distinct
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping

@@ -20,11 +20,11 @@ from gridpact.energy.metering.detection.proposal import SENDER, propose
 from gridpact.energy.metering.detection.repetition import join_tables, names_its_meters
 from gridpact.energy.metering.detection.units import contradicts_stated_unit
 from gridpact.energy.metering.gaps import check_span, fill_gaps
-from gridpact.energy.metering.merging import Part, SeriesMerger
 from gridpact.energy.metering.messages.assembly import read_messages
 from gridpact.energy.metering.messages.files import explain_other_message, is_message_file
 from gridpact.energy.metering.meter_file import MeterFile
 from gridpact.energy.metering.profile_layout import ProfileLayouts
+from gridpact.energy.metering.series_merger import Part, SeriesMerger
 from gridpact.energy.metering.settings import (
     DELIMITERS,
     POLICY_KEYS,

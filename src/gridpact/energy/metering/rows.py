@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 import polars as pl
 
-from gridpact.energy.tables.encoded import split_distinct
+from gridpact.energy.tables.dictionary_text import split_distinct
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

@@ -13,11 +13,11 @@ from gridpact.core.model import ProfileLayout, Quality, Repeats
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import find_profile
 from gridpact.energy.metering.file_format import add_time_column, value_columns
-from gridpact.energy.metering.merging import merge_parts
 from gridpact.energy.metering.meter_file import MeterFile
 from gridpact.energy.metering.named_layout import lay_out_series
 from gridpact.energy.metering.public_datasets import CATEGORY, CUSTOMER, DATE, lay_out_ausgrid
 from gridpact.energy.metering.reader import read_with_gaps
+from gridpact.energy.metering.series_merger import merge_parts
 from gridpact.energy.metering.series_names import SUM, parts_of, within_file
 from gridpact.energy.metering.settings import list_settings
 from gridpact.energy.metering.slots import SlotEnergy, add_terms

@@ -15,7 +15,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.dialect import detect_delimiter, detect_encoding
-from gridpact.energy.tables.encoded import choose_types
+from gridpact.energy.tables.dictionary_text import choose_types
 from gridpact.energy.tables.header import HEAD_ROWS
 from gridpact.energy.tables.problems import STOP_AFTER, unreadable_file
 from gridpact.energy.tables.table import Table

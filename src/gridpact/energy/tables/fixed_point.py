@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.quantize import whole_from_decimal
-from gridpact.energy.tables.encoded import split_distinct
+from gridpact.energy.tables.dictionary_text import split_distinct
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

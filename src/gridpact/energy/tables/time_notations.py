@@ -11,7 +11,7 @@ import numpy as np
 
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
-from gridpact.energy.tables.encoded import split_distinct
+from gridpact.energy.tables.dictionary_text import split_distinct
 
 if TYPE_CHECKING:
     import polars as pl

@@ -17,7 +17,7 @@ import numpy as np
 from gridpact.core.model import IntervalLabel
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.tables import time_notations
-from gridpact.energy.tables.encoded import split_distinct
+from gridpact.energy.tables.dictionary_text import split_distinct
 from gridpact.energy.tables.time_notations import (
     NO_OFFSET,
     SERIAL_DATE,

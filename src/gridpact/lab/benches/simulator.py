@@ -58,7 +58,7 @@ def _time_without_checkers(plans: list[Plan]) -> tuple[float, int, float]:
     started, messages = process_time(), 0
     for plan in plans:
         world = Trial(plan).world
-        world.watch = None
+        world.checker = None
         for host in world.hosts:
             world.start(host)
         world.run(plan.active_us)

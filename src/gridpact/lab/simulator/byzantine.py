@@ -117,7 +117,7 @@ def with_twins(plan: Plan, count: int = 1) -> Plan:
     )
 
 
-def two_faced(plan: Plan, liars: int, members: int) -> Plan:
+def two_faced(plan: Plan, equivocators: int, members: int) -> Plan:
     """Return a plan in which each Byzantine member runs twice, once for each half of the others.
 
     Args:
@@ -132,13 +132,13 @@ def two_faced(plan: Plan, liars: int, members: int) -> Plan:
         network=replace(plan.network, tables=tables),
         ppm=tuple(plan.ppm[index] for index in like),
     )
-    middle = (liars + members + 1) // 2
-    originals, twins = range(liars), range(members, members + liars)
+    middle = (equivocators + members + 1) // 2
+    originals, twins = range(equivocators), range(members, members + equivocators)
     apart = [(twin, index) for twin in originals for index in (*range(middle, members), *twins)]
-    apart += [(twin, index) for twin in twins for index in range(liars, middle)]
+    apart += [(twin, index) for twin in twins for index in range(equivocators, middle)]
     silences = [
         Action(0, plan.active_us, "one-way", pair)
         for here, there in apart
         for pair in ((here, there), (there, here))
     ]
-    return replace(with_twins(group, liars), actions=(*plan.actions, *silences))
+    return replace(with_twins(group, equivocators), actions=(*plan.actions, *silences))

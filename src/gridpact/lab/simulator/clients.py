@@ -32,7 +32,7 @@ class ClosedClients:
     def __init__(
         self,
         world: World,
-        watch: DecisionChecker,
+        checker: DecisionChecker,
         *,
         count: int,
         think_us: int,
@@ -40,7 +40,7 @@ class ClosedClients:
         reads: float,
         payload_bytes: int,
     ) -> None:
-        self._world, self._watch = world, watch
+        self._world, self._checker = world, checker
         self._think_us, self._patience_us, self._reads = think_us, patience_us, reads
         self._padding = bytes(max(0, payload_bytes - 16))
         self._hints = [""] * count
@@ -102,7 +102,7 @@ class ClosedClients:
 
     def on_read_ready(self, host: Host, effect: ReadReady) -> None:
         """Complete a read with the height that the host has executed."""
-        heights = self._watch.heights
+        heights = self._checker.heights
         if host.count < len(heights) and heights[host.count] <= effect.height:
             raise Violation(
                 "reads wait",
@@ -140,7 +140,7 @@ class ClosedClients:
         Raises:
             Violation: either property is violated.
         """
-        places = self._watch.places
+        places = self._checker.places
         for operation in self.operations:
             if operation.payload:
                 height = places.get(operation.payload, -1)

@@ -88,11 +88,11 @@ def _cut(links: Sequence[Link]) -> Undo:
     for link in links:
         link.cut += 1
 
-    def mend() -> None:
+    def repair() -> None:
         for link in links:
             link.cut -= 1
 
-    return mend
+    return repair
 
 
 def _partition(world: World, mask: int) -> Undo:

@@ -44,13 +44,15 @@ class ProtocolMutant:
     """Factory of the mutant's replicas; None uses the correct ones."""
     cuts: tuple[tuple[int, int], ...] = ()
     """Additional (start, end) partitions of the leader, in minimum election timeouts."""
-    liars: tuple[int, int] | None = None
+    equivocators: tuple[int, int] | None = None
     """(Byzantine members, all members) if twins are the only fault; None uses the seed's faults."""
 
     def plan(self, seed: int) -> Plan:
         """Return a seed's simulation plan, with the additional faults that expose this mutant."""
-        if self.liars is not None:
-            return two_faced(plan_of(self.protocol, Profile.HARDENED, seed, kinds=()), *self.liars)
+        if self.equivocators is not None:
+            return two_faced(
+                plan_of(self.protocol, Profile.HARDENED, seed, kinds=()), *self.equivocators
+            )
         plan = plan_of(self.protocol, Profile.HARDENED, seed)
         unit_us = plan.unit_us
         cuts = [Action(at * unit_us, to * unit_us, "partition", (0,)) for at, to in self.cuts]
@@ -102,15 +104,17 @@ BROKEN = {
         15,
         with_rules(quorum=CarelessFlexibleQuorum(1)),
     ),
-    "one liar too many": ProtocolMutant("pbft", {"state machine agreement"}, 5, liars=(2, 4)),
+    "one liar too many": ProtocolMutant(
+        "pbft", {"state machine agreement"}, 5, equivocators=(2, 4)
+    ),
     "more than half decides": ProtocolMutant(
-        "pbft", {"decisions are proved"}, 5, MajorityReplica, liars=(1, 5)
+        "pbft", {"decisions are proved"}, 5, MajorityReplica, equivocators=(1, 5)
     ),
     "half of the delegates decide": ProtocolMutant(
-        "score-dpos", {"decisions are proved"}, 5, HalfReplica, liars=(1, 4)
+        "score-dpos", {"decisions are proved"}, 5, HalfReplica, equivocators=(1, 4)
     ),
     "blocks committed at once": ProtocolMutant(
-        "sdbft", {"state machine agreement"}, 20, HastyDelegate, liars=(1, 3)
+        "sdbft", {"state machine agreement"}, 20, HastyDelegate, equivocators=(1, 3)
     ),
 }
 """Protocol mutants, keyed by a description of the bug."""

@@ -234,10 +234,10 @@ class _Stage:
                 raise InputError([Problem(trace.played.where, text)])
             actor = self._actors.setdefault(name, _Actor(name, len(self._actors)))
             actor.traces.append(trace)
-        self._watch: _ReplayChecker | None = None
+        self._checker: _ReplayChecker | None = None
         self._replay.unwatched = self._missing()
         if not self._replay.unwatched:
-            self._watch = _ReplayChecker(
+            self._checker = _ReplayChecker(
                 {name: [actor.host] for name, actor in self._actors.items()}
             )
 
@@ -332,9 +332,9 @@ class _Stage:
 
     def _notify_checker(self, hook: Callable[..., None], *arguments: object) -> None:
         """Call a hook of the checker, unless checking has stopped."""
-        if self._watch is not None:
+        if self._checker is not None:
             try:
-                hook(self._watch, *arguments)
+                hook(self._checker, *arguments)
             except Violation as violation:
                 self._record_violation(str(violation))
 
@@ -343,7 +343,7 @@ class _Stage:
         self._stop_checking("checking stops at the first violation")
 
     def _stop_checking(self, why: str) -> None:
-        self._watch = None
+        self._checker = None
         self._replay.unwatched = self._replay.unwatched or why
 
 

@@ -66,9 +66,9 @@ class Subject(ABC):
         """Maps a payload to the application's digest of it, to which its commit proof refers."""
         self.signers: dict[str, Signer] = {}
         """Signers that replace a replica's plain key at its next start, by name."""
-        self.watch = self._watch(by_name)
+        self.checker = self._build_checker(by_name)
 
-    def _watch(self, _: Mapping[str, Sequence[Host]]) -> DecisionChecker:
+    def _build_checker(self, _: Mapping[str, Sequence[Host]]) -> DecisionChecker:
         """Create the protocol's invariant checker."""
         return DecisionChecker()
 
@@ -91,7 +91,7 @@ class RaftSubject(Subject):
     must_be_told = False
     replica_kind = RaftReplica
 
-    def _watch(self, by_name: Mapping[str, Sequence[Host]]) -> DecisionChecker:
+    def _build_checker(self, by_name: Mapping[str, Sequence[Host]]) -> DecisionChecker:
         return RaftChecker(by_name)
 
     def replica(self, host: Host, random: Random) -> Replica:
@@ -125,7 +125,7 @@ class PbftSubject(Subject):
         self._changes: dict[int, Answer] = {}
         """Membership changes by height; a proof omits those that earlier proofs contained."""
 
-    def _watch(self, _: Mapping[str, Sequence[Host]]) -> DecisionChecker:
+    def _build_checker(self, _: Mapping[str, Sequence[Host]]) -> DecisionChecker:
         return ProofChecker(self._is_proved)
 
     def _is_proved(self, proof: bytes, payload: bytes) -> bool:

@@ -73,12 +73,12 @@ class Trial:
             plan.names, self._make, plan.network, random, disk_us=plan.disk_us, ppm=plan.ppm
         )
         self.subject = self.make_subject(plan, self.keys, self.world.by_name, replica)
-        self.watch = self.subject.watch
-        self.world.watch = self.watch
+        self.checker = self.subject.checker
+        self.world.checker = self.checker
         self.world.compact_every = plan.compact_every
         self.clients = ClosedClients(
             self.world,
-            self.watch,
+            self.checker,
             count=plan.clients,
             think_us=plan.think_us,
             patience_us=3 * plan.unit_us // 2,
@@ -104,18 +104,18 @@ class Trial:
             rule, words = violation.rule, violation.words
         except Exception as error:  # noqa: BLE001 - whatever a replica raises is a finding
             rule, words = "never raises", f"{type(error).__name__}: {error}"
-        world, watch = self.world, self.watch
+        world, checker = self.world, self.checker
         return TrialOutcome(
             self.plan.seed,
             rule,
             words,
             world.messages,
             world.steps,
-            watch.elections,
-            len(watch.heights),
+            checker.elections,
+            len(checker.heights),
             self.clients.acknowledged,
             self._healed_us / self.plan.unit_us,
-            watch.state_hash(),
+            checker.state_hash(),
         )
 
     def start(self) -> None:
@@ -151,15 +151,15 @@ class Trial:
 
     def _wait_for_recovery(self) -> None:
         """Wait for a leader, a new decision, and all members to have every decision."""
-        world, watch = self.world, self.watch
+        world, checker = self.world, self.checker
         healed_us = world.now_us
         step_us = self.plan.unit_us // PROBES_A_UNIT
         live_units = traits_of(self.plan.protocol, self.plan.profile).live_units
         for number in range(1, live_units * PROBES_A_UNIT + 1):
             world.run(healed_us + number * step_us)
             leader = world.leader()
-            probed = b"probe 1" in watch.places or any(
-                b"probe %d" % earlier in watch.places for earlier in range(2, number)
+            probed = b"probe 1" in checker.places or any(
+                b"probe %d" % earlier in checker.places for earlier in range(2, number)
             )
             if leader and probed and self._all_caught_up(leader):
                 self._healed_us = world.now_us - healed_us
@@ -172,14 +172,14 @@ class Trial:
         raise Violation(
             LIVENESS,
             f"no recovery within {live_units} minimum election timeouts after healing: leader "
-            f"{leader.name if leader else 'none'}, {len(watch.heights)} commits, executed by each "
-            f"host: {counts}",
+            f"{leader.name if leader else 'none'}, {len(checker.heights)} commits, executed by "
+            f"each host: {counts}",
         )
 
     def _all_caught_up(self, leader: Host) -> bool:
         world = self.world
         members = self.subject.members(leader.replica)
-        total = len(self.watch.heights)
+        total = len(self.checker.heights)
         return all(host.count == total for name in members for host in world.by_name[name])
 
 

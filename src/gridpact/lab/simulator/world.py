@@ -92,19 +92,19 @@ class World:
             for other, link in zip(self.hosts, host.links, strict=True):
                 if other is not host:
                     host.routes.setdefault(other.name, []).append((other, link))
-        self.watch: DecisionChecker | None = None
+        self.checker: DecisionChecker | None = None
         self.clients: Clients | None = None
         self.sent: Callable[[int, str, str, bytes], None] | None = None
         """Called with each message: time in microseconds, sender, receiver, bytes."""
         self.executed: Callable[[Host, Decide], None] | None = None
         """Called with each decision that a host has executed."""
-        self.judge: Callable[[Host, bytes], bytes | None] = lambda _, data: sha256(data).digest()
+        self.validate: Callable[[Host, bytes], bytes | None] = lambda _, data: sha256(data).digest()
         """Returns the application's digest of a proposal: empty to reject it, or None to model an
         application that waits forever for missing blocks.
         """
         self.accuracy: Callable[[Host], tuple[tuple[str, int], ...]] = lambda _: ()
         """Returns the validators' carbon accuracy in a host's application; see `Judged`."""
-        self.judge_us = 0
+        self.validation_us = 0
         """Time that the application takes to validate a proposal."""
         self.wanted: tuple[tuple[str, int], ...] = ()
         """Requested voters as (member, weight), sorted by name; empty if no change is requested."""
@@ -180,8 +180,8 @@ class World:
         host.alive = True
         host.count = host.height = 0
         host.replica = self._make(host, Random(self.random.getrandbits(64)))
-        if self.watch:
-            self.watch.on_start(host)
+        if self.checker:
+            self.checker.on_start(host)
         self._apply_effects(host, host.replica.start(self.clock_ms(host)))
 
     def crash(self, host: Host, kept_permille: int = 0) -> None:
@@ -200,8 +200,8 @@ class World:
         """Deliver an event to a running host."""
         self.steps += 1
         effects = host.replica.step(event, self.clock_ms(host))
-        if self.watch:
-            self.watch.on_step(host)
+        if self.checker:
+            self.checker.on_step(host)
         if host.trap:
             self._trigger_trap(host, effects)
         if effects and host.alive:
@@ -209,10 +209,10 @@ class World:
 
     def _apply_effects(self, host: Host, effects: list[Effect]) -> None:
         """Apply effects in order; a `Persist` delays all later ones, even those of later steps."""
-        if self.watch:
+        if self.checker:
             for effect in effects:
                 if type(effect) is Persist:
-                    self.watch.on_write(host, effect)
+                    self.checker.on_write(host, effect)
         busy = host.token
         if busy:
             host.effects.extend(effects)
@@ -241,8 +241,8 @@ class World:
             return
         host.disk.finish()
         host.token = 0
-        if self.watch:
-            self.watch.on_sync(host)
+        if self.checker:
+            self.checker.on_sync(host)
         effects = host.effects
         while effects and not host.token:
             effect = effects.popleft()
@@ -264,10 +264,10 @@ class World:
         elif isinstance(effect, CancelTimer):
             host.timers.pop(effect.timer, None)
         elif isinstance(effect, Restore):
-            if self.watch:
-                self.watch.on_restore(host, effect)
+            if self.checker:
+                self.checker.on_restore(host, effect)
         elif isinstance(effect, Judge):
-            at_us = self.now_us + self.judge_us
+            at_us = self.now_us + self.validation_us
             self.at(at_us, self._validate_proposal, (host, host.replica, effect))
         elif self.clients and isinstance(effect, ReadReady):
             self.clients.on_read_ready(host, effect)
@@ -296,8 +296,8 @@ class World:
         self._push(self.now_us + delay_us, SYNCED, host, host.replica, None)
 
     def _decide(self, host: Host, effect: Decide) -> None:
-        if self.watch:
-            self.watch.on_decide(host, effect)
+        if self.checker:
+            self.checker.on_decide(host, effect)
         else:
             host.count += 1
             host.height = effect.height
@@ -305,20 +305,20 @@ class World:
             self.executed(host, effect)
         if self.clients:
             self.clients.on_decide(host, effect)
-        if self.compact_every and self.watch and host.count % self.compact_every == 0:
+        if self.compact_every and self.checker and host.count % self.compact_every == 0:
             self.at(self.now_us, self.compact, host)
 
     def _validate_proposal(self, asked: tuple[Host, object, Judge]) -> None:
         host, replica, question = asked
-        subject = self.judge(host, question.payload)
+        subject = self.validate(host, question.payload)
         if host.replica is replica and subject is not None:
             accuracy = () if question.payload else self.accuracy(host)
             self.step(host, Judged(question.token, subject, accuracy))
 
     def compact(self, host: Host) -> None:
         """Give a host's replica a snapshot of the executed decisions."""
-        if host.alive and host.count and self.watch and host.paused_until_us <= self.now_us:
-            self.step(host, Compact(host.height, self.watch.snapshot(host)))
+        if host.alive and host.count and self.checker and host.paused_until_us <= self.now_us:
+            self.step(host, Compact(host.height, self.checker.snapshot(host)))
 
     def _trigger_trap(self, host: Host, effects: list[Effect]) -> None:
         """Crash in the middle of a step if the host's armed crash point is reached."""

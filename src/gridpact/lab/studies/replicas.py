@@ -43,7 +43,7 @@ SIGNATURE_BYTES = 64
 """Size of an Ed25519 signature, so that traffic matches a real network."""
 PAPER_PATIENCE_MS = 5_000
 """Leader timeout of a delegate in SDBFT's paper profile; see its `PROTOCOL.md`."""
-JUDGE_US = US_PER_MS
+VALIDATION_US = US_PER_MS
 """Time to verify a clearing, as measured by `gridpact lab bench verify`."""
 POLL_US = 10 * US_PER_MS
 """Interval at which pending payloads are offered to the leader."""
@@ -138,7 +138,7 @@ def world_of(
     network = NetworkPlan("constant", tables, ordered=True, lost=0.0, duplicated=0.0)
     world = World(names, make, network, Random(seed), disk_us=disk_us)
     is_crash_tolerant = kind.finality is Finality.CRASH
-    world.watch = DecisionChecker() if is_crash_tolerant else ProofChecker(is_proved)
+    world.checker = DecisionChecker() if is_crash_tolerant else ProofChecker(is_proved)
     return world
 
 

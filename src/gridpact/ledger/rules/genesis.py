@@ -139,7 +139,7 @@ class Succession(Wire, frozen=True):
     chain: Hash
     """Genesis hash of that chain."""
     root: Hash
-    """Root of the entries that are carried over; see `ledger.succession.carried`."""
+    """Root of the entries that are carried over; see `ledger.succession.carry_over`."""
     sharing_key: Annotated[int, Meta(ge=1, le=5)]
     """The `SharingKey` that divides the days before the first trading day."""
 

@@ -169,7 +169,7 @@ def advance(job: TraceJob, now: BarrierState) -> TraceJob:
 
 def replay_arbitration(job: TraceJob) -> ReplayResult:
     """Replay the arbitration over all finished runs."""
-    terms, judge = job.terms, _RecordedJudge(job)
+    terms, verifier = job.terms, _RecordedVerifier(job)
     machine: Job[int]
     machine, effects = start(
         _MODES[terms.mode], terms.providers, terms.fee_nano, terms.centre_cost_nano
@@ -180,7 +180,7 @@ def replay_arbitration(job: TraceJob) -> ReplayResult:
         name = run.provider
         event = ProviderTimeout(name) if run.absent else ProviderResponse(name, index)
         try:
-            machine, more = step(machine, event, judge)
+            machine, more = step(machine, event, verifier)
         except _UnjudgedError:
             return ReplayResult(machine, effects, judged=False)
         effects += more
@@ -191,7 +191,7 @@ class _UnjudgedError(Exception):
     """The arbitration needs a judgement that has not been submitted."""
 
 
-class _RecordedJudge:
+class _RecordedVerifier:
     """A judge that looks up the judgements submitted by the grid operator."""
 
     def __init__(self, job: TraceJob) -> None:
@@ -224,9 +224,9 @@ def _arbitrate(job: TraceJob, now: BarrierState) -> TraceJob:
         if state is TraceState.NO_RESULT:
             return _end_job(job, state, now)
         if state is TraceState.ACCEPTED:
-            accepted = -1 if replay_result.job.accepted is None else replay_result.job.accepted
+            run = -1 if replay_result.job.accepted is None else replay_result.job.accepted
             accepted = replace(
-                job, need=TraceNeed.RATES, due_s=_next_deadline_s(job, now), stands=accepted
+                job, need=TraceNeed.RATES, due_s=_next_deadline_s(job, now), stands=run
             )
             return replace(accepted, escrow_nano=0)
         if any(map(_is_open, job.runs)):

@@ -174,7 +174,7 @@ def start(mode: Mode, providers: Sequence[str], fee: int, centre_cost: int) -> S
 
 
 def step(
-    job: Job[A], event: ProviderResponse[A] | ProviderTimeout, judge: ResultVerifier[A]
+    job: Job[A], event: ProviderResponse[A] | ProviderTimeout, verifier: ResultVerifier[A]
 ) -> Step[A]:
     """Apply an event to a job. An event from a provider that is not pending is ignored."""
     name = event.provider
@@ -184,20 +184,22 @@ def step(
     if isinstance(event, ProviderTimeout):
         job = replace(job, absent=job.absent | {name})
     elif name == CENTRE:
-        return _step_centre(job, event.answer, judge)
+        return _step_centre(job, event.answer, verifier)
     else:
         answers = (*job.results.get(name, ()), event.answer)
         job = replace(job, results=MappingProxyType({**job.results, name: answers}))
     if name == CENTRE:
         return replace(job, stage=Stage.TIMED_OUT), ()
     if job.mode is Mode.RESIDUAL:
-        return _step_residual(job, name, judge)
+        return _step_residual(job, name, verifier)
     if job.stage is Stage.FIRST:
-        return _step_first(job, judge)
-    return _step_again(job, judge) if job.stage is Stage.AGAIN else _step_third(job, name, judge)
+        return _step_first(job, verifier)
+    return (
+        _step_again(job, verifier) if job.stage is Stage.AGAIN else _step_third(job, name, verifier)
+    )
 
 
-def _step_first(job: Job[A], judge: ResultVerifier[A]) -> Step[A]:
+def _step_first(job: Job[A], verifier: ResultVerifier[A]) -> Step[A]:
     missing = 2 - len(job.results) - len(job.waiting)
     if missing and job.reserve:
         return _hire(job, missing)
@@ -206,57 +208,59 @@ def _step_first(job: Job[A], judge: ResultVerifier[A]) -> Step[A]:
     if missing:
         return _to_centre(job)
     first, second = _pair(job)
-    if judge.same(_last(job, first), _last(job, second)):
-        return _accept(job, _last(job, first), (first, second), judge)
+    if verifier.same(_last(job, first), _last(job, second)):
+        return _accept(job, _last(job, first), (first, second), verifier)
     asked = frozenset((first, second))
     return replace(job, stage=Stage.AGAIN, waiting=asked), (Hire(first), Hire(second))
 
 
-def _step_again(job: Job[A], judge: ResultVerifier[A]) -> Step[A]:
+def _step_again(job: Job[A], verifier: ResultVerifier[A]) -> Step[A]:
     if job.waiting:
         return job, ()
     pair = first, second = _pair(job)
     strikes = tuple(
-        Strike(name) for name in pair if not judge.same(job.results[name][0], _last(job, name))
+        Strike(name) for name in pair if not verifier.same(job.results[name][0], _last(job, name))
     )
-    if judge.same(_last(job, first), _last(job, second)):
-        job, paid = _accept(job, _last(job, first), pair, judge)
+    if verifier.same(_last(job, first), _last(job, second)):
+        job, paid = _accept(job, _last(job, first), pair, verifier)
         return job, (*strikes, *paid)
     job, hired = _hire(replace(job, stage=Stage.THIRD), 1)
     return job, (*strikes, *hired)
 
 
-def _step_third(job: Job[A], name: str, judge: ResultVerifier[A]) -> Step[A]:
+def _step_third(job: Job[A], name: str, verifier: ResultVerifier[A]) -> Step[A]:
     if name not in job.results:
         return _hire(job, 1)
     pair, third = _pair(job), _last(job, name)
-    right = tuple(provider for provider in pair if judge.same(_last(job, provider), third))
+    right = tuple(provider for provider in pair if verifier.same(_last(job, provider), third))
     if len(right) == 2:  # ours: agreement has a tolerance, and III lies between the two
-        right = tuple(provider for provider in pair if judge.right(_last(job, provider)))
+        right = tuple(provider for provider in pair if verifier.right(_last(job, provider)))
     if not right:
         return _to_centre(job)
     answer = _last(job, right[0])
-    job, effects = _accept(job, answer, right, judge)
+    job, effects = _accept(job, answer, right, verifier)
     wrong = [provider for provider in pair if provider not in right]
     payer = wrong[0] if wrong else GRID
     strikes = tuple(Strike(provider) for provider in wrong)
     return job, (*effects, *_payment(payer, name, job.fee), *strikes)
 
 
-def _step_residual(job: Job[A], name: str, judge: ResultVerifier[A]) -> Step[A]:
+def _step_residual(job: Job[A], name: str, verifier: ResultVerifier[A]) -> Step[A]:
     if name not in job.results:
         return _hire(job, 1)
-    if judge.right(_last(job, name)):
-        return _accept(job, _last(job, name), (name,), judge)
+    if verifier.right(_last(job, name)):
+        return _accept(job, _last(job, name), (name,), verifier)
     job, effects = _hire(job, 1)
     return job, (Strike(name), *effects)
 
 
-def _step_centre(job: Job[A], answer: A, judge: ResultVerifier[A]) -> Step[A]:
+def _step_centre(job: Job[A], answer: A, verifier: ResultVerifier[A]) -> Step[A]:
     double = job.mode is Mode.DOUBLE  # in RESIDUAL mode, all respondents already have a strike
-    right = tuple(name for name in job.results if double and judge.same(_last(job, name), answer))
+    right = tuple(
+        name for name in job.results if double and verifier.same(_last(job, name), answer)
+    )
     wrong = tuple(name for name in job.results if name not in right)
-    job, paid = _accept(job, answer, right, judge)
+    job, paid = _accept(job, answer, right, verifier)
     due = (*paid, *_payment(GRID, CENTRE, job.centre_cost))
     if wrong and not job.absent:
         due = tuple(pay for owed in due for pay in _split(owed, wrong))
@@ -289,7 +293,7 @@ def _to_centre(job: Job[A]) -> Step[A]:
 
 
 def _accept(
-    job: Job[A], answer: A, right: tuple[str, ...], judge: ResultVerifier[A]
+    job: Job[A], answer: A, right: tuple[str, ...], verifier: ResultVerifier[A]
 ) -> tuple[Job[A], tuple[Pay, ...]]:
     """Accept a result and pay the providers in `right` for each result that agrees with it."""
     invariant(not job.waiting, "a result was accepted while providers are pending")
@@ -297,7 +301,7 @@ def _accept(
         pay
         for name in right
         for pay in _payment(
-            GRID, name, job.fee * sum(judge.same(result, answer) for result in job.results[name])
+            GRID, name, job.fee * sum(verifier.same(result, answer) for result in job.results[name])
         )
     )
     return replace(job, stage=Stage.ACCEPTED, accepted=answer), fees

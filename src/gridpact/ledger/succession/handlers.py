@@ -15,7 +15,7 @@ from gridpact.ledger.rules.keys import CLOCK, Leaf
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.statements import check_lines, line_count
-from gridpact.ledger.succession.carried import (
+from gridpact.ledger.succession.carry_over import (
     PARTIES,
     commit_to,
     compute_root,

@@ -25,7 +25,7 @@ from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.node.guard.report import read_report
 from gridpact.node.health.metrics import Condition
-from gridpact.node.health.voting_watch import has_retired_key
+from gridpact.node.health.voting_monitor import has_retired_key
 from gridpact.node.membership.accepted_keys import read_rotations
 from gridpact.node.membership.layout import LEDGER, SIGNER
 from gridpact.node.membership.settings import NODE

@@ -98,7 +98,7 @@ class Mesh:
         self._as_client = client_context(own, key, peers)
         self._hello = Hello(version, chain, own.name)
         self._received = received
-        self._chance = chance
+        self._rng = chance
         self._outbound: dict[str, Connection] = {}
         """Established outbound connections, by peer."""
         self._inbound: dict[str, Connection] = {}
@@ -359,7 +359,7 @@ class Mesh:
             if await self._dial(peer) > limits.retry_most_s or returned.is_set():
                 wait_s = limits.retry_first_s
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(wait_s * self._chance.uniform(0.5, 1.5)):
+                async with asyncio.timeout(wait_s * self._rng.uniform(0.5, 1.5)):
                     await returned.wait()
             wait_s = min(2 * wait_s, limits.retry_most_s)
             # Log only at the maximum backoff, since until then the peer may still be starting.

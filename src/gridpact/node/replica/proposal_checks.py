@@ -46,7 +46,7 @@ class ProposalChecks:
 
     def ask(self, question: Judge) -> None:
         """Validate a proposal, or defer it until the ledger holds the preceding blocks."""
-        subject = self._ledger.judge(question.payload) if question.payload else ACCEPTED
+        subject = self._ledger.validate(question.payload) if question.payload else ACCEPTED
         if subject is None:
             self._waiting.append(question)
             return

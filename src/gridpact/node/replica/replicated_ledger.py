@@ -56,7 +56,7 @@ class ReplicatedLedger(LiveLedger):
         self._opened = self.application.height
         self._is_unproved = store.is_unproved()
         self._validated: tuple[Block, list[Candidate | UndecodableTransaction]] | None = None
-        """The last block that `judge` accepted, with its candidates, until a block is executed."""
+        """The last block that `validate` accepted, with its candidates, until one is executed."""
 
     def begin_with(self, folder: Path) -> None:
         """Replace this ledger with the one in another folder.
@@ -151,7 +151,7 @@ class ReplicatedLedger(LiveLedger):
             return None
         return Block(self.application.height + 1, time_s, self.application.last_hash, [])
 
-    def judge(self, payload: bytes) -> bytes | None:
+    def validate(self, payload: bytes) -> bytes | None:
         """Validate a proposal before the replica votes on it.
 
         Returns:

@@ -71,7 +71,7 @@ from gridpact.simulation.outsourcing.packages import (
 )
 from gridpact.simulation.outsourcing.providers import Provider, Terms
 from gridpact.simulation.outsourcing.providers.client import (
-    AnswerJudge,
+    AnswerVerifier,
     build_verifier,
     compute_in_house,
     hire,
@@ -284,14 +284,14 @@ class _JobSimulation:
         job = await self._job()
         await self._package()
         await driver.barrier()
-        problem, judge, flow, factors = self._put_together()
+        problem, verifier, flow, factors = self._assemble_problem()
         while (job := await self._job()).need is not TraceNeed.NOTHING:
             match job.need:
                 case TraceNeed.RESULTS if await self._work(job, problem):
                     await driver.barrier()
                 case TraceNeed.JUDGEMENT:
                     await driver.send(
-                        [(GRID_COMPANY, Kind.TRACE_JUDGEMENT, self._judged(job, judge))]
+                        [(GRID_COMPANY, Kind.TRACE_JUDGEMENT, self._verify_results(job, verifier))]
                     )
                     await driver.barrier()
                 case TraceNeed.RATES:
@@ -299,7 +299,7 @@ class _JobSimulation:
                     await driver.barrier()
                 case _:
                     await driver.pass_by(job.due_s)
-        return await self._found(job, judge)
+        return await self._build_run(job, verifier)
 
     def _request(self) -> RequestTrace:
         now_s = self.driver.now_s
@@ -342,7 +342,7 @@ class _JobSimulation:
         await self.anchorers.anchor(whole=True)
         await self.driver.send(transactions)
 
-    def _put_together(self) -> tuple[Equations, AnswerJudge, SolvedFlow, list[float]]:
+    def _assemble_problem(self) -> tuple[Equations, AnswerVerifier, SolvedFlow, list[float]]:
         """Merge all packages and solve their power flow, acting as the grid operator."""
         keys = self.driver.wallet.keys.pair(GRID_COMPANY)
         paths = (self.folder / PACKAGES / f"{name}.box" for name in self.parts)
@@ -378,7 +378,7 @@ class _JobSimulation:
         await self.driver.send(transactions)
         return all(replies)
 
-    def _judged(self, job: TraceJob, judge: AnswerJudge) -> JudgeResults:
+    def _verify_results(self, job: TraceJob, verifier: AnswerVerifier) -> JudgeResults:
         """Check all recorded results that have not been judged yet."""
         answers = self.answers
         known = {(entry.one, entry.other) for entry in job.same}
@@ -386,13 +386,13 @@ class _JobSimulation:
         same, right = [], []
         if job.terms.mode is TraceMode.DOUBLE:
             same = [
-                TraceComparison(first, second, int(judge.same(answers[first], answers[second])))
+                TraceComparison(first, second, int(verifier.same(answers[first], answers[second])))
                 for first, second in combinations(sorted(answers), 2)
                 if (first, second) not in known
             ]
         if job.terms.mode is TraceMode.RESIDUAL or job.state is TraceState.THIRD:
             right = [
-                TraceResidualCheck(index, int(judge.right(answers[index])))
+                TraceResidualCheck(index, int(verifier.right(answers[index])))
                 for index in sorted(answers)
                 if index not in checked
             ]
@@ -435,7 +435,7 @@ class _JobSimulation:
         (self.folder / where).mkdir(parents=True, exist_ok=True)
         write_atomically(self.folder / where / name, data)
 
-    async def _found(self, job: TraceJob, judge: AnswerJudge) -> OutsourcedRun:
+    async def _build_run(self, job: TraceJob, verifier: AnswerVerifier) -> OutsourcedRun:
         parties = [GRID_COMPANY, *self.providers]
         accounts = await self.driver.values([account_key(name) for name in parties])
         systems = await self.driver.values([system_key(name) for name in ("bank", "fund", "grid")])
@@ -457,7 +457,7 @@ class _JobSimulation:
             key=ended_job_key(GRID_COMPANY, self.number),
             job=job,
             steps=tuple(self.steps),
-            right=tuple(None if answer is None else judge.right(answer) for answer in answers),
+            right=tuple(None if answer is None else verifier.right(answer) for answer in answers),
             gained_nano=gained,
             standings=standings,
             residual_nano=sum(sums),

@@ -24,7 +24,7 @@ class DryAccounts:
             if verdict == Verdict.INSUFFICIENT_FUNDS:
                 self._rejected[sender] += 1
 
-    def remarks(self, members: Sequence[Member], placed: str) -> tuple[str, ...]:
+    def list_warnings(self, members: Sequence[Member], placed: str) -> tuple[str, ...]:
         """Return a warning with a remedy for each affected member, most rejections first."""
         accounts = {member.participant_id: member.account for member in members}
         warnings = []

@@ -7,7 +7,7 @@ from random import Random
 import polars as pl
 import pytest
 
-from gridpact.energy.tables import csv_table, encoded
+from gridpact.energy.tables import csv_table, dictionary_text
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.table import missing_columns
@@ -106,7 +106,7 @@ def test_only_an_empty_note_may_be_omitted_from_a_row(tmp_path, last, malformed)
 
 
 def test_only_columns_that_repeat_their_values_are_encoded(tmp_path, monkeypatch):
-    monkeypatch.setattr(encoded, "_DISTINCT_TEXTS_MAX", 5)
+    monkeypatch.setattr(dictionary_text, "_DISTINCT_TEXTS_MAX", 5)
     monkeypatch.setattr("gridpact.energy.tables.csv_table.BLOCK_CHARACTERS", 100)
     table = open_text(tmp_path, "At;Total\n" + "".join(f"3.6.2024;{n}\n" for n in range(10)))
     frame, _ = table.compact_rows(table.header, ProblemLog(""))

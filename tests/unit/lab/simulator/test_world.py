@@ -130,15 +130,15 @@ def test_non_linearizable_histories_fail(history: list[Operation]) -> None:
 
 
 def test_quorums_of_neighbours_must_meet() -> None:
-    watch = QuorumChecker("abcde")
-    watch.record_commit(1, 4, "ab")
-    watch.record_election(1, 3, "cde")  # earlier than the decision
-    watch.record_election(3, 9, "cde")  # two configurations later
-    watch.record_election(2, 9, "bcd")
+    checker = QuorumChecker("abcde")
+    checker.record_commit(1, 4, "ab")
+    checker.record_election(1, 3, "cde")  # earlier than the decision
+    checker.record_election(3, 9, "cde")  # two configurations later
+    checker.record_election(2, 9, "bcd")
     with pytest.raises(Violation, match="quorums meet"):
-        watch.record_election(2, 9, "cde")
+        checker.record_election(2, 9, "cde")
     with pytest.raises(Violation, match="quorums meet"):
-        watch.record_commit(3, 8, "ab")
+        checker.record_commit(3, 8, "ab")
 
 
 # Runs
@@ -202,7 +202,7 @@ def test_a_leader_that_joined_meanwhile_is_heard() -> None:
     )
     outcome = trial.run()
     assert outcome.rule == "", outcome.words
-    assert "n3" in trial.watch.leaders.values()
+    assert "n3" in trial.checker.leaders.values()
 
 
 # Byzantine replicas, which are outside Raft's fault model

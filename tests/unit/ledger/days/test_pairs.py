@@ -34,7 +34,7 @@ from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.genesis import Succession
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.transactions import CloseAccount, Kind, RaiseRules
-from gridpact.ledger.succession.carried import select_entries
+from gridpact.ledger.succession.carry_over import select_entries
 from gridpact.ledger.succession.types import NOTHING, CarriedEntry, Freeze
 from gridpact.markets.bilateral.rules import Split
 from gridpact.operations.view import StateView

@@ -49,7 +49,7 @@ def play(
     script: Mapping[str, str],
     mode: Mode = Mode.DOUBLE,
     providers: tuple[str, ...] = FIVE,
-    judge: Letters | None = None,
+    verifier: Letters | None = None,
 ) -> tuple[Job[str], dict[str, int], list[str], list[str]]:
     """Run a job in which each provider returns its letters in turn; `-` is no response.
 
@@ -76,7 +76,7 @@ def play(
             hired.append(name)
             letter = left[name].pop(0)
             event = ProviderTimeout(name) if letter == "-" else ProviderResponse(name, letter)
-            job, more = step(job, event, judge or Letters())
+            job, more = step(job, event, verifier or Letters())
             queue += more
     assert job.stage in {Stage.ACCEPTED, Stage.TIMED_OUT}
     assert not job.waiting
@@ -248,12 +248,12 @@ def test_third_result_agrees_with_both(
 ) -> None:
     """If III agrees with both, the residual check decides, or else the data centre."""
     first, other = letters
-    judge = Letters(f"{first}M", f"{other}M")
+    verifier = Letters(f"{first}M", f"{other}M")
     script = {"I": first * 2, "II": other * 2, "III": "M", CENTRE: "R"}
     if stage_of_centre:
-        judge = Letters(f"{first}M", f"{other}M", "MR")
+        verifier = Letters(f"{first}M", f"{other}M", "MR")
         gained = gained | {"I": -301, "II": -300, "III": 100}
-    job, money, strikes, hired = play(script, judge=judge)
+    job, money, strikes, hired = play(script, verifier=verifier)
     assert job.accepted == "R"
     assert money == gained
     assert strikes == struck
@@ -300,7 +300,7 @@ def test_exposure_bound_is_tight() -> None:
     The property test below checks that the exposure is never exceeded.
     """
     script = {"I": "UU", "II": "VV", "III": "W", CENTRE: "R"}
-    _, money, _, _ = play(script, providers=FIVE[:3], judge=Letters("UR", "VR", "WR"))
+    _, money, _, _ = play(script, providers=FIVE[:3], verifier=Letters("UR", "VR", "WR"))
     assert -money[GRID] == exposure(Mode.DOUBLE, FEE, COST)
     _, money, _, _ = play({CENTRE: "R"}, Mode.RESIDUAL, ())
     assert -money[GRID] == exposure(Mode.RESIDUAL, 0, COST)

@@ -15,7 +15,7 @@ from gridpact.ledger.rules.keys import RulesInForce
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.paths import Routes
 from gridpact.ledger.settlement import NO_BILL
-from gridpact.ledger.succession.carried import (
+from gridpact.ledger.succession.carry_over import (
     PARTIES,
     commit_to,
     compute_root,

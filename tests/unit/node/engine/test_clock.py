@@ -95,7 +95,7 @@ def test_replica_votes_only_for_a_header_time_near_its_clock(tmp_path, offset_s,
     market = LateMarket(SLOT)
     ledger = new_ledger(tmp_path / "ledger", market.bench, "pbft")
     block = block_of(ledger, *market.sign_opening()[0], time_s=SLOT + offset_s)
-    assert bool(ledger.judge(encode(block))) is is_valid
+    assert bool(ledger.validate(encode(block))) is is_valid
     assert ledger.execute(block) is not None, "a committed block is executed whatever its time"
     ledger.close()
 
@@ -107,8 +107,8 @@ def test_proposer_cannot_stop_the_clock_with_a_ledgers_first_proposal(tmp_path):
         block_of(ledger, bench.register("ann"), time_s=late_s)
     )  # nobody checks this time
     first = propose(bench, "val-1", APPOINTMENT, 0, late_s + 1)
-    assert not ledger.judge(encode(block_of(ledger, first, time_s=late_s)))
-    assert ledger.judge(encode(block_of(ledger, first, time_s=SLOT)))
+    assert not ledger.validate(encode(block_of(ledger, first, time_s=late_s)))
+    assert ledger.validate(encode(block_of(ledger, first, time_s=SLOT)))
     ledger.close()
 
 
@@ -117,8 +117,8 @@ def test_proposer_cannot_add_up_the_tolerance_over_blocks(tmp_path):
     ledger = new_ledger(tmp_path / "ledger", market.bench, "pbft")
     first, second = market.sign_opening()
     ledger.execute(block_of(ledger, *first, time_s=SLOT + 15))
-    assert ledger.judge(encode(block_of(ledger, *second, time_s=SLOT + 15)))
-    assert not ledger.judge(encode(block_of(ledger, *second, time_s=SLOT + 16)))
+    assert ledger.validate(encode(block_of(ledger, *second, time_s=SLOT + 15)))
+    assert not ledger.validate(encode(block_of(ledger, *second, time_s=SLOT + 16)))
     ledger.close()
 
 

@@ -34,7 +34,7 @@ from gridpact.node.guard.witness import Evidence
 from gridpact.node.health import conditions
 from gridpact.node.health.conditions import STALLED_AFTER_S, Monitor
 from gridpact.node.health.metrics import Health, Metrics
-from gridpact.node.health.voting_watch import BEHIND_AFTER_S
+from gridpact.node.health.voting_monitor import BEHIND_AFTER_S
 from gridpact.node.membership.layout import SIGNER
 from gridpact.node.office_copy.status import CopyStatus
 from gridpact.node.replica.validator import ReplicaValidator

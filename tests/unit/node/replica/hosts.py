@@ -63,7 +63,7 @@ class Station:
         shortened = partial(RAFT.shortened, FIRST)
         self.records = Records(wal, self, RAFT.promises, self.begun, shortened)
         view = RAFT.view(self.replica)
-        self.host = host_type(self.replica, view, self.records, self.send, self._tell)
+        self.host = host_type(self.replica, view, self.records, self.send, self._emit)
         self.host.recorder = self.recorder = recorder
 
     # Interfaces that the host uses
@@ -77,7 +77,7 @@ class Station:
             raise self.refused
         self.calls.append(("advance", (log.term, log.voted_for, log.index)))
 
-    def _tell(self, told: ReplicaOutput) -> None:
+    def _emit(self, told: ReplicaOutput) -> None:
         self.calls.append(("tell", told))
         self.noted()
 

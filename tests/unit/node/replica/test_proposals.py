@@ -94,7 +94,7 @@ def test_vote_for_a_block_does_not_vouch_for_other_payloads(run: Run) -> None:
     async def work(rig: Rig) -> None:
         ledger = rig.ledger
         ((envelope, sealed),) = registrations(rig, 1)
-        assert ledger.judge(encode(block_of(ledger, (envelope, sealed))))
+        assert ledger.validate(encode(block_of(ledger, (envelope, sealed))))
         assert ledger.execute(block_of(ledger, (envelope, sealed + b"x"))) is None
         assert ledger.application.height == 0
 

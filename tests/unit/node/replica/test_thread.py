@@ -31,13 +31,13 @@ class Rig:
         """Error that prevents the thread from starting."""
         self._heard = asyncio.Event()
         self._folder = folder
-        self.thread = NetworkThread(self.make, self.tell, self.received, self.failed)
+        self.thread = NetworkThread(self.make, self.emit, self.received, self.failed)
 
     async def make(self, thread: NetworkThread) -> StartedHost:
         if self.error is not None:
             raise self.error
         self.station = Station(self._folder)
-        self.station.host._tell = thread.tell
+        self.station.host._emit = thread.emit
         self.station.host.start()
         return self.station.host, self.send, self.close_links
 
@@ -49,7 +49,7 @@ class Rig:
         self.sent.append((peer, channel, data))
         self.thread.received(peer, channel, data)
 
-    def tell(self, told: ReplicaOutput) -> None:
+    def emit(self, told: ReplicaOutput) -> None:
         self.told.append(told)
         self._heard.set()
 

@@ -50,7 +50,7 @@ async def _flood_thread(told: list[ReplicaOutput]) -> NetworkThread:
 
     def flood() -> None:
         for term in range(MANY):
-            thread.tell(_leadership(term))
+            thread.emit(_leadership(term))
 
     flooding = threading.Thread(target=flood)
     flooding.start()
@@ -131,8 +131,8 @@ def test_failing_callback_does_not_block_the_next() -> None:
         loop.set_exception_handler(lambda _, context: raised.append(context["exception"]))
         thread = NetworkThread(_make_host, take, lambda *_: None, lambda _: None)
         await thread.start()
-        thread.tell(_leadership(0))
-        thread.tell(_leadership(1))
+        thread.emit(_leadership(0))
+        thread.emit(_leadership(1))
         await both.wait()
         await thread.close()
         assert [type(error) for error in raised] == [ValueError]

@@ -147,7 +147,7 @@ def test_engine_warnings_agree_with_the_simulated_protocol(path: Path, engine: s
     trial.world.run(12 * plan.unit_us)
     leader = trial.world.leader()
     assert leader is not None
-    assert trial.watch.heights
+    assert trial.checker.heights
     used = protocol_of(engine).view(leader.replica).leadership().weights
 
     keys = BY_SCORE | {"market.participation_permille": 300}

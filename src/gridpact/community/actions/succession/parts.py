@@ -10,7 +10,7 @@ from gridpact.core.codec import Wire, encode
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.kernel.key_parts import parse_namespace
-from gridpact.ledger.succession.carried import PARTIES, commit_to, compute_root
+from gridpact.ledger.succession.carry_over import PARTIES, commit_to, compute_root
 from gridpact.ledger.succession.types import (
     NOTHING,
     CarriedEntries,

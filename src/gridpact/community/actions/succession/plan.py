@@ -30,7 +30,7 @@ from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.governance.types import list_proposals
 from gridpact.ledger.rules.genesis import Genesis, Rehearsal, Succession
 from gridpact.ledger.rules.keys import party_key
-from gridpact.ledger.succession.carried import select_entries
+from gridpact.ledger.succession.carry_over import select_entries
 from gridpact.markets.sharing.days.participation import get_sharing_key
 from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.engine.identity import EMBEDDED

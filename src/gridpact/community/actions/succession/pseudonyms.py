@@ -34,7 +34,7 @@ from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.kernel.key_parts import parse_day
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Barrier, Kind
-from gridpact.ledger.succession.carried import select_entries
+from gridpact.ledger.succession.carry_over import select_entries
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import TransactionRequest
 from gridpact.operations.view import read_ledger

@@ -16,7 +16,7 @@ from gridpact.energy.metering.plausibility import find_dropouts, register_in
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.rows import concatenate
 from gridpact.energy.tables import fixed_point
-from gridpact.energy.tables.encoded import split_distinct
+from gridpact.energy.tables.dictionary_text import split_distinct
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -132,7 +132,7 @@ class SlaveRun:
         )
         self.keys, self._world = trial.keys, trial.world
         self._validators = [Validator() for _ in trial.world.hosts]
-        trial.world.judge, trial.world.executed = self._judge, self._keep
+        trial.world.validate, trial.world.executed = self._validate, self._keep
         trial.subject.named = self._names.__getitem__
         outcome = trial.run()
         if outcome.rule:
@@ -167,7 +167,7 @@ class SlaveRun:
             executed.proofs.append(effect.proof)
             executed.times_us.append(self._world.now_us)
 
-    def _judge(self, host: Host, payload: bytes) -> bytes:
+    def _validate(self, host: Host, payload: bytes) -> bytes:
         """Return the hash of a proposal's header, which includes the previous record's hash."""
         header = header_hash(header_of(self._record(host.count + 1, payload)))
         return self._names.setdefault(payload, header)

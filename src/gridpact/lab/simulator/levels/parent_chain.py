@@ -220,7 +220,7 @@ class LevelsTrial(Trial):
 
     def _follow(self, host: Host, _: Decide) -> None:
         host.pending.clear()
-        self._ledgers[host.index].follow(self.watch.payloads[: host.count])
+        self._ledgers[host.index].follow(self.checker.payloads[: host.count])
 
     # After the faults
 
@@ -243,7 +243,7 @@ class LevelsTrial(Trial):
         """Describe each chain that is not fully anchored on some parent validator."""
         lagging = {}
         for host, ledger in zip(self.world.hosts, self._ledgers, strict=True):
-            ledger.follow(self.watch.payloads[: host.count])
+            ledger.follow(self.checker.payloads[: host.count])
             for chain, slave in self._slaves.items():
                 height, last = ledger.heights[chain], len(slave.records) - 1
                 if height < last:

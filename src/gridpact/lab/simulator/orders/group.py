@@ -41,8 +41,8 @@ class Group:
 
     Args:
         names: replica names, by index.
-        liar: name of the Byzantine replica, which runs as twins if its name occurs twice; empty if
-            there is none.
+        equivocator: name of the Byzantine replica, which runs as twins if its name occurs twice;
+            empty if there is none.
         unit_ms: length of a time unit.
         in_time: whether time is modelled. If not, messages may be delayed without bound and a
             running timer may fire at any time.
@@ -53,17 +53,17 @@ class Group:
         self,
         protocol: ConsensusProtocol,
         names: Sequence[str],
-        liar: str,
+        equivocator: str,
         unit_ms: int,
         *,
         in_time: bool,
         cut: Collection[tuple[int, int]] = (),
     ) -> None:
-        self.steps, self.in_time = Steps(protocol, names, liar, unit_ms, cut), in_time
+        self.steps, self.in_time = Steps(protocol, names, equivocator, unit_ms, cut), in_time
         self.unit_ms = unit_ms
         self._labels = [name + "'" * names[:index].count(name) for index, name in enumerate(names)]
         """Display names; the twin of `a` is `a'`."""
-        self.honest = [index for index, name in enumerate(names) if name != liar]
+        self.honest = [index for index, name in enumerate(names) if name != equivocator]
 
     def start(self) -> Moment:
         """Start all replicas."""

@@ -40,11 +40,11 @@ class Members:
     """Creates the replicas of one chain, and encodes and decodes their messages.
 
     Args:
-        liar: name of the Byzantine replica, which may sign anything; empty if there is none.
+        equivocator: name of the Byzantine replica, which may sign anything; empty if there is none.
     """
 
-    def __init__(self, protocol: ConsensusProtocol, names: Sequence[str], liar: str) -> None:
-        self.protocol, self.liar = protocol, liar
+    def __init__(self, protocol: ConsensusProtocol, names: Sequence[str], equivocator: str) -> None:
+        self.protocol, self.equivocator = protocol, equivocator
         self._names = list(dict.fromkeys(names))
         self._first = configuration_of(0, dict.fromkeys(names, 1))
         self._keys = Keyring(CHAIN)
@@ -80,7 +80,7 @@ class ReplicaHost:
         self.name, self._members, self.records = name, members, list(records)
         self.replica = members.replica(name, records)
         promises = members.protocol.promises
-        self._promises = promises if name != members.liar else None
+        self._promises = promises if name != members.equivocator else None
         """Double-sign protection rules; None for a Byzantine replica, which signs everything."""
         self._log = self._signed = promises.passed(promises.none, records)
         self.decided: list[tuple[int, bytes]] = []
@@ -130,7 +130,7 @@ class ReplicaHost:
                 self.judged.append(Judged(effect.token, sha256(effect.payload).digest()))
             elif isinstance(effect, Decide):
                 self._decide(effect)
-            elif isinstance(effect, Suspect) and effect.peer != self._members.liar:
+            elif isinstance(effect, Suspect) and effect.peer != self._members.equivocator:
                 words = f"{self.name} suspects {effect.peer}: {effect.reason.value}"
                 raise Violation("honest replicas are trusted", words)
         for effect in effects:

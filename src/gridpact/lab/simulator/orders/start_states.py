@@ -30,7 +30,7 @@ class StartState:
     names: str
     """Replica names, one letter each."""
     arrange: Callable[[Scene], None]
-    liar: str = ""
+    equivocator: str = ""
     """Name of the Byzantine replica; empty if there is none."""
     cut: Collection[tuple[int, int]] = ()
     """Pairs of replica indices that are disconnected in both directions."""
@@ -45,7 +45,7 @@ class StartState:
         """
         in_time = protocol.finality is Finality.SYNCHRONOUS and not self.may_be_late
         cut = {pair for first, second in self.cut for pair in ((first, second), (second, first))}
-        group = Group(protocol, self.names, self.liar, UNIT_MS, in_time=in_time, cut=cut)
+        group = Group(protocol, self.names, self.equivocator, UNIT_MS, in_time=in_time, cut=cut)
         scene = Scene(group)
         self.arrange(scene)
         return group, scene.moment

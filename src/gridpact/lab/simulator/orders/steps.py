@@ -60,7 +60,7 @@ class Steps:
         self,
         protocol: ConsensusProtocol,
         names: Sequence[str],
-        liar: str,
+        equivocator: str,
         unit_ms: int,
         cut: Collection[tuple[int, int]],
     ) -> None:
@@ -68,7 +68,7 @@ class Steps:
         self.states: list[State] = []
         self.events: list[tuple[int, Event]] = []
         """(index, event) by number."""
-        self.members = Members(protocol, names, liar)
+        self.members = Members(protocol, names, equivocator)
         self._numbers: dict[tuple[int, Event], int] = {}
         self._known: dict[tuple[int, bytes], int] = {}
         self._steps: dict[tuple[int, tuple[int, ...]], Step] = {}

@@ -21,8 +21,8 @@ from gridpact.lab.simulator.commit_invariants import DecisionChecker
 from gridpact.lab.simulator.faults import Action
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.keys import Keyring
+from gridpact.lab.simulator.rollbacks.byzantine_guard import ByzantineGuard
 from gridpact.lab.simulator.rollbacks.invariants import NO_FALSE_ALARM, SigningChecker, Vote
-from gridpact.lab.simulator.rollbacks.liar import LyingGuard
 from gridpact.lab.simulator.rollbacks.validator import (
     GUARD_PREFIX,
     FixedValidators,
@@ -102,7 +102,9 @@ def _make_subject(
 ) -> Subject:
     subject = subject_of(plan, keys, by_name, make)
     if plan.rules is not None:
-        subject.watch = DecisionChecker()  # Raft's own checker assumes that no disk loses a record
+        subject.checker = (
+            DecisionChecker()
+        )  # Raft's own checker assumes that no disk loses a record
     return subject
 
 
@@ -127,7 +129,7 @@ class RollbackTrial(Trial):
         self._protocol = protocol_of(plan.protocol)
         self._reader = cast(FrameReader, make_reader(plan.chain, self._protocol.promises))
         self._random = random = Random(f"rollbacks/{plan.seed}")
-        self._victim, self._liar, self._absent = random.choices(world.hosts, k=3)
+        self._victim, self._byzantine_host, self._absent = random.choices(world.hosts, k=3)
         # Raft tolerates no lie, and an acknowledgement has only one witness: the leader.
         self._is_raft = self._protocol.finality is Finality.CRASH
         self._files = dict.fromkeys(plan.names, GuardFiles())
@@ -162,8 +164,10 @@ class RollbackTrial(Trial):
         recovered = self._protocol.recover(first, host.disk.records)[1]
         validators = self._make_validators(host)
         self._instances[name] = random.randbytes(16)
-        is_liar = host is self._liar and host is not self._victim and not self._is_raft
-        guard = (LyingGuard if is_liar else parts.guard)(
+        is_byzantine = (
+            host is self._byzantine_host and host is not self._victim and not self._is_raft
+        )
+        guard = (ByzantineGuard if is_byzantine else parts.guard)(
             name,
             self._instances[name],
             self._reader,
@@ -248,7 +252,7 @@ class RollbackTrial(Trial):
     def _note_answer(self, event: Received) -> None:
         message = decode_message(event.data[1:])
         if isinstance(message, Answer) and message.instance == self._instances[self._victim.name]:
-            is_honest = event.peer != self._liar.name or self._is_raft
+            is_honest = event.peer != self._byzantine_host.name or self._is_raft
             self._signing.on_answer(event.peer, is_honest=is_honest)
 
     def _check_sent(self, _now_us: int, sender: str, _receiver: str, data: bytes) -> None:
@@ -267,11 +271,11 @@ class RollbackTrial(Trial):
         for host in world.hosts:
             if host is not absent:
                 world.start(host)
-        decided, step_us = len(self.watch.heights), self.plan.unit_us // PROBES_A_UNIT
+        decided, step_us = len(self.checker.heights), self.plan.unit_us // PROBES_A_UNIT
         live_units = traits_of(self.plan.protocol, self.plan.profile).live_units
         for number in range(live_units * PROBES_A_UNIT):
             world.run(world.now_us + step_us)
-            if len(self.watch.heights) > decided:
+            if len(self.checker.heights) > decided:
                 return
             if leader := world.leader():
                 world.step(leader, Propose(2 * PROBE_TOKENS + number, b"resumed %d" % number))

@@ -51,14 +51,14 @@ class SeatsSubject(PbftSubject):
         self._verifier = KnownKeys(keys, founders.active)
         # Without disconnection, only the protocol protects against removed validators.
         self._disconnects = random.random() < 0.5
-        self._liars_keep_keys = random.random() < 0.5
+        self._equivocators_keep_keys = random.random() < 0.5
         self.twins = {name for name, hosts in by_name.items() if len(hosts) > 1}
-        self._liars = [hosts[1] for hosts in by_name.values() if len(hosts) > 1]
+        self._equivocators = [hosts[1] for hosts in by_name.values() if len(hosts) > 1]
 
     @property
     def position(self) -> int:
         """Number of commands that are committed."""
-        return advance(0, self.watch.payloads)
+        return advance(0, self.checker.payloads)
 
     def list_newcomer_keys(self, seats: Seats) -> Keys:
         """Return the keys of the voters that are not founders."""
@@ -84,10 +84,10 @@ class SeatsSubject(PbftSubject):
             self._make(host.name, stored, (), self._plan.unit_ms, framing),
             self.script,
             known,
-            self.watch.payloads,
-            own_key if host in self._liars else list_true_keys,
+            self.checker.payloads,
+            own_key if host in self._equivocators else list_true_keys,
             disconnects=self._disconnects,
-            keeps_keys=self._liars_keep_keys and host in self._liars,
+            keeps_keys=self._equivocators_keep_keys and host in self._equivocators,
         )
         validator.connect(self.script[self.position].live)
         return cast(Replica, validator)
@@ -183,7 +183,7 @@ class SeatsTrial(Trial):
             raise Violation(MEMBERSHIP, f"{host.name} accepts a block signed with former keys")
         state = host.replica.state
         period = state.history.after(effect.height - 1)
-        seats = self.subject.script[advance(0, self.watch.payloads[: host.count - 1])]
+        seats = self.subject.script[advance(0, self.checker.payloads[: host.count - 1])]
         keys = {name: period.keys[name] for name in seats.active if name in period.keys}
         true_keys = dict((*self.subject.list_newcomer_keys(seats), *seats.rotated))
         if (period.members.voters, keys) != (seats.weights, true_keys):

@@ -18,9 +18,9 @@ from gridpact.lab.simulator.byzantine import ByzantineReplica
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.world import World
 from gridpact.lab.studies.replicas import (
-    JUDGE_US,
     SECOND_US,
     US_PER_MS,
+    VALIDATION_US,
     Keys,
     Kind,
     PaperDelegates,
@@ -98,7 +98,7 @@ def decide_block(protocol: str, delegates: int, payload: bytes) -> Block:
 
     weights = {f"mg{number:03}": 1 for number in range(1, delegates + 1)}
     world = world_of(kind, weights, keys=keys, wrap=wrap)
-    world.judge_us = JUDGE_US
+    world.validation_us = VALIDATION_US
     begin(world)
     world.sent = lambda _at_us, _sender, _receiver, data: sizes.append(len(data))
     decisions, begun_us = record_decisions(world), world.now_us

@@ -16,9 +16,9 @@ from gridpact.lab.simulator.byzantine import ByzantineReplica, only_to
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.studies.byzantine.clearing import ACCEPTED, Market, Result
 from gridpact.lab.studies.replicas import (
-    JUDGE_US,
     SECOND_US,
     US_PER_MS,
+    VALIDATION_US,
     Clients,
     Kind,
     PaperDelegates,
@@ -116,7 +116,7 @@ class _RoundSimulation:
         self._verdicts: dict[str, str] = {}
         self._sent: list[Message] = []
         world = world_of(PROFILES[profile], dict.fromkeys(DELEGATES, 1), wrap=self._wrap)
-        world.judge, world.judge_us = self._judge, JUDGE_US
+        world.validate, world.validation_us = self._validate, VALIDATION_US
         begin(world)
         if case.dead:
             world.crash(world.by_name[case.dead][0])
@@ -145,8 +145,8 @@ class _RoundSimulation:
     def _waiting_at(self) -> Sequence[Host]:
         return () if self._clients.decisions else list(self._world.up())
 
-    def _judge(self, host: Host, data: bytes) -> bytes:
-        """Validate a proposal for a delegate's application; see `World.judge`."""
+    def _validate(self, host: Host, data: bytes) -> bytes:
+        """Validate a proposal for a delegate's application; see `World.validate`."""
         if self._case.unverified or data == self._proposed.get(host.name):
             return sha256(data)  # a Byzantine leader votes for its own result too
         verdict = REFUSED

@@ -119,7 +119,7 @@ class Payments(Clients):
 # Equivocation across a partition
 
 
-def two_sides(kind: Kind, weights: Mapping[str, int], liar: str, left: str) -> tuple[int, float]:
+def two_sides(kind: Kind, weights: Mapping[str, int], faulty: str, left: str) -> tuple[int, float]:
     """Let an attacker join both sides of a partition, each with its own payment, then heal it.
 
     Args:
@@ -133,10 +133,10 @@ def two_sides(kind: Kind, weights: Mapping[str, int], liar: str, left: str) -> t
     Raises:
         Violation: two payments were committed at the same height.
     """
-    world = world_of(kind, weights, twins=[liar])
+    world = world_of(kind, weights, twins=[faulty])
     begin(world)
     twin = world.hosts[-1]
-    first = [host for host in world.hosts if host.name in (*left, liar) and host is not twin]
+    first = [host for host in world.hosts if host.name in (*left, faulty) and host is not twin]
     second = [host for host in world.hosts if host not in first]
     joined_us = world.now_us + PARTITION_US
     mask = sum(1 << host.index for host in first)
@@ -161,15 +161,15 @@ def decides_without(kind: Kind, weights: Mapping[str, int], missing: str) -> boo
     return payments.reach(world.up(), ANN)
 
 
-def _two_sides(kind: Kind, weights: Mapping[str, int], liar: str, left: str) -> AttackOutcome:
+def _two_sides(kind: Kind, weights: Mapping[str, int], faulty: str, left: str) -> AttackOutcome:
     try:
-        _, after_s = two_sides(kind, weights, liar, left)
+        _, after_s = two_sides(kind, weights, faulty, left)
     except Violation:
         return AttackOutcome(FORKED, harm=True)
     text = f"no fork; both payments are committed {after_s:.1f} s after the partition heals"
-    if decides_without(kind, weights, liar):
+    if decides_without(kind, weights, faulty):
         return AttackOutcome(text, harm=False)
-    share = round(100 * weights[liar] / sum(weights.values()))
+    share = round(100 * weights[faulty] / sum(weights.values()))
     text += (
         f". With {share} % of the weight, the Byzantine member halts the chain by staying silent"
     )
@@ -192,12 +192,12 @@ def forgetful_voter(kind: Kind) -> list[bytes]:
     """
     world = world_of(kind, FIVE | {"a": 30})
     begin(world)
-    a, b, liar, d, e = world.hosts
+    a, b, faulty, d, e = world.hosts
     payments = Payments(world)
     payments.decide_without(ANN, (d, e))
-    world.crash(liar)
-    liar.disk.records.clear()
-    for host in (liar, d, e):
+    world.crash(faulty)
+    faulty.disk.records.clear()
+    for host in (faulty, d, e):
         world.start(host)
     payments.decide_without(BOB, (b, a))
     return [decision.payload for decision in payments.decisions if decision.host is e]

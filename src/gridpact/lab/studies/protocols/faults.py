@@ -181,8 +181,8 @@ def _outcome(
         liars: number of Byzantine members, counted from the first.
     """
     trial = Trial(replace(plan, think_us=plan.unit_us // 4), replica=replica)
-    world, watch = trial.world, HonestCommitChecker(plan.names[:liars])
-    world.watch, heights = watch, watch.heights
+    world, checker = trial.world, HonestCommitChecker(plan.names[:liars])
+    world.checker, heights = checker, checker.heights
     healed_us = (CALM_UNITS + FAULTY_UNITS) * plan.unit_us
     known = 0
 

@@ -221,7 +221,7 @@ class MicrogridAgents:
             paired=PairedEnergy(0 * net_wh, net_wh, 0 * net_wh, saved_nano=saved_nano.T),
             forecast=NOTHING_COMPARED,
             remarks=(
-                *self._dry.remarks(self._members, "bid"),
+                *self._dry.list_warnings(self._members, "bid"),
                 *(
                     f"nobody traded in the slot of {utc_text(slot.start_s)}: {result.refused}"
                     for slot, result in starts

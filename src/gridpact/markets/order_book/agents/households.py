@@ -117,7 +117,7 @@ class OrderBookAgents(HouseholdAgents):
 
     def outcome(self) -> AgentResults:
         """Return the busiest order book, the households' results and the forecast accuracy."""
-        warnings = [*self._orders.dry.remarks(self._members, "order")]
+        warnings = [*self._orders.dry.list_warnings(self._members, "order")]
         warnings += self._strategies.list_warnings()
         if self._population.unlearned_days:
             warnings.append(

@@ -85,7 +85,7 @@ class JobOutcome:
 
 
 @dataclass(frozen=True, slots=True)
-class AnswerJudge:
+class AnswerVerifier:
     """The grid operator's verification of answers."""
 
     problem: Problem
@@ -107,9 +107,9 @@ class AnswerJudge:
         )
 
 
-def build_verifier(problem: Problem, units: Sequence[tuple[CoalCurve, float]]) -> AnswerJudge:
+def build_verifier(problem: Problem, units: Sequence[tuple[CoalCurve, float]]) -> AnswerVerifier:
     """Return the verifier of providers' tracing results for one snapshot."""
-    return AnswerJudge(problem, price_clear(*_split_units(units)))
+    return AnswerVerifier(problem, price_clear(*_split_units(units)))
 
 
 async def outsource(
@@ -133,7 +133,7 @@ async def outsource(
         InputError: a name, amount or power is invalid.
     """
     terms = terms or Terms()
-    judge = build_verifier(problem, units)
+    verifier = build_verifier(problem, units)
 
     async def ask(name: str) -> ProviderResponse[Answer] | ProviderTimeout:
         if name == CENTRE:
@@ -151,7 +151,7 @@ async def outsource(
         hired = [effect.provider for effect in effects if isinstance(effect, Hire)]
         effects = ()
         for event in await asyncio.gather(*map(ask, hired)):
-            job, new_effects = step(job, event, judge)
+            job, new_effects = step(job, event, verifier)
             effects += new_effects
     payments = tuple(effect for effect in all_effects if isinstance(effect, Pay))
     strikes = tuple(effect.provider for effect in all_effects if isinstance(effect, Strike))

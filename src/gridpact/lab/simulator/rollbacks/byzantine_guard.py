@@ -16,7 +16,7 @@ _FAR = 10**6
 """A view or term that no run reaches."""
 
 
-class LyingGuard(Guard):
+class ByzantineGuard(Guard):
     """A Byzantine guard that answers a peer with forged statements, and accuses it falsely."""
 
     def _answer(self, peer: str, now_ms: int) -> None:
