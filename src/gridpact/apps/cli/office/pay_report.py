@@ -102,7 +102,7 @@ class Printer:
         for item in items:
             amount = self.format_cents(-item.open_cents)
             yield f"refund confirmed: {amount} on {self._name(item.reference)}"
-        yield f"The next payout includes it: {self.command}"
+        yield f"The next payout includes it: {self._hint('sepa')}"
 
     def format_entry(self, entry: Entry) -> str:
         """Return an entry's id, amount, origin and booking."""

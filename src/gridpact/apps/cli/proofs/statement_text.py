@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 CARBON_WORDS = """load, charged, discharged: physical, by the power flow; bought, supplied:
 contractual, by contracts and readings. The two answer different questions; do not add them."""
 ELSEWHERE_WORDS = """load, charged, discharged: physical, by the power flow. There are no purchases:
-where energy gets certificates, contractual carbon is on the statement of use (prove --use)."""
+where energy gets certificates, contractual carbon is on the statement of use
+(ledger prove --use)."""
 PARTS = (
     ("From members", "bought_wh", "purchases_nano"),
     ("To members", "sold_wh", "sales_nano"),

@@ -31,7 +31,7 @@ def test_a_sound_protocol() -> None:
 
 
 def test_a_flawed_one_says_how_to_see_it_again() -> None:
-    words = ["simulate", "weighted-raft", "--profile", "paper", "--seeds", "8:9"]
+    words = ["lab", "consensus", "weighted-raft", "--profile", "paper", "--seeds", "8:9"]
     result = CliRunner().invoke(app, [*words, "--json"])
     assert result.exit_code == 1
     (finding,) = json.loads(result.stdout)["violations"]
@@ -45,7 +45,7 @@ def test_a_flawed_one_says_how_to_see_it_again() -> None:
 
 
 def test_every_order_of_a_few_events() -> None:
-    words = ["simulate", "sdbft", "--orders", "1"]
+    words = ["lab", "consensus", "sdbft", "--orders", "1"]
     result = CliRunner().invoke(app, [*words, "--json"])
     assert result.exit_code == 0
     facts = json.loads(result.stdout)
@@ -55,7 +55,7 @@ def test_every_order_of_a_few_events() -> None:
 
 
 def test_the_paper_decides_two_blocks_in_some_order() -> None:
-    words = ["simulate", "sdbft", "--profile", "paper", "--orders", "2"]
+    words = ["lab", "consensus", "sdbft", "--profile", "paper", "--orders", "2"]
     result = CliRunner().invoke(app, [*words, "--json"])
     assert result.exit_code == 1
     violations = {
