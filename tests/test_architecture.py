@@ -18,6 +18,7 @@ from pathlib import Path
 import pytest
 from tests.support.syntax import nodes_of
 
+from gridpact.apps.cli import tree
 from gridpact.compat.paths import MOVED
 
 SRC = Path(__file__).resolve().parent.parent / "src"
@@ -365,6 +366,11 @@ def test_lower_packages_are_deterministic(check):
 def test_every_module_is_used():
     project = tomllib.loads((SRC.parent / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     entry_points = {script.partition(":")[0] for script in project["scripts"].values()}
+    commands = [command for _, command in tree.ROOT.walk()]
+    commands += tree.ROOT.visible["community"].hidden.values()
+    for command in commands:
+        module = command.path.partition(":")[0]
+        entry_points |= {module, module.rpartition(".")[0]}
     released = {f"gridpact.{path}" for path in MOVED.values() if path.startswith("compat.")}
     # These packages are used through released imports, or started with `python -m`.
     packages = {"gridpact.node.cometbft"}

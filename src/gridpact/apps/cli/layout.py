@@ -135,7 +135,7 @@ def _make_group(name: str, group: Group) -> LazyGroup:
 
 def _load(name: str, command: Command) -> Any:
     """Import a function or Typer application, and convert it to a command."""
-    target = resolve_name(f"gridpact.apps.cli.{command.target}")
+    target = resolve_name(command.path)
     parent = typer.Typer(rich_markup_mode="markdown", pretty_exceptions_enable=False)
     if isinstance(target, typer.Typer):
         parent.add_typer(target, name=name)

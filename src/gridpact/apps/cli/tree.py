@@ -19,6 +19,11 @@ class Command(NamedTuple):
     former: str = ""
     """The top-level name that it had up to version 0.2, which remains as a hidden alias."""
 
+    @property
+    def path(self) -> str:
+        """The full import path, as `module:name`."""
+        return f"gridpact.apps.cli.{self.target}"
+
 
 class Group(NamedTuple):
     """A group of commands, each of which is imported only when it is needed."""

@@ -1,6 +1,7 @@
 """A command imports no unnecessary modules and opens no unnecessary files."""
 
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -13,10 +14,7 @@ from gridpact.apps.cli.tree import ROOT
 from gridpact.node import LedgerStore
 
 VILLAGE = Path(gridpact.__file__).parent / "data/templates/village/scenario.toml"
-MODULES = {
-    " ".join(path): f"gridpact.apps.cli.{command.target.split(':')[0]}"
-    for path, command in ROOT.walk()
-}
+MODULES = {" ".join(path): command.path.split(":")[0] for path, command in ROOT.walk()}
 
 
 def list_imports(*arguments):
@@ -57,6 +55,14 @@ def test_a_small_run_imports_neither_numba_nor_another_command(tmp_path):
 def test_a_command_of_a_group_imports_no_other():
     imported = list_imports("community", "bank", "list", "--help")
     assert imported & set(MODULES.values()) == {MODULES["community bank list"]}
+
+
+def test_verifying_a_proof_file_imports_no_invoicing_library(tmp_path):
+    assert call("run", VILLAGE, "--out", tmp_path / "run").code == 0
+    proof = tmp_path / "ada.proof"
+    printed = call("ledger", "prove", tmp_path / "run/ledger", "--bill", "ada", "-o", proof).out
+    imported = list_imports("verify", proof, "--root", re.findall(r"--root (\w+)", printed)[-1])
+    assert not imported & {"gridpact.community.invoicing", "stdnum", "lxml", "numpy"}
 
 
 def test_a_run_does_not_open_its_ledger_for_each_bill(tmp_path, monkeypatch):

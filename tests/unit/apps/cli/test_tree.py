@@ -168,7 +168,7 @@ def complete(shell, line):
 def test_completion_offers_the_visible_commands_without_importing_them(shell, line):
     names, modules = complete(shell, line)
     assert names == list_visible(line)
-    assert not modules & {f"gridpact.apps.cli.{c.target.split(':')[0]}" for _, c in ROOT.walk()}
+    assert not modules & {command.path.split(":")[0] for _, command in ROOT.walk()}
 
 
 @pytest.mark.parametrize(

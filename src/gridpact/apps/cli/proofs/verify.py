@@ -231,7 +231,6 @@ def _verify_entry(
         anchor: the facts of the anchor from which `root` was taken, if any.
     """
     from gridpact.apps.cli.proofs.statement_text import plain, print_statement
-    from gridpact.community.views.proof_comparison import compare_with_proof
     from gridpact.core.model import Verdict
     from gridpact.ledger.app.anchor_proofs import check_anchored, read_anchored
     from gridpact.ledger.app.proof_values import currency_of, open_claim
@@ -256,7 +255,11 @@ def _verify_entry(
         raise ProofError("the proof is of a transaction, not of a bill")
     states = (check_proof(read_proof(source), root).state for source in sources)
     others = [open_claim(state) for state in states if state is not None]
-    about = compare_with_proof(xml, statement, currency, others).texts if xml and statement else []
+    about: list[str] = []
+    if xml and statement:  # only a PDF needs more than the base dependencies
+        from gridpact.community.views.proof_comparison import compare_with_proof
+
+        about = compare_with_proof(xml, statement, currency, others).texts
     if proved.receipt is not None:
         facts["transaction"] = proved.receipt.transaction.hex()
         facts["verdict"] = Verdict(proved.receipt.verdict).name
