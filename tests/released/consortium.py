@@ -104,6 +104,7 @@ def is_october_delivered(folder: Path) -> bool:
 
 def record(folder: Path) -> None:
     market = ("--market", "auction", "--start", "2024-10-30", "--slot-minutes", 60)
+    market += ("--term", "wait=3d")  # `resume` needs days that become final without their files.
     settings = "sharing_from = 2024-09-24\n"
     with at_time("2024-10-29 10:00"):
         create_community(folder, *market, "--local-validators", 4, settings=settings)

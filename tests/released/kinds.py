@@ -1,7 +1,8 @@
 """Ledgers that together hold an accepted transaction of every type.
 
-They are built from the table of verdicts, which has an accepted row for each type and a prepared
-chain (a "world") on which that row applies.
+They are built from the table of verdicts, which has an accepted row for most types and a prepared
+chain (a "world") on which that row applies. The few types without such a row have worlds of
+their own.
 """
 
 from __future__ import annotations
@@ -13,12 +14,16 @@ from unittest.mock import patch
 
 from tests.golden.ledger.test_verdicts import TABLE, WORLDS, fork, pass_barrier, world
 from tests.support import allowance_cases, community_cases
-from tests.support.ledger_harness import Bench, Signed
+from tests.support.ledger_harness import OPERATOR, Bench, Signed
+from tests.unit.ledger import test_seat_keys
+from tests.unit.ledger.grid.test_limit_rules import OPENING_S, GridBench
+from tests.unit.ledger.rules.test_real_elections import Consortium
 from tests.unit.node.written_ledger import WrittenBench
 
 from gridpact.core.model import Verdict
 from gridpact.ledger.allowances.types import AllowancesPayload, CancelAllowances, TransferAllowances
-from gridpact.ledger.app.application import UndecodableTransaction
+from gridpact.ledger.app.application import Application, UndecodableTransaction
+from gridpact.ledger.rules.device_limits import Rating, SetRating
 from gridpact.ledger.rules.transactions import Kind
 
 PAYLOAD_MAX = 8_192
@@ -46,11 +51,12 @@ def try_row(bench: Bench, write: Row) -> Verdict | None:
 
 def store_world(make_world: Callable[[], Bench], folder: Path) -> WrittenBench:
     """Build a world in memory, then execute the same blocks on a chain that is stored."""
-    with patch.object(Bench, "_execute", autospec=True, side_effect=Bench._execute) as execute:
+    finalize = Application.finalize_block
+    with patch.object(Application, "finalize_block", autospec=True, side_effect=finalize) as spy:
         original = make_world()
     stored = WrittenBench(folder, original.genesis)
-    for call in execute.call_args_list:
-        if call.args[0] is original:
+    for call in spy.call_args_list:
+        if call.args[0] is original.application:
             stored._execute(*call.args[1:])
     stored.wallet._nonces.update(original.wallet._nonces)
     assert stored.market_root == original.market_root
@@ -69,15 +75,42 @@ def move_allowances(bench: Bench) -> None:
     )
 
 
+def publish_grid_limits() -> Bench:
+    bench = GridBench()
+    rating = Rating(3_000, 0, 3_000)
+    bench.accept(bench.write(OPERATOR, Kind.RATING, SetRating("ann", 0), rating))
+    bench.run_until(OPENING_S)
+    bench.publish()
+    return bench
+
+
+def hold_election() -> Bench:
+    """Return a chain whose election has two of the three confirmations that it needs."""
+    bench = Consortium(engine="embedded")
+    bench.trade_day()
+    bench.accept(bench.confirm("v2"), bench.confirm("v3"))
+    return bench
+
+
+def rotate_seat_key() -> Bench:
+    bench = test_seat_keys.make_bench()
+    bench.accept(test_seat_keys.rotate(bench, test_seat_keys.OWN, "second"))
+    return bench
+
+
 @dataclass(frozen=True)
 class World:
     """A prepared chain with the rows of the table that apply to it."""
 
     make: Callable[[], Bench]
+    has_bare_barrier: bool = False
+    """Whether to send the transaction `barrier`, because the world cannot open distant slots."""
 
     @property
     def rows(self) -> list[Row]:
-        tables = (rows for title, rows in TABLE[1:] if WORLDS.get(title, world) is self.make)
+        # `write` sends the rows in reverse, and a suspended member can send no more.
+        table = sorted(TABLE[1:], key=lambda entry: entry[0] != "suspend_key")
+        tables = (rows for title, rows in table if WORLDS.get(title, world) is self.make)
         return [write for rows in tables for _, _, write in rows]
 
     def write(self, folder: Path) -> WrittenBench:
@@ -106,7 +139,7 @@ class World:
         self.pass_barrier(bench)
 
     def pass_barrier(self, bench: Bench) -> None:
-        if self.make is community_cases.world:
+        if self.has_bare_barrier:
             bench.accept(community_cases.next_barrier(bench))
         else:
             pass_barrier(bench)
@@ -117,7 +150,7 @@ LEDGERS = {
     "certificates": World(WORLDS["open_zone"]),
     "paths": World(WORLDS["paths"]),
     "chains": World(WORLDS["anchor"]),
-    "sharing": World(WORLDS["settle_day"]),
+    "sharing": World(WORLDS["settle_day"], has_bare_barrier=True),
     "requests": World(WORLDS["request"]),
     "blocks": World(WORLDS["block_order"]),
     "participation": World(WORLDS["participation"]),
@@ -125,4 +158,10 @@ LEDGERS = {
     "proposals": World(WORLDS["propose"]),
     "erasure": World(WORLDS["request_erasure"]),
     "supply": World(WORLDS["offer_share"]),
+    "approvals": World(WORLDS["request_approval"]),
+    "instruments": World(WORLDS["standing_orders"], has_bare_barrier=True),
+    "grid-limits": World(publish_grid_limits, has_bare_barrier=True),
+    "elections": World(hold_election, has_bare_barrier=True),
+    "seat-keys": World(rotate_seat_key),
+    "parent": World(WORLDS["propose_community"]),
 }

@@ -48,6 +48,7 @@ def record_trading(folder: Path) -> None:
     (folder / "moved").rename(folder / "sonnfeld")
     run_office(folder, "instruct", "Ben Kern", "--set", "sell_above=12")
     run_office(folder, "terms", "network_fee=4", "--from", "2024-10-02")
+    run_office(folder, "allowances", "--set", "per_day=2.5")
     run_office(folder, "advance", "2024-10-01")
     import_readings(folder, date(2024, 9, 29), 2)
     run_office(folder, "advance", "2024-10-03")

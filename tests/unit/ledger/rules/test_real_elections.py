@@ -43,11 +43,11 @@ WITHOUT_V1 = dict.fromkeys(NAMES[1:], 1)
 class Consortium(Bench):
     """Five sellers, of which the nth backs the nth validator, and a buyer. A day has one slot."""
 
-    def __init__(self, voting="delegates", rules=None):
+    def __init__(self, voting="delegates", rules=None, engine="pbft"):
         keys, self.days = SimulatedKeys(7), 0
         market = replace(book_market(MARKET, LENGTH_S), scores=PAPER_SCORING)
         genesis = replace(decided_by(NAMES, keys), voting=voting, markets=[market])
-        super().__init__(with_terms(genesis, replace(TERMS, timetable=None)), keys, rules, "pbft")
+        super().__init__(with_terms(genesis, replace(TERMS, timetable=None)), keys, rules, engine)
         self.join(*SELLERS, BUYER, mode=AccountMode.POSTPAID)
         self.open()
         if voting != "elected" and rules is None:
