@@ -16,7 +16,7 @@ SEEDS ?= 0:200
 SEED ?= 1
 COUNT ?= 100
 SHIPPED := .venv/shipped
-.PHONY: demo test test-services test-rest test-others test-all test-home test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
+.PHONY: demo test test-services test-rest test-others test-all test-home test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden interface pictures translations cometbft ethereum constraints release try-release clean
 
 # Without bytecode, every test worker and every validator would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -72,6 +72,8 @@ sim: .venv/.run           ## all protocols under faults; SEEDS=0:2000 for more
 	for kind in raft weighted-raft flexible-raft pbft improved-pbft sdbft score-dpos ea-dpos dpos chains seats; do $(BIN)/gridpact lab consensus $$kind --seeds $(SEEDS) || exit 1; done
 golden: .venv/.test       ## rewrite the golden files; read the diff before committing it
 	$(BIN)/python -m pytest tests/golden --update-golden $(ARGS)
+interface: .venv/.test    ## rewrite the tables of docs/reference/public-interface.md
+	$(BIN)/python -m tests.released.interface_page
 pictures: .venv/.test     ## redraw docs/pictures from the code and the running product; needs chromium
 	$(BIN)/python tools/draw_diagrams.py
 	$(BIN)/python tools/take_screenshots.py

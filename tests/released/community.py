@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -20,13 +19,13 @@ from pathlib import Path
 from zoneinfo import ZoneInfo
 
 import httpx
+from tests.released.recordings import copy_private
 from tests.released.shifted import shift_clock
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.node.runtime.ports import free_ports
 
-PASSPHRASE = "throw-away passphrase 1"  # noqa: S105 - protects test data only
-PASSWORD = "throw-away password 1"  # noqa: S105
+PASSWORD = "throw-away password 1"  # noqa: S105 - protects test data only
 MEMBER, OFFICE = "ada@example.org", "office@example.org"
 VIENNA = ZoneInfo("Europe/Vienna")
 POINTS = [f"AT003{number:028}" for number in (11, 21, 22, 31)]
@@ -64,14 +63,6 @@ def at_time(local_time: str) -> Iterator[float]:
     offset_s = datetime.fromisoformat(local_time).replace(tzinfo=VIENNA).timestamp() - time.time()
     with shift_clock(offset_s):
         yield offset_s
-
-
-def copy_private(source: Path, target: Path) -> Path:
-    """Copy a recording with owner-only permissions, which Git does not store."""
-    shutil.copytree(source, target)
-    for path in target.rglob("*"):
-        path.chmod(0o700 if path.is_dir() else 0o600)
-    return target
 
 
 @contextmanager
@@ -210,6 +201,9 @@ def record(folder: Path) -> None:
         admit_members(folder)
     bill_september(folder)
     create_accounts(folder)
+    with at_time("2024-10-12 10:00"):
+        run_office(folder, "row add", "Ada Moser", "Returned debit", "--amount", "3.50")
+        run_office(folder, "supplier", "Ada Moser", "--retail", 28.5)
     write_readings(folder / "corrected.csv", date(2024, 9, 26), 1, extra_wh=400)
     write_readings(folder / "october.csv", date(2024, 10, 4), 28)
     open_items = read_open_items(folder)

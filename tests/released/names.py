@@ -13,11 +13,13 @@ from pathlib import Path
 import gridpact
 
 ROOT = Path(__file__).parents[2]
+PAGE = ROOT / "docs" / "reference" / "public-interface.md"
 INTERNAL = ("gridpact.apps.cli", "gridpact.lab.")
 
 
 def list_mentioned() -> Iterator[str]:
     pages = [path for path in ROOT.glob("docs/**/*.md") if path.parent.name != "adr"]
+    pages.remove(PAGE)  # It is written from these names.
     examples = [
         path for kind in ("md", "py", "ipynb") for path in ROOT.glob(f"examples/**/*.{kind}")
     ]
@@ -52,9 +54,14 @@ def describe(target: object) -> dict[str, object]:
     return entry
 
 
-def record(folder: Path) -> None:
-    lines = []
+def read_names() -> dict[str, dict[str, object]]:
+    entries = {}
     for name in sorted({*list_mentioned(), *list_exported()}):
         with suppress(ImportError, AttributeError):  # A file name such as gridpact.service.
-            lines.append(f'"{name}": {json.dumps(describe(pkgutil.resolve_name(name)))}')
+            entries[name] = describe(pkgutil.resolve_name(name))
+    return entries
+
+
+def record(folder: Path) -> None:
+    lines = (f'"{name}": {json.dumps(entry)}' for name, entry in read_names().items())
     (folder / "names.json").write_text("{\n" + ",\n".join(lines) + "\n}\n")

@@ -19,14 +19,17 @@ from tests.released import (
     names,
     network,
     offices,
+    surface,
     write,
 )
+from tests.released.recordings import PASSPHRASE
 
 from gridpact.node.signer import keyfile
 
 IN_RELEASE_FOLDER = {
     "ledgers": write.main,
     "names": names.record,
+    "surface": surface.record,
     "checker": lambda release: community.run(release, "checker", "checker.html"),
 }
 IN_OWN_FOLDER = {
@@ -52,7 +55,7 @@ def remove_temporary_files(folder: Path) -> None:
 
 
 def main(release: Path, parts: list[str]) -> None:
-    os.environ[keyfile.PASSPHRASE] = community.PASSPHRASE
+    os.environ[keyfile.PASSPHRASE] = PASSPHRASE
     # A key file states its own cost, and the default one would dominate the tests' time.
     cheap = keyfile.Effort(argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN)
     release.mkdir(exist_ok=True)

@@ -9,17 +9,15 @@ import pytest
 from tests.released.community import (
     MEMBER,
     OFFICE,
-    PASSPHRASE,
     PASSWORD,
     bill_october,
-    copy_private,
     read_open_items,
     run,
     run_office,
     serve,
     write_statement,
 )
-from tests.released.recordings import list_recordings, name_recording
+from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, name_recording
 
 
 @pytest.fixture(params=list_recordings("community"), ids=name_recording)

@@ -5,8 +5,8 @@ import re
 
 import pytest
 from tests.released import offices
-from tests.released.community import PASSPHRASE, bill_october, copy_private, run_office
-from tests.released.recordings import list_recordings, name_recording
+from tests.released.community import bill_october, run_office
+from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, name_recording
 
 RESUME = {
     "community": bill_october,

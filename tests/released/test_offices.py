@@ -6,8 +6,8 @@ import json
 
 import pytest
 from tests.released import consortium, offices
-from tests.released.community import PASSPHRASE, copy_private, run
-from tests.released.recordings import list_recordings, name_recording
+from tests.released.community import run
+from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, name_recording
 
 
 @pytest.fixture

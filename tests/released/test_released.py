@@ -14,6 +14,7 @@ from pathlib import Path
 import msgspec
 import pytest
 from tests.released.feeding import Next, Stays, go_on
+from tests.released.recordings import Release, list_releases
 
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.proof_values import open_claim
@@ -71,28 +72,25 @@ def assert_sound(ledger: Path, stays: Stays) -> None:
     assert counted == stays.verdicts
 
 
-def test_there_are_ledgers() -> None:
-    assert {path.parent.name for path in FOLDERS} >= {"6c60bda", "583b1d35", "bed4719a"}
+def test_the_readme_lists_every_release() -> None:
+    commits = {release.commit for release in list_releases()}
+    assert {path.parent.name for path in FOLDERS} == commits >= {"6c60bda", "583b1d35", "bed4719a"}
 
 
-@pytest.mark.parametrize(
-    ("release", "rules", "only_rejected"),
-    [
-        ("583b1d35", 5, {Kind.RAISE_RULES}),  # It has no later rules to raise to.
-        ("bed4719a", 6, set()),
-    ],
-)
-def test_every_transaction_type_is_recorded(
-    release: str, rules: int, only_rejected: set[Kind], tmp_path: Path
-) -> None:
+# The first release has no ledgers of accepted transactions.
+@pytest.mark.parametrize("release", list_releases()[1:], ids=lambda release: release.commit)
+def test_every_transaction_type_is_recorded(release: Release, tmp_path: Path) -> None:
+    # Rules 5 have no later rules to raise to.
+    only_rejected = {Kind.RAISE_RULES} if release.rules == 5 else set()
     accepted, rejected = set(), set()
-    for path in (HERE / release).rglob("ledger.sqlite"):
+    for path in (HERE / release.commit).rglob("ledger.sqlite"):
         with closing(sqlite3.connect(shutil.copy(path, tmp_path))) as database:
             for envelope, verdict in database.execute("SELECT envelope, verdict FROM transactions"):
                 kind = msgspec.msgpack.decode(envelope, type=Envelope).kind
                 (accepted if verdict == Verdict.ACCEPTED else rejected).add(kind)
     # This also fails if a later type does not name the version of the rules that introduces it.
-    assert accepted == {kind for kind in Kind if KINDS[kind].since <= rules} - only_rejected
+    known = {kind for kind in Kind if KINDS[kind].since <= release.rules}
+    assert accepted == known - only_rejected
     assert only_rejected <= rejected
 
 

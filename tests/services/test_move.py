@@ -4,7 +4,8 @@ import json
 from contextlib import closing
 from datetime import date
 
-from tests.released.community import PASSPHRASE, copy_private, run
+from tests.released.community import run
+from tests.released.recordings import PASSPHRASE, copy_private
 from tests.support.moved_october import EXPECTED, RELEASED, check_october
 from tests.support.running_community import Processes
 

@@ -6,7 +6,7 @@ from pathlib import Path
 from zipfile import ZipFile
 
 from pypdf import PdfReader
-from tests.released.community import PASSPHRASE, copy_private
+from tests.released.recordings import PASSPHRASE, copy_private
 from tests.unit.community.books.conftest import build
 
 from gridpact.community.invoicing.tax_profile import PROFILES

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from tests.released.community import copy_private
+from tests.released.recordings import copy_private
 from tests.support.community_folder import BEN, FIRST, TABLE, day_file, join, take
 
 from gridpact.community.database import connection

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
-from tests.released.community import PASSPHRASE, copy_private
+from tests.released.recordings import PASSPHRASE, copy_private
 
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.keys import replace_member_key

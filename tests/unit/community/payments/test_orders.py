@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from msgspec.structs import replace as replace_field
-from tests.released.community import copy_private
+from tests.released.recordings import copy_private
 from tests.support.community_folder import join
 from tests.support.sepa_office import (
     ADA_IBAN,

@@ -5,7 +5,8 @@ import shutil
 from datetime import date
 
 import pytest
-from tests.released.community import PASSPHRASE, copy_private, read_open_items, run, write_statement
+from tests.released.community import read_open_items, run, write_statement
+from tests.released.recordings import PASSPHRASE, copy_private
 from tests.support.moved_october import EXPECTED, RELEASED, check_october
 from tests.unit.apps.cli.small_run import call
 
