@@ -70,6 +70,7 @@ NODE_LAYERS = (
 DETERMINISTIC = (
     "core",
     "!core.files",
+    "!core.startup",  # tunes the process, and computes nothing
     "consensus",
     "energy",
     "ledger",

@@ -159,9 +159,8 @@ class SlotCheck:
     def _at_sellers(self, trades: Sequence[BusTrade], energy_wh: Sequence[int]) -> FloatArray:
         """Return the power of some energy of each trade at the sellers' buses, in W."""
         buses = [self.model.position[trade.seller_bus] for trade in trades]
-        return np.bincount(buses, energy_wh, len(self.baseline_w)) * (
-            SECONDS_PER_HOUR / self.slot_length_s
-        )
+        sums_wh = np.bincount(buses, energy_wh, len(self.baseline_w)).astype(np.float64)
+        return sums_wh * (SECONDS_PER_HOUR / self.slot_length_s)
 
     def _add_trades(self, trades: Sequence[BusTrade]) -> FloatArray:
         """Return the load of each bus with the baseline and the trades, in W."""
