@@ -20,6 +20,10 @@ from gridpact.apps.manual.generated.commands import describe_commands
 from gridpact.community.actions import payments
 
 REPOSITORY = Path(__file__).parents[4]
+LISTS_OF_ALIASES = {
+    REPOSITORY / "src/gridpact/apps/cli/tree.py",
+    REPOSITORY / "docs/reference/public-interface.md",
+}
 GROUPS = ["", "community", "community bank", "market", "ledger", "validator", "lab"]
 
 
@@ -214,7 +218,7 @@ def test_no_text_uses_a_hidden_spelling(places):
     uses = [
         (str(path.relative_to(REPOSITORY)), use)
         for path in paths
-        if path != REPOSITORY / "src/gridpact/apps/cli/tree.py"
+        if path not in LISTS_OF_ALIASES
         for use in hidden.findall(read_texts(path))
     ]
     assert uses == []
