@@ -386,7 +386,7 @@ def test_a_saved_proof_reads_as_verify_prints_it(
         if "m9" in name:
             assert "there is no bill of m9 for 2026-11" in text
         else:
-            assert "you get 22.500000000 EUR" in result.out
+            assert "you get 22.50 EUR" in result.out
             assert "You get22.50\N{NO-BREAK SPACE}€" in text
             assert "fees, taxes and rounding" in text
 

@@ -206,7 +206,7 @@ def _describe_expected_block(report: AuditReport) -> str:
 
     later = report.height - report.expected_height
     since = f"; the ledger has since grown by {counted(later, 'block')}" if later else ""
-    return f"record of block {report.expected_height}{since}"
+    return f"hash of block {report.expected_height}{since}"
 
 
 def _describe_predecessor(audit: PredecessorAudit) -> str:

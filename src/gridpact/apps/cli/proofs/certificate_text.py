@@ -46,7 +46,7 @@ def print_verified_statement(data: bytes, root: bytes, *, as_json: bool) -> None
             }
         )
         return
-    typer.echo(f"proof ok: under record {root.hex()} (block {statement.height})")
+    typer.echo(f"proof ok: under the block hash {root.hex()} (block {statement.height})")
     typer.echo(
         f"use of {statement.member} in {statement.month}: {used_wh} Wh; retired certificates "
         f"match {matched_wh} Wh, {permille // 10}.{permille % 10} % of it"

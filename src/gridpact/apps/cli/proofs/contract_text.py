@@ -36,7 +36,7 @@ def print_verified_contract(data: bytes, code: str, *, as_json: bool) -> None:
         facts = {"ok": True, "height": verified.height, "currency": verified.currency}
         print_json(facts | {"contract": contract, "steps": steps})
         return
-    typer.echo(f"proof ok: under record {verified.root.hex()} (block {verified.height})")
+    typer.echo(f"proof ok: under the block hash {verified.root.hex()} (block {verified.height})")
     typer.echo(f"Contract {contract} has these signatures:")
     translator = Translator("en", currency=verified.currency)
     for party, _, payload in verified.steps:

@@ -174,7 +174,7 @@ def restore(
     expected = None if genesis is None else _genesis_of(genesis)
     with progress_bar("restoring"):
         record = restore_ledger(data, folder, where=str(snapshot), genesis=expected, root=root)
-    typer.echo(f"restored {folder}: block {record.height}, record {record_hash(record).hex()}")
+    typer.echo(f"restored {folder}: block {record.height}, hash {record_hash(record).hex()}")
     if not root:
         typer.echo("compare this block hash with one from a source that you trust")
 

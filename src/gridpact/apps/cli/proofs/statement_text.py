@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import typer
 
 from gridpact.apps.cli.proofs.exact_text import grams, money, time_text
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.kernel.key_parts import parse_bill_key, parse_last_part
 from gridpact.ledger.kernel.state import owner_of
 
@@ -195,9 +196,16 @@ def print_holding(key: str, holding: AllowanceHolding) -> None:
 
 
 def due_text(total_nano: int, currency: str) -> str:
-    """Format a bill's total as "you get" or "to pay", followed by the amount."""
+    """Format a bill's total as "you get" or "to pay", in cents and, if it differs, exactly.
+
+    >>> due_text(5_658_261_552, "EUR"), due_text(-180_000_000, "EUR")
+    ('you get 5.66 EUR (exactly 5.658261552)', 'to pay 0.18 EUR')
+    """
     label = "you get" if total_nano > 0 else "to pay"
-    return f"{label} {money(abs(total_nano)).removeprefix('+')} {currency}".rstrip()
+    whole, cents = divmod((abs(total_nano) + NANO_PER_CENT // 2) // NANO_PER_CENT, 100)
+    text = f"{label} {whole}.{cents:02d} {currency}".rstrip()
+    exact = money(abs(total_nano)).removeprefix("+")
+    return f"{text} (exactly {exact})" if total_nano % NANO_PER_CENT else text
 
 
 def _print_parts(bill: Bill, sign: int, lost: str = "Lost deposits") -> None:

@@ -275,7 +275,7 @@ def _verify_entry(
             facts["lines"] = [plain(line) for line in lines]
         print_json(facts)
         return
-    typer.echo(f"proof ok: under record {root.hex()} (block {height})")
+    typer.echo(f"proof ok: under the block hash {root.hex()} (block {height})")
     if anchor:
         typer.echo(_ANCHOR_TEXT.format(**anchor))
     if "chain" in facts:
@@ -302,6 +302,4 @@ def _verify_decision(data: bytes, home: Path, *, as_json: bool) -> None:
     if as_json:
         print_json({"ok": True, "height": record.height, "record": block_hash})
     else:
-        typer.echo(
-            f"proof ok: the validators decided on record {block_hash} (block {record.height})"
-        )
+        typer.echo(f"proof ok: the validators committed block {record.height}, hash {block_hash}")

@@ -66,12 +66,12 @@ def test_audit_names_the_block_of_an_older_record(finished_run: Run, root: str) 
     """By its hash, or by the code that documents print."""
     with closing(LedgerStore.open(finished_run.folder / "ledger", writable=False)) as store:
         last, older = store.height(), record_hash(store.record(1))
-    told = "expected     record of block 1; the ledger has since grown by 1 block"
+    told = "expected     hash of block 1; the ledger has since grown by 1 block"
     for text in (older.hex(), code_of(older)):
         done = call("audit", finished_run.folder, "--root", text)
         assert (done.code, done.out.splitlines()[3]) == (0, told)
     done = call("audit", finished_run.folder, "--root", root)
-    assert done.out.splitlines()[3] == f"expected     record of block {last}"
+    assert done.out.splitlines()[3] == f"expected     hash of block {last}"
 
 
 def test_audit_finds_a_changed_bill(finished_run: Run, tmp_path: Path) -> None:
