@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from gridpact.community.banking.attempts import sum_underway
 from gridpact.community.banking.business_days import SUBMISSION_WINDOW
 from gridpact.community.banking.sepa_rules import Order, locate
-from gridpact.community.banking.sepa_xml import Transaction
 from gridpact.community.database.bank import PENDING, select_refunds
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.opening_balances import make_opening_reference
@@ -37,10 +36,10 @@ if TYPE_CHECKING:
     from datetime import date
 
     from gridpact.community.banking.attempts import Attempt
+    from gridpact.community.banking.sepa_xml import Transaction
     from gridpact.community.office import Office
 
 PAYOUT_HELD = "payout_held"
-Item = TypeVar("Item", Order, Transaction)
 
 
 def find_suggested_members(books: Reconciliation) -> dict[str, str]:
@@ -184,11 +183,11 @@ def _sum_reserved(office: Office) -> dict[str, int]:
 
 def hold_payouts_to_debtors(
     office: Office,
-    planned: Sequence[Item],
+    planned: Sequence[Order],
     attempts: Mapping[str, Sequence[Attempt]],
     today: date,
     debits: Sequence[Transaction] = (),
-) -> tuple[list[Item], list[Problem]]:
+) -> tuple[list[Order], list[Problem]]:
     """Leave out the payouts to members who are in arrears, unless a person has released them.
 
     Args:

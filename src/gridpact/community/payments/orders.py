@@ -95,14 +95,15 @@ def plan_files(
         orders, in_arrears = hold_payouts_to_debtors(office, orders, attempts, now.date())
         manual = _list_manual_payments(orders, office.settings)
         return SepaFiles(b"", b"", (), (*manual, *problems, *in_arrears))
+    if not with_held:
+        # The hold comes first, or a payout that cannot be sent gets the advice to pay it by hand.
+        claims = (order for order in orders if order.item.open_cents > 0)
+        coming, _ = schedule(community, claims, now.date(), RETRIES)
+        orders, in_arrears = hold_payouts_to_debtors(office, orders, attempts, now.date(), coming)
+        problems += in_arrears
     transactions, rejected = schedule(community, orders, now.date(), RETRIES)
     check_community(community, transactions)
     problems = rejected + problems
-    if not with_held:
-        transactions, in_arrears = hold_payouts_to_debtors(
-            office, transactions, attempts, now.date(), transactions
-        )
-        problems += in_arrears
     if office.settings.payout_after_collection:
         # The repetition of a debit that was not executed is a retry, which nobody waits for.
         repeated = {

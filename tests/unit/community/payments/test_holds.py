@@ -164,3 +164,14 @@ def test_an_opening_debt_holds_payouts_but_a_carried_invoice_does_not(close_june
     office = set_opening(office, "Sun GmbH;0.50", date(2026, 7, 10))
     assert list_held(office, date(2026, 7, 10)) == []
     assert list_held(office, date(2026, 7, 11)) == [(euros(160), "opening-m2")]
+
+
+def test_a_debtor_with_a_closed_account_is_held_instead_of_paid_by_hand(close_june):
+    run = Run(office := close_june(SUNS_MANDATE, fee_per_month=1.01), 7, 3)
+    take_back(office, run.paths["payout"].name)
+    book_entries(office, "2026-07-17", run.entries())
+    book_entries(office, "2026-07-20", run.entries()[1:2], "AC04")
+    write_off(office, list_documents(office, SUN)[0])
+    assert plan(office, SUN, LATE) == ([], ["payout_held"])
+    bookings.confirm_refunds(office, [SUNS_CREDIT])
+    assert plan(office, SUN, LATE) == ([], [])  # The closed account still stops it.
