@@ -111,6 +111,12 @@ class Line:
     item: Item | UnsetType = UNSET
     """The thing that a market billed; unset for shared energy and for the community's own fees."""
     adjustment: Adjustment | UnsetType = UNSET
+    is_outside_scope: bool | UnsetType = UNSET
+    """Set if `vat` has category E only because EN 16931 allows no O beside other categories."""
+
+    def restore_category(self) -> Line:
+        """Return the line with the VAT category that the books and later corrections need."""
+        return replace(self, vat=replace(self.vat, category="O")) if self.is_outside_scope else self
 
     @property
     def type(self) -> RowType:

@@ -99,6 +99,7 @@ class Row(NamedTuple):
     one_off_fee: str | UnsetType = UNSET
     item: Item | UnsetType = UNSET
     adjustment: Adjustment | UnsetType = UNSET
+    is_outside_scope: bool | UnsetType = UNSET
 
     @property
     def amount_nano(self) -> int:
@@ -155,7 +156,12 @@ def _unify_exemptions(rows: Sequence[Row]) -> Sequence[Row]:
     # A reason may be one that was joined for an earlier document.
     parts = (text for text in reasons if not any(text in other != text for other in reasons))
     vat = Vat("O" if is_outside else "E", 0, " ".join(parts))
-    return [row._replace(vat=vat) if row.vat in exempt else row for row in rows]
+    return [
+        row._replace(vat=vat, is_outside_scope=row.vat.category != vat.category or UNSET)
+        if row.vat in exempt
+        else row
+        for row in rows
+    ]
 
 
 def note_estimates(estimated_days: int, total_days: int) -> Message:

@@ -69,7 +69,7 @@ class BillingFacts:
                     issuer = parse_issuer(document.number) if document.organiser else ""
                     lines[Series(member, document.kind, issuer)] += (
                         BilledLine(
-                            line,
+                            line.restore_category(),
                             line.first_day or document.first_day,
                             line.last_day or document.last_day,
                             *(period, document, document.number not in cancelled),

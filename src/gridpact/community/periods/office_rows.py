@@ -143,12 +143,12 @@ class OfficeRows:
         unsplittable = list(self.list_unsplittable(series, period))
         for item in self._select_taxed(series, period):
             if item not in unsplittable:
-                key = classify_vat(item.line.vat)
+                key = item.line.vat.category, item.line.vat.rate_permille
                 invoiced.setdefault(key, item.line.vat)
                 sums[item.first_day, item.last_day, item.line.is_supply, key] += item.line.net_cents
         for (first_day, last_day, is_supply, key), cents in sums.items():
             vat = self.facts.get_vat(series, first_day)
-            if cents and key != classify_vat(vat):
+            if cents and classify_vat(invoiced[key]) != classify_vat(vat):
                 span, translator = (first_day, last_day), self._translator
                 adjustment = Adjustment("vat", "supply" if is_supply else "other", period)
                 old_text = translator.gettext("Correction of VAT: net amount as invoiced")

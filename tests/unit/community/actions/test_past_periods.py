@@ -30,6 +30,8 @@ from gridpact.community.database.year_lock import read_locked_year
 from gridpact.community.office import KEY, Office
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.entries import Category
+from gridpact.community.views.books.records import read_records
+from gridpact.community.views.books.result import compute_result
 from gridpact.community.views.corrections import list_differences, list_waiting_rows
 from gridpact.community.views.erasure import list_obstacles
 from gridpact.core.errors import InputError
@@ -200,6 +202,22 @@ def test_a_producers_vat_is_corrected_on_a_credit_note(books):
         (line.vat.category, line.net_cents, line.is_supply, line.adjustment.period, line.last_day)
         for line in books.new[0].lines
     ] == [("E", -160, True, NOVEMBER, DAYS[1]), ("S", 160, True, NOVEMBER, DAYS[1])]
+
+
+def list_purchases(books):
+    rows = compute_result(read_records(books.office), 2027).vat
+    return {row.category: row.net_cents for row in rows if row.side == "purchases"}
+
+
+def test_the_books_reverse_a_corrected_amount_in_the_category_that_had_it(books):
+    assert list_purchases(books) == {"O": 160}
+    join(books.office, write_table(status="standard"))
+    books.apply(CorrectPeriod(NOVEMBER, ["vat:m2"]))
+    books.close(DECEMBER)
+    assert list_purchases(books) == {"S": 160}
+    books.apply(CancelDocument("2027-0003"))
+    assert books.close(NOVEMBER) == {("Sun", "self_billed"): 160}
+    assert list_purchases(books) == {"S": 160}
 
 
 def test_a_status_that_changes_within_a_row_needs_a_replacement(books):

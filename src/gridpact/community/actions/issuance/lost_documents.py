@@ -107,7 +107,13 @@ def _mark_line(line: Line, draft: Document) -> Line:
         if (own.what, own.unit, own.first_day) == (line.what, line.unit, line.first_day):
             is_same_vat = replace(own.vat, reason="") == replace(line.vat, reason="")
             vat = own.vat if is_same_vat else line.vat
-            return replace(line, vat=vat, one_off_fee=own.one_off_fee, adjustment=own.adjustment)
+            return replace(
+                line,
+                vat=vat,
+                one_off_fee=own.one_off_fee,
+                adjustment=own.adjustment,
+                is_outside_scope=own.is_outside_scope if is_same_vat else line.is_outside_scope,
+            )
     is_own_fee = line.unit == "month" and (line.first_day or draft.first_day) >= draft.first_day
     if line.item or line.unit == "kWh" or is_own_fee:
         return line

@@ -118,12 +118,14 @@ def read_records(office: Office) -> Records:
 
 
 def separate_untaxed(document: Document) -> Document:
-    """Return a document whose manual rows without VAT are outside its scope, as books need it.
+    """Return a document whose rows outside the scope of VAT have category O, as books need it.
 
     Beside taxed rows, EN 16931 makes the document itself call them exempt.
     """
     lines = tuple(
-        replace(line, vat=Vat("O")) if line.adjustment and line.adjustment.is_untaxed else line
+        replace(line, vat=Vat("O"))
+        if line.adjustment and line.adjustment.is_untaxed
+        else line.restore_category()
         for line in document.lines
     )
     return document if lines == document.lines else replace(document, lines=lines)
