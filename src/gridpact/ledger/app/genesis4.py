@@ -8,8 +8,18 @@ from __future__ import annotations
 
 from msgspec.structs import asdict
 
-from gridpact.core.codec import Name, Natural, PositiveQuantity, Text, Wire, decode, encode
+from gridpact.core.codec import (
+    CodecError,
+    Name,
+    Natural,
+    PositiveQuantity,
+    Text,
+    Wire,
+    decode,
+    encode,
+)
 from gridpact.core.model import CarbonRules, Role
+from gridpact.core.user_functions import FUNCTION_PREFIX
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.rules import genesis as now
 from gridpact.ledger.rules.genesis import (
@@ -39,6 +49,10 @@ RULES: dict[str, type[Wire]] = {
     **{mechanism.name: mechanism.rules for mechanism in MECHANISMS.values()},
 }
 """Type of the rules of each registry and mechanism, by name."""
+
+
+class UnknownMarketError(CodecError):
+    """A genesis names a market that is not installed, so it may well be valid."""
 
 
 class Named(Wire, frozen=True):
@@ -124,7 +138,18 @@ def problems(genesis: now.Genesis) -> list[str]:
     return errors
 
 
+def describe_unknown_name(name: object) -> str:
+    """Explain a mechanism's name that neither gridpact nor an installed plug-in provides."""
+    return (
+        f"{name!r} is not a known mechanism or register. If it is a plug-in market, install the "
+        f"package that provides it and repeat the command; known are {', '.join(sorted(RULES))}"
+    )
+
+
 def _read_market(market: Market) -> now.Market:
+    name = market.mechanism.name
+    if name not in RULES and not name.startswith(FUNCTION_PREFIX):
+        raise UnknownMarketError(describe_unknown_name(name))
     registers = {entry.name: decode(RULES[entry.name], entry.rules) for entry in market.registers}
     carbon, scores = registers.get("carbon"), registers.get("scores")
     deviations = registers.get("deviations")

@@ -89,6 +89,8 @@ def genesis_from_json(data: bytes, where: str, writer: str = "") -> Genesis:
         file = msgspec.convert(_fields(document, shape), shape)
         encode(file)
         genesis = _read(file)
+    except genesis4.UnknownMarketError as error:
+        raise InputError([Problem(where, str(error))]) from error
     except (*_PARSE_ERRORS, RecursionError) as error:
         raise InputError([Problem(where, f"not a genesis file: {error}")]) from error
     problems = [Problem(where, text) for text in _problems(genesis)]
@@ -183,8 +185,7 @@ def _rules(name: object) -> type[Wire]:
     if isinstance(name, str) and name.startswith(FUNCTION_PREFIX):
         return MECHANISMS[name].rules
     if not isinstance(name, str) or name not in genesis4.RULES:
-        known = ", ".join(sorted(genesis4.RULES))
-        raise ValueError(f"{name!r} is not a known mechanism or register; known are {known}")
+        raise genesis4.UnknownMarketError(genesis4.describe_unknown_name(name))
     return genesis4.RULES[name]
 
 

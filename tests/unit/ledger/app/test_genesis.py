@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from tests.support.ledger_harness import genesis_with
 
+from gridpact.core.codec import CodecError
 from gridpact.core.errors import InputError
 from gridpact.core.model import CarbonRules
 from gridpact.ledger.app.genesis_files import (
@@ -217,3 +218,11 @@ def test_all_problems_are_reported_together() -> None:
     with pytest.raises(InputError) as caught:
         genesis_from_json(json.dumps(file).encode(), "g")
     assert len(caught.value.problems) == 3
+
+
+def test_a_market_that_is_not_installed_is_named_as_a_plug_in() -> None:
+    with pytest.raises(InputError, match=r"'mystery'.*plug-in") as caught:
+        genesis_from_json(edit_file("markets.0.mechanism.name", "mystery"), "genesis.json")
+    assert "not a genesis" not in str(caught.value)
+    with pytest.raises(CodecError, match=r"'mystery'.*plug-in"):
+        genesis_from_bytes(genesis_to_bytes(GENESIS).replace(b"auction", b"mystery"))
