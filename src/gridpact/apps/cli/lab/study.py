@@ -35,7 +35,7 @@ SEEDS_MAX = 1000
 
 
 def study(
-    name: Annotated[str, typer.Argument(help=f"Study to run: {', '.join(STUDIES)}.")],
+    name: Annotated[str, typer.Argument(help="Study to run, from the list above.")],
     out: Annotated[
         Path | None, typer.Option(help="Folder for an HTML report with plots, and for its data.")
     ] = None,
@@ -58,6 +58,20 @@ def study(
     as_json: Json = False,
 ) -> None:
     """Reproduce a paper's claims, and compare its figures with gridpact's.
+
+    * `papers`: all claims of the five papers; it runs the other studies, for about four minutes
+    * `consensus`: weighted Raft (Xiong et al. 2023, XIONG23)
+    * `contracts`: bilateral contracts (XIONG23)
+    * `auction`: gains in the double auction (Wang et al. 2024, WANG24)
+    * `delegates`: elections with malicious delegates (WANG24)
+    * `ethereum`: the auction as a smart contract, and its gas (WANG24)
+    * `chains`: parent and child chains (Sun et al. 2023, SUN23)
+    * `tracing`: carbon traced from masked data (SUN23)
+    * `community`: energy requests (Wang et al. 2023, CESDT23)
+    * `microgrids`: bargaining microgrids (Wang et al. 2022, AEPS22)
+    * `byzantine`: faulty delegates in PBFT (AEPS22)
+
+    `gridpact manual sources` has the full references.
 
     Example: `gridpact lab study consensus --out out/consensus`
     """

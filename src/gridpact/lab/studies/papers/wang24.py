@@ -104,7 +104,8 @@ CLAIMS = (
     ),
     PaperClaim(
         "4.2, figure 3",
-        "they stay below half even if nodes stay malicious permanently, as the text says",
+        "malicious delegates stay below half even if nodes stay malicious permanently, as the "
+        "text says",
         "never above 50 %",
         from_claim(
             "delegates",
