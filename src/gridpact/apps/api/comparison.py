@@ -27,7 +27,7 @@ from gridpact.simulation.comparison.metrics import (
 )
 from gridpact.simulation.comparison.rows import SHADING_PERCENT
 from gridpact.simulation.scenario import load_profiles
-from gridpact.simulation.scenario.market_settings import settings_reader
+from gridpact.simulation.scenario.market_settings import OWN_RULE, settings_reader
 from gridpact.simulation.scenario.tariffs import prices_of
 
 Progress = Callable[[int, int], None]
@@ -50,7 +50,7 @@ def compare_markets(
         InputError: a market is unknown, or the scenario or its data are invalid in every market.
     """
     if unknown := [name for name in markets if name not in MARKETS]:
-        allowed = ", ".join(MARKETS)
+        allowed = f"{', '.join(MARKETS)}; {OWN_RULE}"
         raise InputError([Problem("market", f"{n!r} is not one of: {allowed}") for n in unknown])
     asked = choose_scenario(scenario, days=1, seed=None)
     base = _with_history(asked)

@@ -19,6 +19,7 @@ from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.registry import MARKETS, load
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.runner.baseline import NETTING
 from gridpact.simulation.runner.trade_log import TradeLog
 from gridpact.simulation.scenario import (
     builtin_scenario,
@@ -27,7 +28,7 @@ from gridpact.simulation.scenario import (
     scenario_file,
 )
 from gridpact.simulation.scenario.dictionary import DICTIONARY, convert_dictionary
-from gridpact.simulation.scenario.market_settings import in_market
+from gridpact.simulation.scenario.market_settings import OWN_RULE, in_market
 from gridpact.simulation.scenario.setting_effects import is_about_setting
 from gridpact.simulation.study import Study, run_study
 from gridpact.simulation.study.physics import PhysicsCache
@@ -36,9 +37,6 @@ DAYS_MAX = 366
 SEED_MAX = 2**63 - 1
 
 Answer = TypeVar("Answer")
-
-_SHOWN_WARNINGS: dict[Any, Any] = {}
-"""The warnings of studies that this process has shown, so that a sweep does not repeat them."""
 
 
 @hide_frames
@@ -80,7 +78,7 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
         StoreError: the output could not be written.
 
     Warns:
-        SettingWarning: a setting had no effect; the message names its key and the reason.
+        SettingWarning: a setting had no effect, or firm settlement gave a gain without trade.
     """
     name, rule = (market, None) if isinstance(market, str) else (None, market)
     chosen = choose_scenario(scenario, days=days, seed=seed, market=name, certificates=certificates)
@@ -108,12 +106,8 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
 
 @hide_frames
 def study_scenario(scenario: Scenario, cache: PhysicsCache | None = None) -> Study:
-    """Call `run_study`, and report warnings and errors in the same way as `gridpact.run`."""
-    study = run_study(scenario, cache)
-    for warning in study.warnings:
-        # A worker process has no line of the user's code to point to, so name the scenario instead.
-        warnings.warn_explicit(warning, SettingWarning, scenario.name, 0, registry=_SHOWN_WARNINGS)
-    return study
+    """Call `run_study`, and report errors in the same way as `gridpact.run`."""
+    return run_study(scenario, cache)
 
 
 def choose_scenario(
@@ -164,7 +158,9 @@ def choose_scenario(
         all_problems.append(Problem(f"{prefix}seed", f"{seed} is not in 0..{SEED_MAX}"))
     if market is not None and market not in MARKETS:
         names = ", ".join(MARKETS)
-        all_problems.append(Problem(f"{prefix}market", f"{market!r} is not one of: {names}"))
+        all_problems.append(
+            Problem(f"{prefix}market", f"{market!r} is not one of: {names}; {OWN_RULE}")
+        )
         market = None
     if certificates is not None and certificates not in SCHEMES:
         names = ", ".join(SCHEMES)
@@ -205,5 +201,6 @@ def _read(
 
 
 def _warn_about_settings(result: RunResult) -> None:
-    for remark in filter(is_about_setting, result.remarks):
-        warnings.warn(remark, SettingWarning, stacklevel=4)
+    for remark in result.remarks:
+        if is_about_setting(remark) or NETTING in remark:
+            warnings.warn(remark, SettingWarning, stacklevel=4)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import polars as pl
 
 from gridpact.apps.api.sweep_table import EQUIPMENT, INPUTS, NO_BAND, SweepTable, write_table
+from gridpact.apps.api.sweep_warnings import SEED, describe_violations, list_setting_warnings
 from gridpact.core.files import make_folder, write_atomically
 from gridpact.simulation.comparison.metrics import UNEQUAL_TERMS
 from gridpact.simulation.comparison.statistics import (
@@ -28,7 +29,6 @@ from gridpact.simulation.reports.baseline import (
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-SEED = "seed"
 MARKET_FIELDS = ("market", "market.mechanism")
 PAGE = "index.html"
 COSTS = {"cost_mean_nano": "total_nano", "cost_without_market_mean_nano": "without_market_nano"}
@@ -59,8 +59,10 @@ class SweepGains:
 
     @property
     def warning(self) -> str:
-        """Notes on unequal baselines, unmet needs and slots without a price band; may be empty."""
+        """Notes on settings, the grid, baselines, unmet needs and price bands; may be empty."""
         notes = (
+            *list_setting_warnings(self.runs, self.fields, self.currency),
+            describe_violations(self.runs),
             self._describe_baselines(),
             self._describe_unmet_needs(),
             self._describe_missing_bands(),

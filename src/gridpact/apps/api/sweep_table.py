@@ -34,7 +34,7 @@ EQUIPMENT = {
 }
 """Columns that say what a member has, with the equipment's name in the names of groups."""
 INPUTS, REASON = "inputs_sha256", "engine_reason"
-NO_BAND = "slots_without_band"
+NO_BAND, WARNINGS = "slots_without_band", "warnings"
 FIRST_TOTAL = "orders"
 """Name of the first result column; all columns before it hold the varied parameters."""
 
@@ -59,6 +59,7 @@ def tabulate_run(variant: Variant, study: Study) -> FinishedRun:
         REASON: "; ".join(study.reasons),
         **spread,
         NO_BAND: len(study.slots.filter(highest <= pl.col("feed_in_micro_per_kwh"))),
+        WARNINGS: "\n".join(study.warnings),
     }
     last = pl.DataFrame([rest], schema_overrides={"gini": pl.Float64})
     row = pl.concat([pl.DataFrame([cells]), study.sum_tables(), last], how="horizontal")

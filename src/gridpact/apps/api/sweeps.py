@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import CancelledError
 from concurrent.futures.process import BrokenProcessPool
@@ -17,7 +18,14 @@ import polars as pl
 from gridpact.apps.api.runs import study_scenario
 from gridpact.apps.api.sweep_results import SweepGains, collect_gains, write_gains
 from gridpact.apps.api.sweep_table import FILE, FinishedRun, SweepTable, lock_folder, tabulate_run
-from gridpact.core.errors import GridpactError, InputError, Problem, describe_missing_package
+from gridpact.apps.api.sweep_warnings import list_setting_warnings
+from gridpact.core.errors import (
+    GridpactError,
+    InputError,
+    Problem,
+    SettingWarning,
+    describe_missing_package,
+)
 from gridpact.energy.tables.toml_file import read_toml
 from gridpact.node.runtime.forked_workers import has_forks, map_on_forks
 from gridpact.simulation.scenario import scenario_file
@@ -59,8 +67,11 @@ def sweep(
     Raises:
         InputError: the scenario, its data or the values are invalid; lists all problems.
         StoreError: writing failed; finished runs are kept.
+
+    Warns:
+        SettingWarning: a setting had no effect, or firm settlement gave a gain without trade.
     """
-    with _run_sweep(scenario, vary, out, jobs, dask, progress) as (table, _):
+    with _run_sweep(scenario, vary, out, jobs, dask, progress) as (table, _, _):
         return table.frame
 
 
@@ -78,9 +89,8 @@ def sweep_gains(
     The arguments and errors are those of `sweep`. With `out`, the folder also receives each table
     of the result as a Parquet file, and a page with charts, `index.html`.
     """
-    with _run_sweep(scenario, vary, out, jobs, dask, progress) as (table, content):
-        currency = "currency units" if "currency" in vary else content["currency"]
-        gains = collect_gains(table, content.get("name", "scenario"), currency)
+    with _run_sweep(scenario, vary, out, jobs, dask, progress) as (table, name, currency):
+        gains = collect_gains(table, name, currency)
         if out is not None:
             write_gains(gains, Path(out))
         return gains
@@ -94,8 +104,8 @@ def _run_sweep(
     jobs: int,
     dask: str | None,
     progress: Callable[[int, int], None] | None,
-) -> Iterator[tuple[SweepTable, Mapping[str, Any]]]:
-    """Finish all runs, and yield them with the scenario's content while the folder is locked."""
+) -> Iterator[tuple[SweepTable, str, str]]:
+    """Finish all runs, and yield them with name and currency while the folder is locked."""
     if jobs != -1 and jobs < 1:
         raise InputError([Problem("jobs", f"{jobs} is not allowed; allowed: 1 or more, or -1")])
     grid = {field: _distinct(values) for field, values in vary.items()}
@@ -128,7 +138,11 @@ def _run_sweep(
             emit(done := done + 1, len(variants))
         if problems:
             raise InputError(problems)
-        yield table, content
+        currency = "currency units" if "currency" in vary else content["currency"]
+        yield table, content.get("name", "scenario"), currency
+    # Warn last, so that the results are saved even if warnings are errors.
+    for warning in list_setting_warnings(table.frame, table.fields, currency):
+        warnings.warn(warning, SettingWarning, stacklevel=4)
 
 
 def _distinct(values: Iterable[object]) -> list[object]:

@@ -17,6 +17,7 @@ from gridpact.simulation.reports.export.columns import DELIVERED_WH
 from gridpact.simulation.reports.export.tables import START
 from gridpact.simulation.reports.physics import CarbonTotals, sum_in_order
 from gridpact.simulation.reports.timeline import Timeline, build_timeline
+from gridpact.simulation.runner.baseline import describe_netting
 
 if TYPE_CHECKING:
     from gridpact.simulation.study import Study
@@ -86,6 +87,17 @@ class MarketDay:
     """`received_nano` of this market's paired run."""
     charges_saved_nano: int = 0
     """Grid charges in the paired run minus those with the market."""
+    netting_nano: int = 0
+    """Part of the gain that arises because firm bills net a slot's two registers."""
+    net_import_wh: int = 0
+    """Net import of all members together, by their meters and not by their bills."""
+    violations: int | None = None
+    """Grid limits that remain violated, counted in each slot; None without a network."""
+    vm_max_pu: float | None = None
+    curtailed_wh: int = 0
+    spilled_wh: int = 0
+    warnings: tuple[str, ...] = ()
+    """Warnings about settings that had no effect."""
 
     @property
     def gain_nano(self) -> int:
@@ -150,12 +162,14 @@ class Comparison:
 
 def market_day(study: Study, market: str) -> MarketDay:
     """Compute the metrics of one run."""
-    scenario, slots = study.scenario, study.slots
+    scenario, slots, grid = study.scenario, study.slots, study.grid_slots
     gains_nano = {account.participant_id: account.difference_nano for account in study.accounts}
     owners = {m.participant_id for m in scenario.members if m.pv_column or m.plant.column}
     later_wh = pl.col("traded_wh") - pl.col("contracted_wh")  # null under firm settlement
     totals = slots.select(
-        pl.sum("orders", "load_wh", "grid_import_wh"), DELIVERED_WH.sum(), later_wh=later_wh.sum()
+        pl.sum("orders", "load_wh", "grid_import_wh", "curtailed_wh", "spilled_wh"),
+        DELIVERED_WH.sum(),
+        later_wh=later_wh.sum(),
     ).row(0, named=True)
     drawn_w = (-slots["metered_net_wh"] * SECONDS_PER_HOUR // slots["length_s"]).to_list()
     peak = max(range(len(drawn_w)), key=drawn_w.__getitem__)
@@ -164,7 +178,7 @@ def market_day(study: Study, market: str) -> MarketDay:
     return MarketDay(
         market=market,
         rules=study.rules,
-        timeline=build_timeline(scenario, slots, study.grid_slots),
+        timeline=build_timeline(scenario, slots, grid),
         gains_nano=gains_nano,
         plant_gain_nano=sum(nano for name, nano in gains_nano.items() if name in owners),
         paid_nano=study.buyer_cost_nano,
@@ -177,7 +191,7 @@ def market_day(study: Study, market: str) -> MarketDay:
         net_wh=tuple(slots["metered_net_wh"]),
         import_peak_w=max(0, drawn_w[peak]),
         import_peak_at=f"{at:%H:%M}",
-        losses_wh=sum_in_order(study.grid_slots["losses_wh"]),
+        losses_wh=sum_in_order(grid["losses_wh"]),
         carbon=study.carbon,
         transactions=study.transactions,
         transaction_bytes=study.transaction_bytes,
@@ -194,6 +208,13 @@ def market_day(study: Study, market: str) -> MarketDay:
             - account.capacity_without_market_nano
             for account in study.accounts
         ),
+        netting_nano=study.netting_nano,
+        net_import_wh=study.net_import_wh,
+        violations=int(grid["violations"].sum()) if len(grid) else None,
+        vm_max_pu=grid.select(pl.max("vm_max_pu")).item(),
+        curtailed_wh=totals["curtailed_wh"],
+        spilled_wh=totals["spilled_wh"],
+        warnings=study.warnings,
     )
 
 
@@ -235,7 +256,10 @@ def differences(comparison: Comparison) -> Iterator[tuple[str, str]]:
                 "more or less than without a market, slot by slot. The gains include this."
             )
             yield day.market, note
+        if netting := describe_netting(day.netting_nano, comparison.currency):
+            yield day.market, f"{netting}."
         yield from ((day.market, note) for note in day.unpriced)
+        yield from ((day.market, f"{warning}.") for warning in day.warnings)
         if day.why_other_gains:
             yield day.market, f"the gain shown is that of the bills. {day.why_other_gains}"
     if comparison.settled_for:

@@ -67,6 +67,8 @@ def measures_of(comparison: Comparison) -> list[Measure]:
         measures += _IMPORT
     if any(day.losses_wh is not None for day in days):
         measures.append(_LOSSES)
+    if any(day.violations or day.curtailed_wh for day in days):
+        measures += _CONGESTION
     if any(day.carbon is not None for day in days):
         measures.append(_CARBON)
     return [*measures, *_LEDGER]
@@ -129,7 +131,8 @@ def _build_money_measures(currency: str) -> tuple[Measure, ...]:
         Measure(
             "Self-sufficiency",
             "%",
-            "part of consumption that was not bought from the grid",
+            "part of consumption that was not billed as import from the grid; it depends on the "
+            "settlement, and meter registers omit the generation that a home uses itself",
             lambda day: _format_permille(day.self_sufficiency_permille, 10, 1),
         ),
         Measure(
@@ -195,6 +198,24 @@ _LOSSES = Measure(
     "kWh",
     "by power flow",
     lambda day: NOT_AVAILABLE if day.losses_wh is None else kwh_text(round(day.losses_wh)),
+)
+_CONGESTION = (
+    Measure(
+        "Limits violated",
+        "",
+        "grid limits that remain violated, counted in each slot; they cost members nothing",
+        lambda day: count_text(day.violations or 0),
+    ),
+    Measure("Highest voltage", "pu", "by power flow", lambda day: real_text(day.vm_max_pu, 3)),
+    Measure(
+        "Curtailed",
+        "kWh",
+        "traded energy that the grid operator cut",
+        lambda day: kwh_text(day.curtailed_wh),
+    ),
+    Measure(
+        "Spilled", "kWh", "generation that was switched off", lambda day: kwh_text(day.spilled_wh)
+    ),
 )
 _CARBON = Measure(
     "Carbon",

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
-from gridpact.core.text.amounts import counted, money_with_code
+from gridpact.core.text.amounts import counted, money_text, money_with_code
 from gridpact.core.text.formatting import round_money
 from gridpact.simulation.comparison.metrics import (
     TARIFFS,
@@ -16,6 +16,8 @@ from gridpact.simulation.comparison.rows import NAMES, import_peak_of
 from gridpact.simulation.reports.facts import DOT
 from gridpact.simulation.reports.winners import change_of, sides_of
 
+CLOSE_PERCENT = 5
+"""Largest lead over the next market, relative to the gain, that the headline calls small."""
 SAME = (
     "Members, their consumption and generation, tariffs, grid and seed are the same in all markets."
 )
@@ -34,6 +36,11 @@ def lead_of(comparison: Comparison) -> str:
         words += (
             " The markets are not compared on equal terms: even without trading, bills differ in "
             f"{', '.join(unequal)}. {UNEQUAL_TERMS}"
+        )
+    if violating := [NAMES.get(d.market, d.market) for d in comparison.days if d.violations]:
+        words += (
+            f" Grid limits remain violated with {', '.join(violating)}. Violations cost nothing, "
+            'while curtailment does, so read the gains beside "Limits violated" and "Spilled".'
         )
     if not any(day.shared_later_wh for day in comparison.days):
         return words
@@ -69,7 +76,14 @@ def headline(comparison: Comparison) -> str:
     shown_nano = round_money(best.gain_nano, 2)
     alike = [day.market for day in markets if round_money(day.gain_nano, 2) == shown_nano]
     where = " and ".join(filter(None, (", ".join(alike[:-1]), alike[-1])))
-    return f"Members gained most with {where}: {amount} together, of one day, {comparison.day}."
+    words = f"Members gained most with {where}: {amount} together, of one day, {comparison.day}."
+    others = [day for day in markets if day.market not in alike]
+    if second := max(others, key=lambda day: day.gain_nano, default=None):
+        lead_nano = shown_nano - round_money(second.gain_nano, 2)
+        if 100 * lead_nano <= CLOSE_PERCENT * shown_nano:
+            lead = f"{money_text(lead_nano)} {comparison.currency}"
+            words += f" That is only {lead} more than with {second.market}."
+    return words
 
 
 def rules_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
@@ -84,7 +98,11 @@ def rules_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
 
 def list_comparison_notes(comparison: Comparison) -> Iterator[tuple[str, str]]:
     """Yield (label, note) on unequal run conditions, the common import peak and skipped markets."""
-    yield from differences(comparison)
+    labels_by_note: dict[str, list[str]] = {}
+    for label, note in differences(comparison):
+        labels_by_note.setdefault(note, []).append(label)
+    for note, labels in labels_by_note.items():
+        yield (labels[0], note) if len(labels) == 1 else ("several", f"{', '.join(labels)}: {note}")
     peak = import_peak_of(comparison)
     if peak is not None:
         yield "all", f"together members drew at most {peak} from outside, whatever the market."
@@ -92,4 +110,16 @@ def list_comparison_notes(comparison: Comparison) -> Iterator[tuple[str, str]]:
     for name, reasons in comparison.refused.items():
         names_by_reasons.setdefault(reasons, []).append(NAMES.get(name, name))
     for reasons, names in names_by_reasons.items():
-        yield "left out", f"{', '.join(names)}: {'; '.join(reasons)}"
+        yield "left out", f"{', '.join(names)}: {_join_reasons(reasons)}"
+
+
+def _join_reasons(reasons: Sequence[str]) -> str:
+    """Join problems of the form `where: message`, stating each message once."""
+    places_by_message: dict[str, list[str]] = {}
+    for reason in reasons:
+        where, _, message = reason.partition(": ")
+        places_by_message.setdefault(message, []).append(where)
+    return "; ".join(
+        f"{', '.join(places)}: {message}" if message else "; ".join(places)
+        for message, places in places_by_message.items()
+    )

@@ -14,6 +14,7 @@ FIGURES = (
     *("gini_permille", "shading_gain_nano", "import_peak_w", "import_peak_at", "losses_wh"),
     *("transactions", "transaction_bytes", "elapsed_s", "engine"),
     *("paid_without_market_nano", "received_without_market_nano", "charges_saved_nano"),
+    *("netting_nano", "net_import_wh", "violations", "vm_max_pu", "curtailed_wh", "spilled_wh"),
 )
 """Attributes of `MarketDay` that are exported under their own names."""
 

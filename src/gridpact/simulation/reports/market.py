@@ -40,6 +40,7 @@ from gridpact.simulation.reports.totals import (
     accounts_of,
     all_accounts,
     as_shown,
+    differs_from_meters,
     only_connections,
     range_text,
     tariffs_text,
@@ -99,6 +100,8 @@ class MarketReport:
         self.currency = result.scenario.currency
         if only_connections(result.scenario.members):
             self.consumption, self.generation = "energy taken", "energy fed in"
+            if differs_from_meters(result):
+                self.consumption, self.generation = "demand", "supply"
 
     @property
     def why_worse(self) -> str:

@@ -56,6 +56,11 @@ class Totals:
     """Lowest and highest network fee."""
 
 
+def differs_from_meters(result: RunResult) -> bool:
+    """Return whether simulated devices or spill change the import and export of the data files."""
+    return bool(result.homes) or any(slot.spilled_wh for slot in result.slots)
+
+
 def only_connections(members: Sequence[Member]) -> bool:
     """Return whether load and generation are the import and export at the grid connections.
 

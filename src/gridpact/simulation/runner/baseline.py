@@ -12,6 +12,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from gridpact.core.model import Settlement
+from gridpact.core.registry import MARKETS
+from gridpact.core.text.amounts import money_with_code
 from gridpact.simulation.runner.genesis import list_tariffs
 from gridpact.simulation.runner.market_agents import PairedEnergy
 from gridpact.simulation.runner.metering import move_registers
@@ -23,6 +26,11 @@ if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario, SlotPrices, SlotTariff
     from gridpact.core.quantize import IntArray
 
+NETTING = (
+    "firm settlement nets a member's import and export within a slot, while the run without a "
+    "market bills both"
+)
+"""Explanation of `Baseline.netting_nano`."""
 _SUM_MAX_NANO = 2**62
 """Bound on the value of all energy, below which no sum of amounts overflows 64 bits."""
 
@@ -55,6 +63,8 @@ class Baseline:
     """Net energy of all members together in each slot of the paired run."""
     changed_members: tuple[str, ...]
     """Ids of the members whose net energy differs between the runs in any slot."""
+    netting_nano: int
+    """Part of all members' gain that arises because firm bills net a slot's two registers."""
 
     def stack_figures(self) -> IntArray:
         """Return the four figures that a bill is compared by, in the order of `BillResult`."""
@@ -126,6 +136,28 @@ def pair_with_baseline(
         spilled_without_market_wh=_sum_by_day(profiles, paired.spilled_without_market_wh),
         net_without_market_wh=paired.net_without_market_wh.sum(axis=0).tolist(),
         changed_members=tuple(sorted(scenario.members[row].participant_id for row in changed_rows)),
+        netting_nano=_value_netting(scenario, profiles, tariffs, net_wh),
+    )
+
+
+def describe_netting(netting_nano: int, currency: str) -> str:
+    """Return the warning about the gain from netting; empty if there is none."""
+    if not netting_nano:
+        return ""
+    return f"{money_with_code(netting_nano, currency)} of the gain needs no trade: {NETTING}"
+
+
+def _value_netting(
+    scenario: Scenario, profiles: Profiles, tariffs: Sequence[SlotTariff], net_wh: IntArray
+) -> int:
+    """Price the energy that a meter counted both ways in a slot at retail minus feed-in."""
+    is_firm = scenario.settlement is Settlement.FIRM and MARKETS[scenario.mechanism].match
+    if not is_firm or not any(member.registers for member in scenario.members):
+        return 0
+    netted_wh: list[int] = np.minimum(*split_registers(scenario, profiles, net_wh)).sum(0).tolist()
+    return sum(
+        energy_wh * (tariff.retail_micro_per_kwh - tariff.feed_in_micro_per_kwh)
+        for energy_wh, tariff in zip(netted_wh, tariffs, strict=True)
     )
 
 

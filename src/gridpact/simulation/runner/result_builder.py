@@ -46,7 +46,7 @@ from gridpact.ledger.rules.preferences import green_members
 from gridpact.ledger.settlement.bills import NO_BILL
 from gridpact.ledger.settlement.carbon import with_certificates
 from gridpact.simulation.runner.allowances import read_allowance_results
-from gridpact.simulation.runner.baseline import Baseline, pair_with_baseline
+from gridpact.simulation.runner.baseline import Baseline, describe_netting, pair_with_baseline
 from gridpact.simulation.runner.certificate_results import summarize_certificates
 from gridpact.simulation.runner.estimates import Estimates
 from gridpact.simulation.runner.genesis import billing_day
@@ -68,6 +68,14 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.carbon import CarbonRun
 
 
+@dataclass(frozen=True, slots=True)
+class SimulatedRun(RunResult):
+    """A run's result, with the figures that only the simulated meter readings give."""
+
+    netting_nano: int = 0
+    """As in `Baseline`."""
+
+
 @dataclass
 class ResultBuilder:
     """Aggregates a finished run and its ledger into a `RunResult`."""
@@ -82,7 +90,7 @@ class ResultBuilder:
     premiums_nano: int = 0
     """Total premiums paid for certified energy in the lines read so far."""
 
-    def result(self) -> RunResult:
+    def result(self) -> SimulatedRun:
         """Return the complete result, as used by reports and other tools."""
         income: dict[bool, int] = {True: 0, False: 0}
         trader, outcome = self.trader, self.trader.players.outcome()
@@ -100,7 +108,7 @@ class ResultBuilder:
         scores = trader.scores
         if not ENGINES[self.engine].weighted:  # The ledger's weights never reached the engine.
             scores = [replace(day, weights={}) for day in scores]
-        result = RunResult(
+        result = SimulatedRun(
             scenario=self.scenario,
             engine=self.engine,
             slots=tuple(
@@ -143,8 +151,11 @@ class ResultBuilder:
             charges=compute_charges(
                 self.scenario, self.profiles, self._bought, self._net, paired.net_without_market_wh
             ),
+            netting_nano=baseline.netting_nano,
         )
-        return replace(result, remarks=(*list_idle_settings(result), *result.remarks))
+        netting = describe_netting(baseline.netting_nano, self.scenario.currency)
+        remarks = (netting, *list_idle_settings(result), *result.remarks)
+        return replace(result, remarks=tuple(filter(None, remarks)))
 
     def _certificates(self) -> CertificateResult | None:
         policy = self.scenario.certificates

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 _STEP = r"([\w-]+)(?:\[([^\[\]]+)\])?"
 _FIELD = re.compile(rf"{_STEP}(?:\.{_STEP})*")
 _RANGE = re.compile(r"([+-]?\d{1,18})\.\.([+-]?\d{1,18})")
+_MARKET_KEYS = ("mechanism", "settlement")
+"""Keys that are often varied without the name of their table."""
 NAMED_BY = ("id", "name")
 """Keys by which a table can be selected from a list of tables."""
 
@@ -62,6 +64,8 @@ def with_changes(content: Mapping[str, Any], changes: Mapping[str, object]) -> d
         if not _FIELD.fullmatch(field):
             allowed = "scenario keys joined by dots, such as seed or tariff.retail"
             raise InputError([Problem(field, f"is not the name of a field; allowed: {allowed}")])
+        if field in _MARKET_KEYS:
+            raise InputError([Problem(field, f"is a key of [market]; write market.{field}")])
         *steps, (key, which) = re.findall(_STEP, field)
         if which:
             raise InputError([Problem(field, f"is a table; name a key in it, {field}.KEY")])

@@ -16,6 +16,8 @@ if TYPE_CHECKING:
     from gridpact.core.errors import Problem
     from gridpact.core.model import Scenario
 
+OWN_RULE = "to use a rule of your own, install it as a plug-in: see `gridpact manual extending`"
+"""Remedy for the name of an unknown market."""
 ORDERS_PER_SLOT = 4
 """Default limit on a member's open orders in a slot."""
 OF_ORDERS = (

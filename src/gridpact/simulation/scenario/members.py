@@ -288,6 +288,8 @@ def _read_member(
         )
     read_assets = _read_grid_assets if offered.of_grid else _read_csv_assets
     assets = read_assets(row, offered) if site is None else _Assets(**asdict(site))
+    if offered.of_grid:
+        row.refuse(("from", "to"), "only members with profiles from files can join or leave")
     from_day, to_day = (
         row.day(key, FIRST_DATE, LAST_DATE) if not offered.of_grid and row.has(key) else None
         for key in ("from", "to")

@@ -371,9 +371,9 @@ def list_ineffective_settings(
 
 
 def is_about_setting(warn: str) -> bool:
-    """Return whether a remark of a run is a warning of this module."""
+    """Return whether a remark of a run is a warning about a setting."""
     starts = (f"{row.key}{row.consequence}" for row in SETTINGS)
-    return IMPLAUSIBLE in warn or warn.startswith((*starts, f"{_PREMIUM}{NO_EFFECT}"))
+    return IMPLAUSIBLE in warn or NO_EFFECT.rstrip(": ") in warn or warn.startswith(tuple(starts))
 
 
 def list_idle_settings(result: RunResult) -> list[str]:

@@ -15,7 +15,7 @@ from gridpact.core.registry import MARKETS
 from gridpact.core.version import __version__
 from gridpact.simulation.scenario.fields import with_changes
 from gridpact.simulation.scenario.loader import DATA_ROOTS, load_scenario
-from gridpact.simulation.scenario.market_settings import in_market
+from gridpact.simulation.scenario.market_settings import OWN_RULE, in_market
 from gridpact.simulation.scenario.profiles import load_profiles
 
 if TYPE_CHECKING:
@@ -65,7 +65,8 @@ def _split(changes: Changes) -> tuple[str, Changes]:
     if not isinstance(market, str):
         return "", changes
     if market not in MARKETS:
-        raise InputError([Problem("market", f"{market!r} is not one of: {', '.join(MARKETS)}")])
+        message = f"{market!r} is not one of: {', '.join(MARKETS)}; {OWN_RULE}"
+        raise InputError([Problem("market", message)])
     return market, {field: value for field, value in changes.items() if field != "market"}
 
 

@@ -83,6 +83,13 @@ class Study:
     buyer_baseline_nano: int = 0
     """`buyer_cost_nano` in the paired run."""
     seller_baseline_nano: int = 0
+    netting_nano: int = 0
+    """Part of all members' gain that arises because firm bills net a slot's two registers."""
+
+    @property
+    def net_import_wh(self) -> int:
+        """Sum of all members' net import over the slots that have one; no settlement defines it."""
+        return -int(self.slots["metered_net_wh"].clip(upper_bound=0).sum())
 
     @property
     def import_peak_w(self) -> int:
@@ -118,14 +125,14 @@ class Study:
             frame.select(totals) if len(frame) else frame.select(totals).clear(1)
             for frame, totals in tables
         ]
-        names = ("import_peak_w", "import_peak_without_market_w")
+        names = ("import_peak_w", "import_peak_without_market_w", "net_import_wh", "netting_nano")
         figures = {
             name: getattr(self, name) for name in (*names, "transactions", "transaction_bytes")
         }
         return pl.concat([*parts, pl.DataFrame([figures])], how="horizontal")
 
 
-def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
+def summarize_run(result: RunResult, reasons: Sequence[str] = (), netting_nano: int = 0) -> Study:
     """Reduce the result of a run on an engine to a study."""
     report, accounts = market_report(result), accounts_of(result)
     gains_nano = {account.participant_id: account.difference_nano for account in accounts}
@@ -144,6 +151,7 @@ def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
         seller_income_nano=result.gains.seller_income_nano,
         buyer_baseline_nano=result.gains.buyer_baseline_nano,
         seller_baseline_nano=result.gains.seller_baseline_nano,
+        netting_nano=netting_nano,
         carbon=carbon_totals(result),
         transactions=result.ledger.transactions,
         transaction_bytes=result.sizes["envelopes"] + result.sizes["payloads"],

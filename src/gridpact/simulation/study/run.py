@@ -67,7 +67,7 @@ def run_study(scenario: Scenario, cache: PhysicsCache | None = None) -> Study:
             reasons = [str(error)]
     with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
         result = run_scenario(scenario, Path(folder) / "ledger", engine=MEMORY)
-    return summarize_run(result, reasons)
+    return summarize_run(result, reasons, result.netting_nano)
 
 
 class _ArrayStudy:
@@ -113,6 +113,7 @@ class _ArrayStudy:
         buyer_cost_nano, seller_income_nano = self._accounts.split_by_side()
         paid_nano, received_nano = (int(amounts.sum()) for amounts in baseline.without_market)
         transactions, transaction_bytes = self._counter.compute_totals()
+        series_remarks = (text for series in scenario.tariff.series for text in series.remarks)
         return Study(
             scenario=scenario,
             engine=ARRAYS,
@@ -130,6 +131,7 @@ class _ArrayStudy:
             seller_income_nano=seller_income_nano,
             buyer_baseline_nano=-paid_nano,
             seller_baseline_nano=received_nano,
+            netting_nano=baseline.netting_nano,
             carbon=self._sum_carbon(rows, carbon_slots),
             transactions=transactions,
             transaction_bytes=transaction_bytes,
@@ -138,6 +140,7 @@ class _ArrayStudy:
             warnings=(
                 *list_ineffective_settings(scenario, MEMORY, 1),
                 *filter(is_about_setting, profiles.remarks),
+                *filter(is_about_setting, series_remarks),
             ),
             elapsed_s=time.perf_counter() - self._started,
         )

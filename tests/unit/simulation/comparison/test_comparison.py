@@ -66,7 +66,7 @@ def test_terminal_has_each_figure_at_each_width(comparison: Comparison, width: i
         for day in comparison.days:
             assert plain(measure.text(day)) in text
     rows = [line for line in lines if line.split()[:2] == ["no", "market"]]
-    groups = {22: len(measures_of(comparison)), 80: 3, 200: 1}[width]
+    groups = {22: len(measures_of(comparison)), 80: 4, 200: 2}[width]
     assert len(rows) == groups + 1  # the last row describes the baseline
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections import Counter
 from itertools import islice
 from math import prod
@@ -12,7 +13,7 @@ from typing import Annotated
 import typer
 
 from gridpact.apps.cli.output import progress_bar
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import InputError, Problem, SettingWarning
 
 
 def sweep(
@@ -65,7 +66,11 @@ def sweep(
 
         jobs = cpu_count()
     workers = min(jobs, prod(map(len, grid.values()))) if forks else 0
-    with fork_workers(workers), progress_bar("running", quiet=False) as progress:
+    with (
+        fork_workers(workers),
+        progress_bar("running", quiet=False) as progress,
+        warnings.catch_warnings(action="ignore", category=SettingWarning),  # printed below
+    ):
         gains = sweep_gains(scenario, grid, out=out, jobs=jobs, dask=dask, progress=progress)
     typer.echo(f"{len(gains.runs):,} runs in {out / FILE}")
     reasons = Counter(filter(None, gains.runs.get_column(REASON, default=())))

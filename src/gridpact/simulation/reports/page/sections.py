@@ -28,7 +28,13 @@ from gridpact.simulation.reports.page.elements import (
     small_table,
 )
 from gridpact.simulation.reports.page.plots import Figure
-from gridpact.simulation.reports.totals import Totals, bill_digits, only_connections, verdict_text
+from gridpact.simulation.reports.totals import (
+    Totals,
+    bill_digits,
+    differs_from_meters,
+    only_connections,
+    verdict_text,
+)
 from gridpact.simulation.reports.winners import winners_lists
 
 SHOWN_S = 0.0005
@@ -72,6 +78,12 @@ def energy_section(result: RunResult, market: MarketReport, figure: Figure) -> S
             f"Members drew {kwh_text(totals.load_wh)} kWh at their connections and fed in "
             f"{kwh_text(totals.pv_wh)} kWh"
         )
+        if differs_from_meters(result):
+            words = (
+                f"Members had a demand of {kwh_text(totals.load_wh)} kWh and a supply of "
+                f"{kwh_text(totals.pv_wh)} kWh: their recorded import and export with any "
+                "simulated loads and plants, before batteries and curtailment"
+            )
     elif totals.pv_wh:
         words += f"; their {market.generation} produced {kwh_text(totals.pv_wh)} kWh"
     words += ". "

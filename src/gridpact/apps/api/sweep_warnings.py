@@ -1,0 +1,67 @@
+"""Warnings on what a sweep's table of runs does not show at a glance."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+import polars as pl
+
+from gridpact.apps.api.sweep_table import INPUTS, WARNINGS
+from gridpact.core.text.amounts import energy_text, money_with_code, real_text
+from gridpact.simulation.runner.baseline import NETTING
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+SEED = "seed"
+SHOWN_MAX = 5
+"""Maximum number of the runs' own warnings that are repeated; their values can differ by run."""
+
+
+def list_setting_warnings(runs: pl.DataFrame, fields: Sequence[str], currency: str) -> list[str]:
+    """Return the warnings about settings: fields that change nothing, each run's own, netting."""
+    # A seed without effect is explained beside the confidence intervals.
+    idle = [field for field in fields if field != SEED and _changes_nothing(runs, fields, field)]
+    notes = [f"Varying {field} changes no result: its values give equal rows." for field in idle]
+    cells = filter(None, runs.get_column(WARNINGS, default=()))
+    counts = Counter(warning for cell in cells for warning in cell.splitlines())
+    notes += [
+        f"In {count:,} of {len(runs):,} runs, {warning}."
+        for warning, count in counts.most_common(SHOWN_MAX)
+    ]
+    if len(counts) > SHOWN_MAX:
+        notes.append(f"See {WARNINGS} in the table of runs for {len(counts) - SHOWN_MAX:,} more.")
+    if amounts_nano := list(filter(None, runs.get_column("netting_nano", default=()))):
+        notes.append(
+            f"In {len(amounts_nano):,} of {len(runs):,} runs, up to "
+            f"{money_with_code(max(amounts_nano), currency)} of all members' gain needs no trade: "
+            f"{NETTING}. See netting_nano in the table of runs."
+        )
+    return notes
+
+
+def describe_violations(runs: pl.DataFrame) -> str:
+    """Describe the runs in which grid limits remain violated; empty if there are none."""
+    violating = runs.filter(pl.col("violations") > 0)
+    if violating.is_empty():
+        return ""
+    names = ("violations", "vm_max_pu", "loading_max_percent", "curtailed_wh", "spilled_wh")
+    worst = violating.select(pl.max(*names), pl.min("vm_min_pu")).row(0, named=True)
+    return (
+        f"In {len(violating):,} of {len(runs):,} runs, grid limits remain violated, up to "
+        f"{worst['violations']:,} times in a run, with voltages of "
+        f"{real_text(worst['vm_min_pu'], 3)} to {real_text(worst['vm_max_pu'], 3)} pu and loading "
+        f"up to {real_text(worst['loading_max_percent'], 1)} %. Violations cost nothing, while "
+        f"curtailment does; these runs curtail up to {energy_text(worst['curtailed_wh'])} and "
+        f"spill up to {energy_text(worst['spilled_wh'])}. Compare violations, curtailed_wh and "
+        "spilled_wh in the table of runs."
+    )
+
+
+def _changes_nothing(runs: pl.DataFrame, fields: Sequence[str], field: str) -> bool:
+    """Return whether some runs differ only in this field, and all such runs have equal results."""
+    others = [other for other in fields if other != field]
+    combinations = runs.select(others).n_unique() if others else 1
+    outcomes = runs.drop(field, INPUTS, WARNINGS, strict=False).n_unique()
+    return outcomes == combinations < len(runs)
