@@ -30,6 +30,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, command_line
 from gridpact.community.payments.approvals import check_limit, has_limit
 from gridpact.community.payments.balances import dues, list_write_off_labels
+from gridpact.community.payments.blocked_debits import DebitForecast
 from gridpact.community.periods.design import Design, save_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters
@@ -79,6 +80,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         findings = [
             *self._check(office, documents),
             *check_drafts(office, self.period, bills, today),
+            *DebitForecast(office).check(bills),
             *list_findings("no_replacement", Level.NOTE, _explain_empty_replacements(bills)),
         ]
         if has_limit(office):

@@ -32,6 +32,7 @@ from gridpact.community.payments.balances import (
 from gridpact.community.payments.batches import files_for_bank, prepare, take_back
 from gridpact.community.payments.cash import add_cash_payment, record_cash_payment
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
+from gridpact.community.payments.double_payments import check_double_payments
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.ledger_balances import check_balances, plan_manual_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
@@ -93,11 +94,13 @@ class BookPayments(Action[Draft, Report]):
     def apply(self, session: Session, preview: Draft) -> ActionOutcome[Report]:
         """Write the bookings."""
         report = preview.commit(session.key)
+        booked = {reference for _, entry in report.changes for reference, _ in entry.payment.parts}
+        findings = [*report.findings, *check_double_payments(session.office, booked)]
         if not self.files:
             labels = ", ".join(entry.label for _, entry in report.changes)
             summary = Message("Decided: {entries}.", entries=labels)
             return ActionOutcome(
-                report, summary if labels else Message("Nothing was changed."), report.findings
+                report, summary if labels else Message("Nothing was changed."), findings
             )
         summary = Message(
             "Bank statement imported. {count} payment needs matching.",
@@ -106,7 +109,7 @@ class BookPayments(Action[Draft, Report]):
         )
         summary = summary if report.unmatched else Message("Bank statement imported.")
         # No finding of the plan, so that `--strict` accepts statements in any order.
-        return ActionOutcome(report, summary, [*report.findings, *check_statements(session.office)])
+        return ActionOutcome(report, summary, [*findings, *check_statements(session.office)])
 
 
 @dataclass(frozen=True)

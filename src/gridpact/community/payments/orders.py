@@ -171,7 +171,7 @@ def _make_orders(
                 )
                 problems.append(Problem(locate(item), text))
                 continue
-            history = _list_mandate_uses(member, versions.get(member_id, ()), history)
+            history = list_mandate_uses(member, versions.get(member_id, ()), history)
             uses = [attempt for attempt in history if attempt.item.iban in {"", account}]
             if question := debits.ask_for_reason(item, uses):
                 if question not in problems:
@@ -209,7 +209,7 @@ def _is_outdated_return(attempt: Attempt, item: OpenItem) -> bool:
     return is_return and item.is_sales_account and attempt.item.reference == item.reference
 
 
-def _list_mandate_uses(
+def list_mandate_uses(
     member: Member, versions: Sequence[MandateVersion], attempts: Sequence[Attempt]
 ) -> list[Attempt]:
     """List the debits under a member's current mandate, including the last one before gridpact.

@@ -117,8 +117,8 @@ def check_statements(office: Office) -> list[Finding]:
         if item.is_gap:
             text = Message(
                 "A bank statement is missing: one ends on {first_day} with {closing}, but the next "
-                "begins on {last_day} with {opening}. A change of {difference} is not in the "
-                "books. Import the statements for the days between.",
+                "has {opening} before its entries of {last_day}. A change of {difference} is not "
+                "in the books. Import the statements for the days between.",
                 first_day=item.first_day,
                 closing=opening,
                 last_day=item.last_day,

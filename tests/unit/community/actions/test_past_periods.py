@@ -23,6 +23,7 @@ from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.entries import AddCashEntry
 from gridpact.community.actions.issuance import close as closing
+from gridpact.community.actions.issuance.member_documents import VAT_ALREADY_CORRECTED
 from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod, LockYear
 from gridpact.community.database.connection import write_database
@@ -35,6 +36,7 @@ from gridpact.community.views.books.result import compute_result
 from gridpact.community.views.corrections import list_differences, list_waiting_rows
 from gridpact.community.views.erasure import list_obstacles
 from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Translator
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.signer.keyfile import unlock
 
@@ -217,6 +219,7 @@ def test_the_books_reverse_a_corrected_amount_in_the_category_that_had_it(books)
     assert list_purchases(books) == {"S": 160}
     books.apply(CancelDocument("2027-0003"))
     assert books.close(NOVEMBER) == {("Sun", "self_billed"): 160}
+    assert Translator(books.new[0].language).render(VAT_ALREADY_CORRECTED) in books.new[0].notes
     assert list_purchases(books) == {"S": 160}
 
 

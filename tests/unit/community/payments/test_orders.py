@@ -131,8 +131,8 @@ def test_a_mandate_of_another_program_lives_on_from_its_last_use(june):
 @pytest.mark.parametrize(
     ("reason", "change", "sequences"),
     [
-        ("MD01", ("M-1;10.01.2026", "M-2;25.07.2026"), ["FRST", "RCUR"]),
-        ("AC04", (ADA_IBAN, NEW_IBAN), ["RCUR", "RCUR"]),
+        ("MD01", ("M-1;10.01.2026", "M-2;25.07.2026"), ["FRST"]),
+        ("AC04", (ADA_IBAN, NEW_IBAN), ["RCUR"]),
     ],
 )
 def test_a_new_signature_or_account_revives_an_ended_mandate(june, reason, change, sequences):
@@ -141,7 +141,8 @@ def test_a_new_signature_or_account_revives_an_ended_mandate(june, reason, chang
     close_month(june, 7)
     stopped = Run(june, 8, 3)
     assert stopped.texts("DbtrAcct/Id/IBAN") == [BEN_IBAN]
-    assert stopped.problems.count(f"returned on 20 July 2026 ({reason})") == 2
+    # July's invoice asks for a transfer, so only June's amount waits for the mandate.
+    assert stopped.problems.count(f"returned on 20 July 2026 ({reason})") == 1
     edit_members(june, change)
     revived = Run(june, 8, 4)
     assert (revived.texts("SeqTp"), revived.problems) == (sequences, "")

@@ -24,6 +24,7 @@ from gridpact.community.banking import BatchItem, batch_of
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import batches_of
 from gridpact.community.payments.batches import find_batches, prepare, take_back
+from gridpact.community.payments.double_payments import check_double_payments
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 
@@ -137,3 +138,15 @@ def test_a_file_of_an_early_version_has_the_unnamed_batches_of_its_kind_and_day(
     debit, payout = (batch_of(written, due, [BatchItem("RF1", cents, "M-1")]) for cents in (1, -1))
     batches = [debit, payout, replace(debit, file="other.xml"), batch_of(due, due, debit.items)]
     assert [find_batches(name, batches) for name in (COLLECTION, PAYOUT)] == [[debit], [payout]]
+
+
+def test_a_payout_from_a_withdrawn_file_and_its_replacement_is_reported(june):
+    first = Run(june, 7, 3).entries("payout")
+    take_back(june, PAYOUT)
+    second, references = Run(june, 7, 4).entries("payout"), {first[0][1]}
+    book_entries(june, "2026-07-17", first)
+    assert list(check_double_payments(june, references)) == []
+    book_entries(june, "2026-07-17", second)
+    (finding,) = check_double_payments(june, references)
+    assert (finding.values["file"], finding.message.parameters["amount"]) == (PAYOUT, euros(160))
+    assert list(check_double_payments(june, set())) == []

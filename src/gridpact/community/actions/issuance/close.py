@@ -25,6 +25,7 @@ from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task, command_line
 from gridpact.community.payments.announcements import announce_accounts
+from gridpact.community.payments.blocked_debits import DebitForecast
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.issue_log import (
@@ -170,8 +171,9 @@ def preview_closed_bills(
 
 
 def complete_drafts(office: Office, bills: Sequence[ClosedBill]) -> None:
-    """Add the members' accounts, the notes on taxes and the design to numbered drafts."""
+    """Add the members' accounts and ways to pay, tax notes and the design to numbered drafts."""
     announce_accounts(office, bills)
+    DebitForecast(office).request_transfers(bills)
     design = read_design(office.folder)
     for bill in bills:
         noted = [add_tax_notes(document, office.settings) for document in bill.documents]

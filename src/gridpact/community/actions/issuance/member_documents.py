@@ -28,6 +28,10 @@ from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message
 
 NOT_A_SUPPLY = Message("No VAT: contractual penalties and damages are not payment for a supply.")
+VAT_ALREADY_CORRECTED = Message(
+    "Another document has already corrected the VAT of this period, and stays valid. "
+    "The correction rows here offset it, so that the VAT counts only once."
+)
 
 
 def documents_of(
@@ -68,6 +72,10 @@ def documents_of(
         if any(not first_day <= (row.first_day or first_day) <= last_day for row in rows):
             notes.insert(0, translator.render(mode.correction_note))
         rows += office_rows.list_rows(series, period)
+        # Only a replacement has corrections of its own period.
+        own = (row.adjustment for row in rows if row.adjustment and row.adjustment.period == period)
+        if any(adjustment.kind == "vat" for adjustment in own):
+            notes.insert(0, translator.render(VAT_ALREADY_CORRECTED))
         if not rows:
             continue
         days, messages = read_days(office, person, line_kind, period_days, own_lines, cancelled)

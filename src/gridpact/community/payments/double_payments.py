@@ -1,0 +1,49 @@
+"""Payments that the bank has made twice: from a withdrawn SEPA file, and from its replacement."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.community.banking.attempts import trace_attempts
+from gridpact.community.findings import Finding, Level
+from gridpact.community.payments.balances import account_items, batches_of, payments_of
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Iterator
+
+    from gridpact.community.office import Office
+
+
+def check_double_payments(office: Office, references: Container[str]) -> Iterator[Finding]:
+    """Warn of each of some payment references whose withdrawn payment was made as well."""
+    batches = batches_of(office)
+    withdrawn = {
+        item: batch.file for batch in batches if batch.is_withdrawn for item in batch.items
+    }
+    if not withdrawn:
+        return
+    attempts = trace_attempts(batches, payments_of(office))
+    for item in account_items(office):
+        sent = attempts.get(item.reference, ()) if item.reference in references else ()
+        made = [attempt.item for attempt in sent if attempt.is_booked and not attempt.returned]
+        for index, first in enumerate(made):
+            later = [other.cents for other in made[index + 1 :] if other.cents * first.cents > 0]
+            is_overpaid = item.open_cents * first.cents < 0
+            # A set-off can hide the excess. Only a seller's payouts may rightly repeat an amount.
+            is_repeated = first.cents in later and not item.is_sales_account
+            if first in withdrawn and later and (is_overpaid or is_repeated):
+                text = Message(
+                    "The bank has executed both the withdrawn file {file} and its replacement, so "
+                    "{amount} on {number} of {name} was paid twice. The excess is on the member's "
+                    "account.",
+                    file=withdrawn[first],
+                    amount=Money(
+                        min(map(abs, (first.cents, sum(later)))) * NANO_PER_CENT,
+                        office.settings.currency,
+                    ),
+                    number=item.valid_number,
+                    name=item.member.name,
+                )
+                yield Finding("paid_twice", Level.WARNING, text)

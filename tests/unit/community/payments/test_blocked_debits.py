@@ -1,0 +1,33 @@
+"""Invoices of members whose mandates cannot be debited."""
+
+from datetime import date
+
+import pytest
+from tests.support.sepa_office import ADA_IBAN, NEW_IBAN, edit_members
+from tests.unit.community.payments.test_mandates import return_adas_debit
+
+from gridpact.community.actions.billing import ClosePeriod
+
+
+def plan_july(office):
+    """Return whether Ada's and Ben's invoices announce a debit, and the warnings about that."""
+    plan = ClosePeriod("2026-07").plan(office, date(2026, 8, 3))
+    invoices = [item for bill in plan.preview for item in bill.documents if item.kind == "invoice"]
+    codes = [item.code for item in plan.findings if item.code in {"mandate_ended", "debit_blocked"}]
+    return [bool(invoice.mandate) for invoice in invoices], codes
+
+
+@pytest.mark.parametrize(
+    ("reason", "announces", "codes"),
+    [("AC04", False, ["mandate_ended"]), ("999", True, ["debit_blocked"]), ("MD06", True, [])],
+)
+def test_a_return_decides_how_the_next_invoice_is_paid(june, reason, announces, codes):
+    return_adas_debit(june, reason)
+    assert plan_july(june) == ([announces, True], codes)
+    edit_members(june, (ADA_IBAN, NEW_IBAN))
+    assert plan_july(june) == ([True, True], [])
+
+
+def test_closing_warns_of_an_expired_mandate(june):
+    edit_members(june, ("M-1;10.01.2026", "M-1;10.01.2020"))
+    assert plan_july(june) == ([True, True], ["debit_blocked"])
