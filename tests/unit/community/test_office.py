@@ -368,7 +368,7 @@ def test_a_few_cents_are_written_off_and_the_ledger_says_so(office: Office) -> N
     pay = ["community", "pay", str(office.folder), "--write-off", "2026-0001"]
     said = [CliRunner().invoke(app, pay).output for _ in range(2)]
     assert said == [
-        "E2  0.02 EUR on 2026-12-17: written off on 2026-0001 of Ada Moser\n",
+        "E2  €0.02 on 2026-12-17: written off on 2026-0001 of Ada Moser\n",
         "Nothing is open to write off.\n",
     ]
     exported = office.folder / "m1.json"

@@ -155,7 +155,7 @@ def test_strangers_numbers_are_stored_as_unmatched_and_decided_without_the_file(
     assert [entry["id"] for entry in listed] == ["E1", "E2", "E3"]
     assert {item["member"] for item in listed[2]["suggestions"]} == {"Ada Moser", "Ben Kern"}
     decisions = "--ignore E1 --ignore E2 --for E3=2026-0001"
-    assert "E3  0.96 EUR on 2026-12-10 (a.csv:4): booked on 2026-0001" in treasurer.pay(decisions)
+    assert "E3  €0.96 on 2026-12-10 (a.csv:4): booked on 2026-0001" in treasurer.pay(decisions)
     assert treasurer.pay(decisions) == "Nothing was changed.\n"
     treasurer.check([0, 96, -160], suspense=0, other_income=-250_000, other_costs=48_000)
     assert treasurer.count("a.csv") == {"known": 3}
@@ -211,7 +211,7 @@ def test_a_doubtful_duplicate_stays_out_of_the_books_until_it_is_decided(treasur
 
 def test_a_return_reopens_the_item_and_its_fee_is_the_communitys(treasurer):
     treasurer.write("a.csv", f"17;;{treasurer.collect()};1,92", f"17;{ADAS};Retour 2026-0001;-3,96")
-    assert "with a bank charge of 3.00 EUR" in treasurer.pay("a.csv")
+    assert "with a bank charge of €3.00" in treasurer.pay("a.csv")
     treasurer.write_camt("b.xml", (-396, remit("2026-0001", "AC04")))
     assert treasurer.count("b.xml") == {"known": 1}
     assert "returned with AC04" in treasurer.pay("--list")
@@ -224,12 +224,12 @@ def test_an_overpayment_is_refunded_only_as_confirmed(treasurer):
 
     assert "not overpaid" in treasurer.pay("--refund 2026-0001")
     treasurer.write("a.csv", f"01;{ADAS};2026-0001;10,96")
-    assert "is overpaid by 10.00 EUR" in treasurer.pay("a.csv")
+    assert "is overpaid by €10.00" in treasurer.pay("a.csv")
     assert list_payable() == [96, -160]
     held = json.loads(treasurer.pay("--json"))
     assert held["unconfirmed_refunds"] == [{"reference": "RF3120260001", "cents": 1000}]
     assert held["files"][-1]["summary"].startswith("1 payout, 1.60")
-    assert "refund confirmed: 10.00 EUR" in treasurer.pay("--refund 2026-0001")
+    assert "refund confirmed: €10.00" in treasurer.pay("--refund 2026-0001")
     assert list_payable() == [-1000, 96, -160]
     treasurer.write("b.csv", f"02;{ADAS};2026-0001;-10,00", f"12;{ADAS};2026-0001;10,00")
     assert treasurer.count("b.csv") == {"booked": 2}
@@ -239,7 +239,7 @@ def test_an_overpayment_is_refunded_only_as_confirmed(treasurer):
 def test_a_booking_and_a_write_off_are_undone(treasurer):
     treasurer.write("a.csv", f"10;{ADAS};RF3120260001;0,90")
     treasurer.pay("a.csv")
-    assert "E2  0.06 EUR" in treasurer.pay("--write-off RF3120260001")
+    assert "E2  €0.06" in treasurer.pay("--write-off RF3120260001")
     treasurer.check([0, 96, -160], write_offs=6)
     assert treasurer.pay("--undo E1 --undo E2").count("undone") == 2
     assert treasurer.pay("--undo E1 --undo E2") == "Nothing was left to undo.\n"
@@ -370,7 +370,7 @@ def test_a_return_that_is_read_first_is_booked_with_its_debit(treasurer):
     treasurer.write("a.csv", f"16;;{treasurer.collect()};1,92")
     treasurer.write_camt("b.xml", (-396, remit("2026-0001", "AM04")))
     assert "A return is booked after its direct debit" in treasurer.pay("b.xml")
-    assert "with a bank charge of 3.00 EUR" in treasurer.pay("a.csv")
+    assert "with a bank charge of €3.00" in treasurer.pay("a.csv")
     treasurer.check([96, 0, -160], suspense=0)
 
 

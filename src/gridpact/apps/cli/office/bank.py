@@ -225,7 +225,7 @@ def undo(
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
     undone = runner.run(UndoBookings(entries)).result
-    output = _report_entries(runner.office, undone, "undone: ", "Nothing was left to undo.")
+    output = _report_entries(runner.office, undone, "Nothing was left to undo.", is_undone=True)
     _print(output, as_json, runner)
 
 
@@ -266,7 +266,7 @@ def write_off(
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
     entries = runner.run(WriteOff(invoices)).result
-    output = _report_entries(runner.office, entries, "", "Nothing is open to write off.")
+    output = _report_entries(runner.office, entries, "Nothing is open to write off.")
     _print(output, as_json, runner)
 
 
@@ -340,7 +340,7 @@ def _list_entries(office: Office, *, only_unmatched: bool) -> Output:
 
     if not only_unmatched:
         entries = list(entries_of(office).values())
-        return _report_entries(office, entries, "", "No statement has been read yet.")
+        return _report_entries(office, entries, "No statement has been read yet.")
     questions = list_unmatched(office)
     lines = [*_make_printer(office).format_questions(questions)] or ["No entry is unmatched."]
     return {"unmatched": [encode_question(question) for question in questions]}, lines
@@ -363,11 +363,13 @@ def _make_printer(office: Office) -> Printer:
     return Printer(account_items(office), office.settings.currency, office.folder)
 
 
-def _report_entries(office: Office, entries: Sequence[Entry], prefix: str, if_empty: str) -> Output:
+def _report_entries(
+    office: Office, entries: Sequence[Entry], if_empty: str, *, is_undone: bool = False
+) -> Output:
     from gridpact.apps.cli.office.pay_report import encode_entry
 
     printer = _make_printer(office)
-    lines = [prefix + printer.format_entry(entry) for entry in entries]
+    lines = [printer.format_entry(entry, is_undone=is_undone) for entry in entries]
     return {"entries": [encode_entry(entry) for entry in entries]}, lines or [if_empty]
 
 

@@ -9,6 +9,7 @@ from gridpact.community.database.bank import State
 from gridpact.community.office import Office, command_line
 from gridpact.community.views.money import describe_late_payment, unconfirmed_refunds
 from gridpact.core.text.amounts import counted
+from gridpact.core.text.translation import Translator
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -104,17 +105,18 @@ class Printer:
             yield f"refund confirmed: {amount} on {self._name(item.reference)}"
         yield f"The next payout includes it: {self._hint('sepa')}"
 
-    def format_entry(self, entry: Entry) -> str:
-        """Return an entry's id, amount, origin and booking."""
+    def format_entry(self, entry: Entry, *, is_undone: bool = False) -> str:
+        """Return an entry's id, amount, origin and booking, which may be a former one."""
         row = entry.row
         origin = f" ({row.place})" if row.place else ""
         reason = f", returned with {row.reason}" if row.reason else ""
         amount = f"{self.format_cents(row.cents)} on {row.day}"
-        return _printable(f"{entry.label}  {amount}{origin}{reason}: {self._describe(entry)}")
+        booking = f"undone; it was {self._describe(entry)}" if is_undone else self._describe(entry)
+        return _printable(f"{entry.label}  {amount}{origin}{reason}: {booking}")
 
     def format_cents(self, cents: int) -> str:
         """Return an amount with its currency."""
-        return f"{cents / 100:,.2f} {self.currency}"
+        return Translator("en").format_cents(cents, self.currency)
 
     def _describe(self, entry: Entry) -> str:
         payment = entry.payment

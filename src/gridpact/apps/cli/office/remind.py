@@ -89,7 +89,8 @@ def _print_letters(
     from gridpact.core.text.translation import Translator
 
     until, on_paper = booked_until(office), list_paper_members(office)
-    typer.echo(f"The latest bank entry is from {until}." if until else "! No statement imported.")
+    latest = f"The latest matched bank entry is from {until}."
+    typer.echo(latest if until else "! No bank entry is matched yet.")
     for reminder in letters:
         member = records.parties[reminder.member]
         amount = Translator("en").format_cents(reminder.cents, office.settings.currency)
