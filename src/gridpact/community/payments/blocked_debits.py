@@ -65,7 +65,7 @@ class DebitForecast:
                             "The invoice of {name} announces a direct debit that cannot be made "
                             "yet. {reason}",
                             name=draft.member.name,
-                            reason=reason,
+                            reason=reason if isinstance(reason, Message) else str(reason),
                         )
                         yield Finding("debit_blocked", Level.WARNING, text)
                 elif row := self._find_final_return(bill.member):

@@ -140,6 +140,7 @@ class OfficeRows:
         """Take back the net amounts that have the wrong VAT, and bill them with the right one."""
         sums: Counter[tuple[date, date, bool, tuple[str, int]]] = Counter()
         invoiced: dict[tuple[str, int], Vat] = {}
+        key: tuple[str, int]
         unsplittable = list(self.list_unsplittable(series, period))
         for item in self._select_taxed(series, period):
             if item not in unsplittable:
