@@ -15,6 +15,7 @@ from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.off_bill import describe_off_bill_money
 from gridpact.simulation.reports.physics import carbon_totals
 from gridpact.simulation.reports.totals import accounts_of, elapsed_s, find_import_peak_w
+from gridpact.simulation.runner.result_builder import SimulatedRun
 from gridpact.simulation.scenario.setting_effects import is_about_setting
 
 if TYPE_CHECKING:
@@ -132,7 +133,7 @@ class Study:
         return pl.concat([*parts, pl.DataFrame([figures])], how="horizontal")
 
 
-def summarize_run(result: RunResult, reasons: Sequence[str] = (), netting_nano: int = 0) -> Study:
+def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
     """Reduce the result of a run on an engine to a study."""
     report, accounts = market_report(result), accounts_of(result)
     gains_nano = {account.participant_id: account.difference_nano for account in accounts}
@@ -151,7 +152,7 @@ def summarize_run(result: RunResult, reasons: Sequence[str] = (), netting_nano: 
         seller_income_nano=result.gains.seller_income_nano,
         buyer_baseline_nano=result.gains.buyer_baseline_nano,
         seller_baseline_nano=result.gains.seller_baseline_nano,
-        netting_nano=netting_nano,
+        netting_nano=result.netting_nano if isinstance(result, SimulatedRun) else 0,
         carbon=carbon_totals(result),
         transactions=result.ledger.transactions,
         transaction_bytes=result.sizes["envelopes"] + result.sizes["payloads"],

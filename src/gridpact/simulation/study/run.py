@@ -67,7 +67,7 @@ def run_study(scenario: Scenario, cache: PhysicsCache | None = None) -> Study:
             reasons = [str(error)]
     with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
         result = run_scenario(scenario, Path(folder) / "ledger", engine=MEMORY)
-    return summarize_run(result, reasons, result.netting_nano)
+    return summarize_run(result, reasons)
 
 
 class _ArrayStudy:
