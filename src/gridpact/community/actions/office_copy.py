@@ -17,9 +17,11 @@ from gridpact.community.views.office_copy import (
     list_held_back,
     open_store,
     read_status,
+    require_current_office,
 )
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
+from gridpact.operations.doctor.removal import detect_removal
 
 if TYPE_CHECKING:
     from gridpact.community.office import Office
@@ -33,9 +35,18 @@ class ReleaseFiles(Action[list[Path], int]):
     title = Message("Releasing files without a copy")
 
     def plan(self, office: Office, today: date) -> Plan[list[Path]]:
-        """List the files that are held back."""
-        paths = list_held_back(office.folder)
-        return Plan(paths, digest=hash_files(paths), needs_key=False)
+        """List the files that are held back, unless the partners have removed this office."""
+        paths, findings = list_held_back(office.folder), []
+        if paths:
+            detect_removal(office.folder)
+            require_current_office(office.folder)
+            warning = Message(
+                "Members can be debited twice if a partner has taken over the office, or does so "
+                "later. This folder may not know of a takeover, so ask the partners before you "
+                "upload or send a released file."
+            )
+            findings.append(Finding("double_debit_risk", Level.CONFIRM, warning))
+        return Plan(paths, findings, digest=hash_files(paths), needs_key=False)
 
     def apply(self, session: Session, preview: list[Path]) -> ActionOutcome[int]:
         """Record the files, and return their number."""

@@ -12,6 +12,7 @@ from gridpact.node.cometbft.config import COMETBFT
 from gridpact.node.duty_key import has_duties
 from gridpact.node.engine.clock import is_stepped
 from gridpact.node.health.conditions import Monitor
+from gridpact.node.membership.known_seats import is_removal_recorded
 from gridpact.node.membership.layout import LEDGER
 from gridpact.node.membership.settings import NODE
 from gridpact.node.p2p.probe import Probe
@@ -25,6 +26,7 @@ from gridpact.operations.doctor.duties import check_duties
 from gridpact.operations.doctor.facts import read_ledger_facts, read_validator_facts
 from gridpact.operations.doctor.findings import Finding
 from gridpact.operations.doctor.keys import check_keys
+from gridpact.operations.doctor.removal import is_removal_reported
 from gridpact.operations.doctor.versions import check_versions
 
 
@@ -64,12 +66,24 @@ def diagnose(folder: Path) -> dict[str, list[Finding]]:
         source = "Move it away; the peers have a copy" if is_validator else "Restore a backup"
         remedy = f"Upgrade gridpact if the ledger is too new. Otherwise it is damaged. {source}."
         node.append(Finding("ledger", "error", str(error), remedy))
-    if is_running:
+    is_removed = validator is not None and (
+        is_removal_recorded(folder, validator.genesis, validator.own.name)
+        or is_removal_reported(probes or {})
+    )
+    if is_removed:
+        message = "This validator was removed from the network, so its node cannot run."
+        remedy = (
+            "To return, apply under a new name with `gridpact community candidate`. In the "
+            "office's folder, first ask the partners whether one of them has taken over."
+        )
+        node.append(Finding("process", "error", message, remedy))
+    elif is_running:
         node.append(Finding("process", "ok", "The node is running."))
     elif is_validator or (has_duties(folder) and not (ledger and is_stepped(ledger.genesis))):
         remedy = f"Start it with `gridpact node {shlex.quote(str(folder))}`."
         node.append(Finding("process", "warning", "The node is stopped.", remedy))
-    is_readable = ledger is not None and ledger.rules <= RULES_VERSION
+    # A removed validator's ledger has stopped, so its conditions and duties are outdated.
+    is_readable = ledger is not None and ledger.rules <= RULES_VERSION and not is_removed
     conditions = Monitor(folder).list_conditions(request_node_state(folder)) if is_readable else []
     if validator is not None and probes is not None:
         network += ports.check_peers(validator, ledger, probes, conditions, is_running=is_running)

@@ -344,9 +344,28 @@ def test_a_script_gets_no_sepa_file_and_sends_no_reminder_without_a_copy(partner
             Community(office).apply(action)
         assert error.value.problems[0].code == "copy_unconfirmed"
     assert call("community", "remind", office).code == 2
-    run("community", "copy", office, "--release")
+    assert list_codes("copy", office, "--release") == {"double_debit_risk"}
     assert sorted(office.glob("payments/*")) == files
     run("community", "pay", office)
+
+
+@pytest.mark.parametrize("options", [["--release"], []])
+def test_a_stopped_office_asks_the_partners_about_its_removal(partners, monkeypatch, options):
+    office = partners.office
+    run("community", "close", office, PERIOD)
+    go_offline(partners)
+    monkeypatch.setattr(Office, "is_rehearsal", False)
+    call("community", "pay", office)
+    genesis = Office.open(office).genesis
+    for module in ("community.actions.office_copy", "operations.doctor.removal"):
+        monkeypatch.setattr(
+            f"gridpact.{module}.detect_removal",
+            lambda folder: record_removal(folder, genesis, "operator"),
+        )
+    assert call("community", "copy", office, *options).code == (2 if options else 0)
+    assert read_status(office).state == "removed"
+    assert {path.suffix for path in office.glob("payments/*")} == {".held"}
+    assert list_held_back(office)
 
 
 @pytest.mark.parametrize("is_office_lost", [False, True])

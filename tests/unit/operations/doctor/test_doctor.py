@@ -36,6 +36,7 @@ from gridpact.core.version import __version__
 from gridpact.ledger.governance.types import Admission, RoleChange
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.node.cometbft.config import NODE_KEY
+from gridpact.node.membership.known_seats import REMOVED
 from gridpact.node.membership.settings import write_settings
 from gridpact.node.p2p import probe
 from gridpact.node.replica import read_peers, read_settings
@@ -43,6 +44,7 @@ from gridpact.node.replica.validator import ReplicaValidator
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.recovery import Recovery
 from gridpact.operations.doctor import clocks, disk
+from gridpact.operations.doctor.removal import detect_removal
 from gridpact.operations.overdue import report_overdue_work
 
 STOPPED = "warning: The node is stopped."
@@ -143,6 +145,22 @@ def test_peers_of_another_chain_or_protocol_and_one_that_removed_us(net):
     assert matches(
         examine(net.home, "peer"), "it was removed", "runs the chain 0{16}", "protocol version 99"
     )
+
+
+@pytest.mark.parametrize(("names", "is_removed"), [([B], False), ([B, C], True)])
+def test_a_stopped_validator_believes_its_removal_from_two_of_three_peers(net, names, is_removed):
+    async def drop(mesh):
+        mesh.drop(OWN)
+
+    for name in names:
+        net.run(drop(net.listen(name, AlteredStatus())))
+    level = "error" if is_removed else "warning"
+    assert matches(examine(net.home, "process"), level)
+    detect_removal(net.home)
+    assert (net.home / REMOVED).exists() == is_removed
+    while net.running:
+        net.run(net.running.pop().close())
+    assert matches(examine(net.home, "process"), level)
 
 
 def test_a_silent_program_on_a_peers_port(net, monkeypatch):

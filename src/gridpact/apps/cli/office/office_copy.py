@@ -51,20 +51,22 @@ def copy(
     from gridpact.community.views.office_copy import describe_copy, list_held_back, read_status
     from gridpact.node.candidacy import require_started
     from gridpact.node.signer.keyfile import unlock_with
+    from gridpact.operations.doctor.removal import detect_removal
 
     if release + replace + (extract is not None) > 1:
         raise InputError([Problem("copy", "give only one of --release, --replace and --extract")])
     if recover and extract is None:
         raise InputError([Problem("--recover", "applies only together with --extract")])
     require_started(folder)
-    if read_status(folder) is None:
+    if (status := read_status(folder)) is None:
         text = "belongs to no community whose validators exchange a copy of the office's records"
         raise InputError([Problem(str(folder), text)])
-    lines = []
+    lines, findings = [], []
     if release or replace:
         runner = Runner(command, folder, passphrase_file, quiet=as_json)
         outcome = runner.run(ReleaseFiles()) if release else runner.run(ReplaceCopy())
         lines.append(str(outcome.summary))
+        findings = runner.encode_findings()
     elif extract is not None:
         head = takeover.read_own_copy(folder)
         if recover:
@@ -74,6 +76,8 @@ def copy(
             key = unlock_with(path, passphrase_file=passphrase_file, prompt=ask)
         takeover.extract_copy(folder, key, extract)
         lines.append(f"{extract}: has personal data in clear text; delete it when you are done")
+    elif status.is_office and status.state != "current" and not status.is_retired:
+        detect_removal(folder)  # The other states' remedies need a node that can start.
     if as_json and (status := read_status(folder)):
         print_json(
             {
@@ -83,6 +87,7 @@ def copy(
                 "deputy": status.deputy,
                 "open_to_deputy": status.is_open_to_deputy,
                 "held_back": [str(path) for path in list_held_back(folder)],
+                "findings": findings,
             }
         )
     else:
