@@ -112,8 +112,10 @@ class SignerProcess:
         if not (folder / SETTINGS).is_file():
             raise SignerGoneError(
                 f"{folder} has no signer: it is in no backup, and without its key this validator "
-                "cannot vote again. Look for it on the old disk; if it is lost, the others go on "
-                "with one validator fewer until a new genesis"
+                "cannot vote again. Look for it on the old disk; if it is lost, replace the "
+                "validator by a proposal, as `gridpact manual validators` describes. For the "
+                "office's folder, first ask the partners whether one of them has taken over; see "
+                "`gridpact manual office-loss`"
             )
         command = [sys.executable, "-m", "gridpact.node.signer", str(folder), "--child"]
         if passphrase_file is not None:

@@ -32,6 +32,7 @@ from gridpact.community.actions.office_key import decrypt_with_recovery_code, re
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.reminders import SendReminders
 from gridpact.community.agents import may_sign_for, open_author
+from gridpact.community.database.requests import select_requests
 from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, MARKET, Office
@@ -145,6 +146,7 @@ def test_the_deputy_continues_after_the_loss_of_the_office(partners, tmp_path):
         decrypt_with_recovery_code(deputy, code).public == key.public == node_key.refresh().public
     )
     assert dues(new) == owed
+    assert ("takeover", "done") in [(row.action, row.state) for row in select_requests(deputy)]
     for old, person in zip(old_people, read_people(deputy), strict=True):
         assert (person.member, may_sign_for(new, old)) == (old.member, False)
         assert may_sign_for(new, person)
@@ -195,13 +197,17 @@ def test_the_recovery_code_alone_restores_the_office_and_can_be_repeated(partner
 
 def test_the_copy_follows_a_new_key_and_a_new_deputy(partners, tmp_path):
     office = partners.office
+    update_copy(office, unlock(office / KEY))
+    partners.exchange()
     for folder in (partners.deputy, partners.third):
         partners.name_deputy(folder)
         assert not read_status(office).is_open_to_deputy
+        assert "try again" in call("community", "copy", folder, "--extract", tmp_path / "no").err
         assert update_copy(office, unlock(office / KEY))
         partners.exchange()
         extract(folder, tmp_path / folder.name)
-    assert call("community", "copy", partners.deputy, "--extract", tmp_path / "former").code == 2
+    former = call("community", "copy", partners.deputy, "--extract", tmp_path / "former")
+    assert (former.code, "try again" in former.err) == (2, False)
     before = open_store(partners.third).list_stored()
     code = replace_key(Office.open(office), unlock(office / KEY), b"new")
     assert not before & open_store(partners.third).list_stored()

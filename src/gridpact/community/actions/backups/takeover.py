@@ -15,11 +15,14 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from gridpact.community import clock
 from gridpact.community.actions.backups.copier import RECOVERY, secure_records, update_copy
 from gridpact.community.actions.backups.records import OFFICE_ONLY, SHARED, is_record
+from gridpact.community.actions.execution import Request, get_system_user
 from gridpact.community.actions.office_key import decrypt_with_recovery_code, new_code
 from gridpact.community.agents import may_sign_for
 from gridpact.community.creation import require_empty
+from gridpact.community.database.requests import LoggedRequest, finish_request, insert_request
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.mail_password import reseal_mail_password
@@ -31,6 +34,8 @@ from gridpact.community.restore import MARK, confirm_restore, mark_as_backup
 from gridpact.community.views.office_copy import RETIRED, open_store, read_status
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, sync_folder, write_atomically, written_aside
+from gridpact.core.text.translation import Message
+from gridpact.ledger.policy.office import get_deputy
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Barrier, Kind, RotateKey
 from gridpact.node.candidacy import CANDIDATE, read_candidate, require_started
@@ -98,7 +103,19 @@ def find_reader_file(folder: Path, head: Head) -> Path:
         if path.is_file() and public_key(path) in dict(head.readers):
             return path
     text = "has no key that opens the copy; add --recover, and enter the office's recovery code"
+    if _is_deputy(folder):
+        text = (
+            "is the deputy, but its copy is not encrypted for its key yet. The office's running "
+            "node does that about a minute after the proposal is enacted, so try again then. If "
+            "the office is lost, add --recover, and enter its recovery code"
+        )
     raise _build_stop(folder, "copy_locked", text)
+
+
+def _is_deputy(folder: Path) -> bool:
+    with read_ledger(folder / LEDGER) as view:
+        deputy, path = get_deputy(view.genesis, view), folder / DEPUTY_KEY
+    return deputy is not None and path.is_file() and public_key(path) == deputy.public_key
 
 
 def open_with_code(folder: Path, head: Head, code: str) -> SigningKey:
@@ -219,9 +236,28 @@ def take_over(
         renewed = 0 if key.public == head.office_key else _renew_member_keys(office, key)
         code = new_code(folder / KEY, passphrase)
         confirm_restore(office)
+        _log_takeover(office)
         replace_copy(office, key)
         (folder / NEW_KEY).unlink(missing_ok=True)
         return Takeover(head, code, renewed, retired, findings + secure_records(folder, key))
+
+
+def _log_takeover(office: Office) -> None:
+    """Add a line to `community history`; a takeover does not run as an action."""
+    request, title = Request("command", get_system_user()), Message("Taking over the office")
+    row = LoggedRequest(
+        number=0,
+        id=request.hashed_id,
+        fingerprint=request.fingerprint,
+        time=clock.now(office),
+        channel=request.channel,
+        author=request.author,
+        action="takeover",
+        title=title,
+        member="",
+    )
+    summary = Message("The office continues here with the partners' copy of its records.")
+    finish_request(office.folder, insert_request(office.folder, row), summary, [])
 
 
 def require_key_file(folder: Path) -> Path:
