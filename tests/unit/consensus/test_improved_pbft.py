@@ -158,8 +158,10 @@ def test_byzantine_leaders_cannot_expel_a_live_member(count: int, data: st.DataO
     size = group_size(count)
     faulty = (size - 1) // 3
     group = names[:size]
-    victim = data.draw(st.sampled_from(group), "victim")
-    liars = set(data.draw(st.permutations([n for n in group if n != victim]), "liars")[:faulty])
+    victim = data.draw(st.sampled_from(group), label="victim")
+    liars = set(
+        data.draw(st.permutations([n for n in group if n != victim]), label="liars")[:faulty]
+    )
     points: Mapping[str, int] = {name: size if name in group else 0 for name in names}
     for turn in range(5 * size):
         leader = group[turn % size]

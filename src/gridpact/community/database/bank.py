@@ -6,7 +6,7 @@ from collections import defaultdict
 from dataclasses import astuple, dataclass, fields
 from datetime import date
 from enum import StrEnum
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.database.invoices import select_valid_document
@@ -133,7 +133,10 @@ def select_entries(db: Connection) -> dict[int, Entry]:
     marks = db.execute("SELECT * FROM bank_transfers") if has_table(db, "bank_transfers") else ()
     entries, transfers = {}, {mark[0] for mark in marks}
     for record in db.execute("SELECT * FROM bank_entries ORDER BY id"):
-        values = (*(record[name] for name in _ROW_COLUMNS[1:]), record["id"] in transfers)
+        values: list[Any] = [
+            *(record[name] for name in _ROW_COLUMNS[1:]),
+            record["id"] in transfers,
+        ]
         row = BankRow(date.fromisoformat(record["day"]), *values)
         payment = Payment(row, tuple(parts[record["id"]]), record["settled_batch"] or "")
         entry = Entry(record["id"], State(record["state"]), payment, record["similar_id"])

@@ -87,7 +87,8 @@ def bench_clearing(sizes: Sequence[int] = SIZES) -> dict[str, dict[str, float | 
             "ratio": baseline_s / ours_s,
             "orders": 2 * size,
             "trades": len(ours.trades),
-        } | {
+        }
+        figures[f"{size}+{size}"] |= {
             f"{name.replace('-', '_')}_s": best_of(
                 partial(load(market.match), bids, offers, TieRule.PRO_RATA)
             )[0]

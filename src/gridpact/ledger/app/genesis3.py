@@ -73,7 +73,9 @@ class Genesis(Wire, frozen=True):
 def read(file: Genesis) -> now.Genesis:
     """Convert the file to the in-memory genesis."""
     markets = [_read_market(market) for market in file.markets]
-    return now.Genesis(**asdict(file) | {"markets": markets, "released": file})
+    fields = asdict(file)
+    fields.update(markets=markets, released=file)
+    return now.Genesis(**fields)
 
 
 def _read_market(market: Market) -> now.Market:

@@ -95,14 +95,16 @@ def read(file: Genesis) -> now.Genesis:
     Raises:
         CodecError: embedded rules do not decode as those of their mechanism.
     """
-    markets = [_read_market(market) for market in file.markets]
-    return now.Genesis(**asdict(file) | {"markets": markets})
+    fields = asdict(file)
+    fields["markets"] = [_read_market(market) for market in file.markets]
+    return now.Genesis(**fields)
 
 
 def write(genesis: now.Genesis) -> Genesis:
     """Convert an in-memory genesis to its file form."""
-    same = {name: getattr(genesis, name) for name in Genesis.__struct_fields__}
-    return Genesis(**same | {"markets": [_write_market(market) for market in genesis.markets]})
+    fields = {name: getattr(genesis, name) for name in Genesis.__struct_fields__}
+    fields["markets"] = [_write_market(market) for market in genesis.markets]
+    return Genesis(**fields)
 
 
 def problems(genesis: now.Genesis) -> list[str]:

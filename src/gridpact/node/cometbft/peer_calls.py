@@ -70,7 +70,8 @@ class PeerCalls:
         number = next(self._numbers)
         if not self._mesh.send(peer, REQUEST, encode(Call(number, request))):
             return None
-        response = self._awaited[peer, number] = asyncio.get_running_loop().create_future()
+        response: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
+        self._awaited[peer, number] = response
         try:
             return await asyncio.wait_for(response, ANSWER_S)
         except TimeoutError:

@@ -40,4 +40,5 @@ def draw(words: NDArray[np.uint64], choices: IntArray | int) -> IntArray:
     factor = np.asarray(choices, np.uint64)
     # Multiply by halves, because the full product does not fit 64 bits.
     carry = (words & _HALF_MASK) * factor >> _HALF_BITS
-    return ((words >> _HALF_BITS) * factor + carry >> _HALF_BITS).astype(np.int64)
+    drawn: IntArray = ((words >> _HALF_BITS) * factor + carry >> _HALF_BITS).astype(np.int64)
+    return drawn

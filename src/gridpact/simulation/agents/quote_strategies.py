@@ -190,7 +190,8 @@ def _adapt_shades(
         )
     # Without an order, the numerator is 0.
     change = ADAPTIVE_STEP * (2 * traded_wh - ordered_wh) // np.maximum(ordered_wh, 1)
-    return np.minimum(np.maximum(shades + change, 0), max_percent * SHADE_STEPS_PER_PERCENT)
+    adapted: IntArray = np.maximum(shades + change, 0)
+    return np.minimum(adapted, max_percent * SHADE_STEPS_PER_PERCENT, out=adapted)
 
 
 def quotes(

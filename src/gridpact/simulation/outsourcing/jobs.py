@@ -407,8 +407,8 @@ class _JobSimulation:
         rates = self.result = carbon_rates(problem, x_mw, np.array(factors))
         loads = dict(zip(network.bus_ids, rates.load.tolist(), strict=True))
         branches = {
-            name: (name, *both)
-            for name, *both in zip(
+            name: (name, rate, loss)
+            for name, rate, loss in zip(
                 network.branch_ids, rates.branch.tolist(), rates.loss.tolist(), strict=True
             )
         }

@@ -84,7 +84,8 @@ def totals_of(result: RunResult) -> Totals:
     sums = slots.select(pl.col(SUMMED).sum(), DELIVERED_WH.sum(), trading).row(0, named=True)
     tariffs = slots.select(TARIFFS)
     ranges = zip(tariffs.min().row(0), tariffs.max().row(0), strict=True)
-    return Totals(**(sums | dict(zip(TARIFFS, ranges, strict=True))))
+    sums.update(zip(TARIFFS, ranges, strict=True))
+    return Totals(**sums)
 
 
 def find_import_peak_w(slots: pl.DataFrame, column: str) -> int:

@@ -168,7 +168,7 @@ def clear_microgrid(
     weights = [1] * len(names)
     certificate = propose(terms, bids, weights).certificate
     verdict = verify(terms, bids, weights, certificate, GAP_PPB_DEFAULT)
-    result = (
+    result: dict[str, Any] = (
         {"day": scenario.name}
         | _encode_window(names, cleared)
         | {

@@ -69,7 +69,9 @@ def ask_role(question: Message, channels: Sequence[Channel], *roles: Role) -> Un
     """Return the error that asks if the channels are import, export or unused, `roles` first."""
     roles += (Role.IMPORT, Role.EXPORT, Role.UNUSED)
     answers = {_ANSWERS[role]: choose(channels, role) for role in roles}
-    return UndecidedError(question, answers | (list_answers(channels[0]) if channels[1:] else {}))
+    return UndecidedError(
+        question, {**answers, **(list_answers(channels[0]) if channels[1:] else {})}
+    )
 
 
 def list_answers(channel: Channel) -> dict[Message, dict[str, str]]:

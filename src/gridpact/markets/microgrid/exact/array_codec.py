@@ -58,7 +58,8 @@ def unpack(data: bytes, shape: tuple[int, ...]) -> IntArray | None:
     if start != len(data) or not _is_canonical(offsets, heads):
         return None
     minima = np.array([head[0] for head in heads], np.int64)
-    return (offsets + minima[:, np.newaxis]).reshape(shape)
+    values: IntArray = offsets + minima[:, np.newaxis]
+    return values.reshape(shape)
 
 
 def _is_canonical(offsets: IntArray, heads: list[tuple[int, int]]) -> bool:

@@ -34,10 +34,10 @@ def home(finished: Path, tmp_path: Path) -> Path:
 
 
 def test_help_shows_an_example() -> None:
-    for command in ("export", "forget", "snapshot", "restore"):
-        done = call(command, "--help")
+    for command in ("export", "forget", "snapshot", "from-snapshot"):
+        done = call("ledger", command, "--help")
         assert done.code == 0
-        assert f"Example: gridpact {command}" in " ".join(done.out.split()).replace("`", "")
+        assert f"Example: gridpact ledger {command}" in " ".join(done.out.split()).replace("`", "")
 
 
 def test_export_then_forget_then_forget_again(home: Path) -> None:
