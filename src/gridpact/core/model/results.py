@@ -509,6 +509,8 @@ class RunResult:
     """Grid charges by participant, which are on no daily bill; empty if the scenario has none."""
     homes_without_market: tuple[HomeResult, ...] = ()
     """`homes` in the run without a market."""
+    netting_nano: int = 0
+    """Part of the gain that firm settlement gives by netting each slot's import and export."""
     frames: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
     """Cache of the run's tables as polars data frames, by name, which reports fill."""
 

@@ -68,14 +68,6 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.carbon import CarbonRun
 
 
-@dataclass(frozen=True, slots=True)
-class SimulatedRun(RunResult):
-    """A run's result, with the figures that only the simulated meter readings give."""
-
-    netting_nano: int = 0
-    """As in `Baseline`."""
-
-
 @dataclass
 class ResultBuilder:
     """Aggregates a finished run and its ledger into a `RunResult`."""
@@ -90,7 +82,7 @@ class ResultBuilder:
     premiums_nano: int = 0
     """Total premiums paid for certified energy in the lines read so far."""
 
-    def result(self) -> SimulatedRun:
+    def result(self) -> RunResult:
         """Return the complete result, as used by reports and other tools."""
         income: dict[bool, int] = {True: 0, False: 0}
         trader, outcome = self.trader, self.trader.players.outcome()
@@ -108,7 +100,7 @@ class ResultBuilder:
         scores = trader.scores
         if not ENGINES[self.engine].weighted:  # The ledger's weights never reached the engine.
             scores = [replace(day, weights={}) for day in scores]
-        result = SimulatedRun(
+        result = RunResult(
             scenario=self.scenario,
             engine=self.engine,
             slots=tuple(

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from gridpact.consensus.engines import ENGINES, VALIDATORS
 from gridpact.core.log import get_logger
-from gridpact.core.model import Profiles, Scenario, SlotResult
+from gridpact.core.model import Profiles, RunResult, Scenario, SlotResult
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.user_functions import using_rule
 from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN
@@ -24,7 +24,7 @@ from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.simulation.runner.carbon_checks import TRACER_MODULE, CarbonCheckRun, checks_carbon
 from gridpact.simulation.runner.genesis import genesis_of
 from gridpact.simulation.runner.market_agents import MarketAgents
-from gridpact.simulation.runner.result_builder import ResultBuilder, SimulatedRun
+from gridpact.simulation.runner.result_builder import ResultBuilder
 from gridpact.simulation.runner.stored_results import RunLedger, StoredRun
 from gridpact.simulation.runner.trade_log import TradeLog
 from gridpact.simulation.runner.trader import DayTrader, Progress
@@ -43,7 +43,7 @@ def run_scenario(
     validators: int | None = None,
     trade_log: TradeLog | None = None,
     players: Callable[..., MarketAgents] | None = None,
-) -> SimulatedRun:
+) -> RunResult:
     """Trade all days of a scenario on a new ledger.
 
     Args:

@@ -15,7 +15,6 @@ from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.off_bill import describe_off_bill_money
 from gridpact.simulation.reports.physics import carbon_totals
 from gridpact.simulation.reports.totals import accounts_of, elapsed_s, find_import_peak_w
-from gridpact.simulation.runner.result_builder import SimulatedRun
 from gridpact.simulation.scenario.setting_effects import is_about_setting
 
 if TYPE_CHECKING:
@@ -152,7 +151,7 @@ def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
         seller_income_nano=result.gains.seller_income_nano,
         buyer_baseline_nano=result.gains.buyer_baseline_nano,
         seller_baseline_nano=result.gains.seller_baseline_nano,
-        netting_nano=result.netting_nano if isinstance(result, SimulatedRun) else 0,
+        netting_nano=result.netting_nano,
         carbon=carbon_totals(result),
         transactions=result.ledger.transactions,
         transaction_bytes=result.sizes["envelopes"] + result.sizes["payloads"],

@@ -138,7 +138,8 @@ def test_a_bill_reads_as_on_its_page(bill: Path, root: str) -> None:
     sign = 1 if value["total_nano"] > 0 else -1
     words = "you get" if sign > 0 else "to pay"
     text = call("verify", bill, "--root", root).out
-    due = f"{abs(value['total_nano']) / 10**9:.9f} EUR"
+    amount = abs(value["total_nano"]) / 10**9
+    due = f"{amount:.2f} EUR (exactly {amount:.9f})"
     assert f"bill of home-1 for 2024-03-09 as issued: {words} {due}\n" in text
     assert "prove LEDGER --state credit/home-1/2024-03-09 -o FILE\n" in text
     parts = re.findall(r"^  [A-Z][a-z]+ [a-z ]+ .* ([+-][0-9.]+)$", text, re.MULTILINE)
