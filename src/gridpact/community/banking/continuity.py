@@ -54,7 +54,8 @@ def find_discrepancies(
         if run and statement.first_day > reach and not is_next:
             closings, openings = _list_closings(run), _list_openings(ordered[index:])
             # Files without balances may have filled the gap.
-            if gap := _compare(closings, openings, reach, statement.first_day, unstated):
+            earlier = _list_sums_until(reach, unstated)
+            if gap := _compare(closings, openings, reach, statement.first_day, unstated, earlier):
                 yield from _check_run(run, reach, movements)
                 yield gap._replace(is_gap=True)
                 run = []
@@ -69,7 +70,15 @@ def _check_run(
 ) -> list[Discrepancy]:
     """Compare the books with statements that follow each other without a gap."""
     ends = _list_openings(run), _list_closings(run)
-    return [item] if (item := _compare(*ends, run[0].first_day, last_day, movements)) else []
+    first_day = run[0].first_day
+    start = min(first_day, *(item.opened for item in run if item.first_day == first_day))
+    # The rows of earlier statements are part of the opening balance, whichever date it has.
+    movements = [item for item in movements if not item.is_stated or item.day >= first_day]
+    unstated = [item for item in movements if not item.is_stated]
+    # A later date is taken for a value date only if the files without balances begin earlier.
+    has_earlier = any(item.day <= start for item in unstated)
+    before = _list_sums_until(start, unstated) if has_earlier else {0}
+    return [item] if (item := _compare(*ends, start, last_day, movements, before)) else []
 
 
 def _list_openings(ordered: Sequence[Balances]) -> list[int]:
@@ -94,13 +103,18 @@ def _compare(
     first_day: date,
     last_day: date,
     movements: Sequence[Movement],
+    before: Iterable[int],
 ) -> Discrepancy | None:
-    """Return None if the movements of some days lead from any opening to any closing balance."""
+    """Return None if the movements of some days lead from any opening to any closing balance.
+
+    Args:
+        before: the sums that the unstated movements before the opening balance may have.
+    """
     inside = [item for item in movements if first_day <= item.day <= last_day]
     stated_cents = sum(item.cents for item in inside if item.is_stated)
     unstated = [item for item in movements if not item.is_stated]
     # At both ends, the balance less the movements before it must be the same.
-    before, after = (_list_sums_until(day, unstated) for day in (first_day, last_day))
+    after = _list_sums_until(last_day, unstated)
     starts = {balance - cents for balance in openings for cents in before}
     if any(balance - stated_cents - cents in starts for balance in closings for cents in after):
         return None

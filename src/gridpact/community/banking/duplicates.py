@@ -135,6 +135,7 @@ class _Search:
             self._compare_near_days,
             by_day=False,
         )
+        self._pair(self.scanner.is_anonymous, self._compare_near_words, by_day=False)
 
     def pair_batches(self) -> None:
         """Find SEPA batches that were read twice, as one total or as single transactions."""
@@ -269,6 +270,13 @@ class _Search:
             return Likeness.POSSIBLE if old.bank_id == new.bank_id else None
         # One format gives a transaction only one date.
         return None if _has_same_text(old, new) else Likeness.POSSIBLE
+
+    def _compare_near_words(self, old: BankRow, new: BankRow) -> Likeness | None:
+        """Compare rows that name no reference or member, so that only their words link them."""
+        if not (likeness := self._compare_near_days(old, new)):
+            return None
+        fewer, more = sorted((split_words(old.text), split_words(new.text)), key=len)
+        return likeness if fewer and fewer <= more else None
 
     def _contradict(self, old: BankRow, new: BankRow) -> bool:
         """Return whether two rows name different references, members, batches or accounts."""

@@ -79,15 +79,24 @@ class Balances(NamedTuple):
     last_day: date
     opening_cents: int
     closing_cents: int
+    opened: date = date.max
+    """The date of the opening balance, if the statement has one."""
 
 
 def date_balances(
-    account: str, rows: Iterable[BankRow], opening_cents: int, closing_cents: int, *closed: date
+    account: str,
+    rows: Iterable[BankRow],
+    opening_cents: int,
+    closing_cents: int,
+    closed: date | None = None,
+    opened: date | None = None,
 ) -> list[Balances]:
     """Return balances that span the days of their rows and the closing date, if there are any."""
-    # Opening dates are of no use: some banks give the first day, and others an earlier one.
-    days = [*(row.day for row in rows), *closed]
-    return [Balances(account, min(days), max(days), opening_cents, closing_cents)] if days else []
+    # Opening dates cannot order statements: some banks give the first day, others an earlier one.
+    if not (days := [day for day in (*(row.day for row in rows), closed) if day]):
+        return []
+    ends = opening_cents, closing_cents
+    return [Balances(account, min(days), max(days), *ends, opened or date.max)]
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,6 +30,17 @@ _TABLES = (
     ) STRICT
     """,
     """
+    CREATE TABLE IF NOT EXISTS statement_openings (
+        account TEXT NOT NULL,
+        first_day TEXT NOT NULL,
+        last_day TEXT NOT NULL,
+        opening_cents INTEGER NOT NULL,
+        closing_cents INTEGER NOT NULL,
+        opened TEXT NOT NULL,  -- the date of the opening balance, which not every format has
+        PRIMARY KEY (account, first_day, last_day, opening_cents, closing_cents)
+    ) STRICT
+    """,
+    """
     CREATE TABLE IF NOT EXISTS entry_sources (
         entry_id INTEGER PRIMARY KEY REFERENCES bank_entries,
         account TEXT NOT NULL,
@@ -54,9 +65,19 @@ def select_balances(db: Connection) -> list[Balances]:
         "SELECT account, first_day, last_day, opening_cents, closing_cents FROM statement_balances"
         " LEFT JOIN bank_entries ON id = entry_id WHERE state IS NOT 'void'"
     )
+    opened = {}
+    if has_table(db, "statement_openings"):
+        opened = {row[:5]: row[5] for row in db.execute("SELECT * FROM statement_openings")}
     return [
-        Balances(account, date.fromisoformat(first), date.fromisoformat(last), *cents)
-        for account, first, last, *cents in rows
+        Balances(
+            account,
+            date.fromisoformat(first),
+            date.fromisoformat(last),
+            opening,
+            closing,
+            date.fromisoformat(opened.get((account, first, last, opening, closing), str(date.max))),
+        )
+        for account, first, last, opening, closing in rows
     ]
 
 
@@ -90,13 +111,11 @@ def save_statements(
     """Store balances with the id of their file's newest entry, and sources by the entry's id."""
     for table in _TABLES:
         db.execute(table)
-    db.executemany(
-        "REPLACE INTO statement_balances VALUES (?, ?, ?, ?, ?, ?)",
-        [
-            (account, str(first_day), str(last_day), *cents, entry_id)
-            for (account, first_day, last_day, *cents), entry_id in balances.items()
-        ],
-    )
+    # Of equal statements, the one with the earliest opening date is written last.
+    for (account, first, last, *cents, opened), entry_id in sorted(balances.items(), reverse=True):
+        key = account, str(first), str(last), *cents
+        db.execute("REPLACE INTO statement_balances VALUES (?, ?, ?, ?, ?, ?)", (*key, entry_id))
+        db.execute("REPLACE INTO statement_openings VALUES (?, ?, ?, ?, ?, ?)", (*key, str(opened)))
     db.executemany(
         "INSERT INTO entry_sources VALUES (?, ?, ?) ON CONFLICT (entry_id)"
         " DO UPDATE SET account = excluded.account, is_stated = 1 WHERE excluded.is_stated",

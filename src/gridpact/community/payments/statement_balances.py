@@ -49,14 +49,16 @@ def plan_records(
     Args:
         known_count: the number of entries before the import.
     """
-    stored, records = set(_read_balances(office.folder)), StatementRecords({}, {})
+    stored = {item[:-1]: item.opened for item in _read_balances(office.folder)}
+    records = StatementRecords({}, {})
     for statement, ids in imports:
         # A statement for the running month may be dated at the month's end.
         dated = (
             item._replace(first_day=min(item.first_day, today), last_day=min(item.last_day, today))
             for item in statement.balances
         )
-        new = [item for item in dated if item not in stored]
+        # A stored statement may come again in a format that has its opening date.
+        new = [item for item in dated if item[:-1] not in stored or item.opened < stored[item[:-1]]]
         records.balances.update(dict.fromkeys(new, max(filter(None, ids), default=None)))
         for row, account, entry_id in zip(statement.rows, statement.accounts, ids, strict=True):
             if entry_id and any(

@@ -71,6 +71,24 @@ def test_a_payment_that_counts_twice_or_not_at_all_is_a_difference():
     assert check(month, (1, 12, True)) == [Discrepancy(day(1), day(31), 100, 124, 112)]
 
 
+@pytest.mark.parametrize("number", [6, 15, 20, 24])
+def test_a_stray_entry_after_the_opening_balance_is_a_difference(number):
+    month = [stated(20, 31, 100, 112)._replace(opened=day(1))]
+    rows = sorted([(1, 3, False), (20, 12, True), (number, 99, False)])
+    assert [(item.first_day, item.is_gap) for item in check(month, *rows)] == [(day(1), False)]
+
+
+def test_an_entry_after_the_first_row_is_earlier_only_among_earlier_entries():
+    month, rows = [stated(10, 31, 100, 112)], [(10, 12, True), (12, 99, False)]
+    assert check(month, *rows) == [Discrepancy(day(10), day(31), 100, 112, 211)]
+    assert check(month, (3, 5, False), *rows) == []
+
+
+def test_an_opening_date_within_the_previous_statement_hides_no_gap():
+    statements = [stated(1, 1, 0, 5), stated(10, 10, 105, 110)._replace(opened=day(1))]
+    assert [item.is_gap for item in check(statements, (1, 5, True), (10, 5, True))] == [True]
+
+
 def test_value_dates_raise_no_alarm():
     assert check([stated(1, 31, 100, 112)], (33, 12, False)) == []
     backdated = [stated(10, 10, 100, 112), stated(2, 11, 112, 111)]
@@ -98,7 +116,8 @@ HEAD = "Buchungsdatum;Text;Betrag;Saldo"
 def test_each_format_gives_its_balances(tmp_path, text):
     (path := tmp_path / "statement").write_text(text)
     (statement,) = read_statements(path, own_iban=OWN)
-    assert statement.balances == (stated(2, 3, 10_000, 10_700),)
+    opened = day(0) if text.startswith(":20:") else date.max
+    assert statement.balances == (stated(2, 3, 10_000, 10_700)._replace(opened=opened),)
 
 
 def test_a_file_with_two_accounts_names_the_account_of_each_row(tmp_path):

@@ -14,6 +14,7 @@ from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.reminders import Remind, identify_reminder
 from gridpact.community.database.versions import read_version
 from gridpact.community.office import KEY, Office
+from gridpact.community.payments.balances import entries_of
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.views.checks import check_statements
 from gridpact.node.signer.keyfile import unlock
@@ -170,3 +171,34 @@ def test_an_amount_far_below_the_earlier_ones_is_named(tmp_path):
     assert "unusual_total" not in list_codes(ClosePeriod("2026-07").plan(office, TODAY).findings)
     office = configure(office, fee_per_month=1)
     assert "unusual_total" in list_codes(ClosePeriod("2026-07").plan(office, TODAY).findings)
+
+
+def load_mt940(office):
+    """Import a statement that opens on 1 June and has its only row on 14 July."""
+    (path := office.folder.parent / "july.sta").write_text(
+        f":20:1\n:25:{OWN}\n:28C:1\n:60F:C260601EUR100,00\n:61:2607140714C10,71NTRFNONREF\n"
+        ":86:152?00Buchung?20SVWZ+Strom\n:62F:C260731EUR110,71\n"
+    )
+    book(office, [path], unlock(office.folder / KEY), TODAY)
+    assert not draft_booking(office, [path], TODAY).has_news
+
+
+def test_the_books_are_compared_from_the_date_of_the_opening_balance(office):
+    load_mt940(office)
+    load_table(office, "15.06.2026;Gift;99,00")
+    assert list_codes(check_statements(office)) == ["balance_differs"]
+
+
+@pytest.mark.parametrize(
+    ("row", "state"),
+    [
+        ("16.07.2026;Strom", "possible_duplicate"),
+        ("19.07.2026;Strom", "unmatched"),
+        ("16.07.2026;Gift", "unmatched"),
+    ],
+)
+def test_a_row_without_a_payer_may_repeat_one_of_a_near_day_with_its_words(office, row, state):
+    load_mt940(office)
+    load_table(office, f"{row};10,71")
+    assert entries_of(office)[2].state == state
+    assert bool(check_statements(office)) == (state == "unmatched")

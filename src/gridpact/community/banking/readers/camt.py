@@ -128,10 +128,14 @@ def _read_balances(
     opening_cents, closing_cents = (_signed_cents(end, name, options) for end in (opening, closing))
     total_cents = sum(row.cents for row in rows)
     check_balances(opening_cents, total_cents, closing_cents, f"{name}:{closing.sourceline}")
-    closed = []
+    closed, opened = _read_balance_day(closing), _read_balance_day(opening)
+    return date_balances(account, rows, opening_cents, closing_cents, closed, opened)
+
+
+def _read_balance_day(balance: Element) -> date | None:
     with suppress(ValueError):  # The rows' days are enough.
-        closed.append(date.fromisoformat(_text(closing, "Dt/Dt", "Dt/DtTm")[:10]))
-    return date_balances(account, rows, opening_cents, closing_cents, *closed)
+        return date.fromisoformat(_text(balance, "Dt/Dt", "Dt/DtTm")[:10])
+    return None
 
 
 def _read_entry(entry: Element, name: str, owner: set[str], options: ReadOptions) -> list[BankRow]:

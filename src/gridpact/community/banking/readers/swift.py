@@ -63,6 +63,7 @@ def read_mt940(text: str, name: str, options: ReadOptions) -> Statement:
     fields = _split_fields(text, name)
     rows: list[BankRow] = []
     opening: int | None = None
+    opened: date | None = None
     balances: list[Balances] = []
     accounts: list[str] = []
     account, first_row = options.identify(""), 0
@@ -72,7 +73,7 @@ def read_mt940(text: str, name: str, options: ReadOptions) -> Statement:
             options.check_account(number, field.place)
             account = options.identify(number)
         elif field.tag == "60" and opening is None:
-            opening, first_row = _read_balance(field, options)[0], len(rows)
+            (opening, opened), first_row = _read_balance(field, options), len(rows)
         elif field.tag == "61" and opening is not None:
             end = index + 1
             while end < len(fields) and fields[end].tag == "86":
@@ -82,7 +83,7 @@ def read_mt940(text: str, name: str, options: ReadOptions) -> Statement:
         elif field.tag == "62" and opening is not None:
             own_rows, (closing, closed) = rows[first_row:], _read_balance(field, options)
             check_balances(opening, sum(row.cents for row in own_rows), closing, field.place)
-            balances += date_balances(account, own_rows, opening, closing, closed)
+            balances += date_balances(account, own_rows, opening, closing, closed, opened)
             opening = None
         elif field.tag in {"60", "61", "62"}:
             raise _incomplete(field)
