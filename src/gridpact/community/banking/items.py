@@ -247,12 +247,14 @@ def open_items(
             )
             problems.append(Problem(Message("document {number}", number=document.number), message))
             continue
+        # A replacement that asks for a transfer withdraws its predecessor's notice of a debit.
+        asks_again = invoice and document.replaces and document.due_cents > 0
         items[reference] = OpenItem(
             reference=reference,
             member=member,
             documents=(*(before.documents if before else ()), document.number),
             due=max(document.due, before.due) if before else document.due,
-            mandate=document.mandate or (before.mandate if before else None),
+            mandate=document.mandate or (before.mandate if before and not asks_again else None),
             owed_cents=(before.owed_cents if before else 0)
             + (document.owed_cents if invoice else -document.owed_cents),
             paid_cents=(before.paid_cents if before else 0) + document.netted_cents,

@@ -48,8 +48,7 @@ class DebitForecast:
         """Make the drafts ask for a transfer if a return has ended their member's mandate."""
         for bill in bills:
             for index, draft in enumerate(bill.documents):
-                # A replacement shares the reference, and so the mandate, of its predecessor.
-                if draft.mandate and not draft.replaces and self._find_final_return(bill.member):
+                if draft.mandate and self._find_final_return(bill.member):
                     bill.documents[index] = replace(draft, mandate=None)
 
     def check(self, bills: Sequence[ClosedBill]) -> Iterator[Finding]:

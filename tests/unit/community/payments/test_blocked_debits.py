@@ -3,10 +3,15 @@
 from datetime import date
 
 import pytest
-from tests.support.sepa_office import ADA_IBAN, NEW_IBAN, edit_members
+from tests.support.sepa_office import ADA_IBAN, NEW_IBAN, Run, edit_members
 from tests.unit.community.payments.test_mandates import return_adas_debit
 
 from gridpact.community.actions.billing import ClosePeriod
+from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.issuance.close import close
+from gridpact.community.office import KEY
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.node.signer.keyfile import unlock
 
 
 def plan_july(office):
@@ -31,3 +36,15 @@ def test_a_return_decides_how_the_next_invoice_is_paid(june, reason, announces, 
 def test_closing_warns_of_an_expired_mandate(june):
     edit_members(june, ("M-1;10.01.2026", "M-1;10.01.2020"))
     assert plan_july(june) == ([True, True], ["debit_blocked"])
+
+
+@pytest.mark.parametrize(("reason", "is_debited"), [("AC04", False), ("AM04", True)])
+def test_a_replacement_is_debited_only_if_it_announces_that(june, reason, is_debited):
+    return_adas_debit(june, reason)
+    key, today = unlock(june.folder / KEY), date(2026, 7, 27)
+    cancel(june, "2026-0001", key, today)
+    close(june, "2026-06", key, today)
+    (replacement,) = (item for _, _, item in issued_documents(june) if item.replaces)
+    assert bool(replacement.mandate) == is_debited
+    edit_members(june, (ADA_IBAN, NEW_IBAN))
+    assert (NEW_IBAN in Run(june, 8, 3).texts("DbtrAcct/Id/IBAN")) == is_debited
