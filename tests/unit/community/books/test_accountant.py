@@ -15,7 +15,7 @@ from tests.support.accountant_books import (
 from tests.support.accountant_programs import import_bmd, import_datev
 from tests.support.sales_market import ADA_TO_SOL, BEN_TO_SOL, market
 from tests.unit.apps.web.office_client import clicking, press
-from tests.unit.community.books.conftest import MEMBERS, Community, build
+from tests.unit.community.books.conftest import ADA_IBAN, MEMBERS, Community, build, join
 
 import gridpact
 from gridpact.community.actions.backups.folders import back_up
@@ -261,3 +261,23 @@ def test_command_page_and_python_give_the_same_file_from_a_table_in_the_backup(c
         assert 'data-finding="plan_outdated"' in page.text
         for missing in ("x", "x/file", "bmd?chart=skr03", "bmd/file?period=2024-13"):
             assert client.get(f"{path}/{missing}").status_code == 404
+
+
+def test_replacements_and_new_names_leave_a_locked_year_alone(german):
+    def export(year):
+        file = gridpact.Community(german.folder).export_bookings("datev", year)
+        return file.content.decode("cp1252").splitlines()[1:]  # The header has the time.
+
+    reference = german.invoices()["2024-0001"]["reference"]
+    german.import_statement(f"16.12.2024;{reference} {ADA_IBAN};1,00")
+    german.today = date(2025, 1, 20)
+    german.run("lock", "2024")
+    before = export("2024")
+    join(Office.open(german.folder), MEMBERS.replace("Ada Moser", "Ada Berg"))
+    german.run("cancel", "2024-0001")
+    german.run("close", "2024-11", "--date", "2025-01-20")
+    german.import_statement(f"20.01.2025;{reference} {ADA_IBAN};2,00")
+    assert export("2024") == before
+    (payment,) = (line for line in export("2025") if "2,00;" in line)
+    assert max(german.invoices()) in payment
+    assert "Ada Berg" in payment

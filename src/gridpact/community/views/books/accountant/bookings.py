@@ -22,7 +22,7 @@ from gridpact.core.text.translation import Message
 from gridpact.core.units import floor_divide
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Sequence
 
     from gridpact.community.database.journal import JournalRow
     from gridpact.community.database.other_entries import Entry
@@ -93,7 +93,14 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
         if first_day <= row.day <= last_day:
             vouchers[row.day, row.voucher].append(row)
     not_deducted = {item.number for item in list_non_deductible(records, first_day.year)}
-    invoices = {d.reference: d.number for _, _, d in records.documents.values() if not d.cancels}
+    # Later documents and changes of name must not change the file of a finished period.
+    versions: dict[str, list[Document]] = defaultdict(list)
+    names = {member: party.name for member, party in records.parties.items()}
+    for item in records.documents.values():
+        if not item.document.cancels:
+            versions[item.document.reference].append(item.document)
+        if item.document.issued <= last_day:
+            names[item.member] = item.document.member.name
     bookings, write_offs = [], list_taxed_write_offs(records, first_day.year)
     for (day, voucher), rows in vouchers.items():
         pairs, taxed = _sum_pairs(rows), list[tuple[Pair, Amount]]()
@@ -118,7 +125,7 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
             category = entry.category if entry and not member else ""
             details = [category, entry.text if entry else rows[0].text]
             if member:
-                details = [records.parties[member].name]
+                details = [names[member]]
             document = issued.document if issued and index < len(taxed) else None
             bookings.append(
                 Booking(
@@ -129,7 +136,7 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
                     counter=pair.counter,
                     amount=amount,
                     member=member,
-                    invoice="" if issued else invoices.get(pair.reference, ""),
+                    invoice="" if issued else _find_number(versions[pair.reference], day),
                     category=category,
                     text=" ".join(filter(None, [voucher, *details])),
                 )
@@ -149,6 +156,12 @@ def name_rate_case(side: str, rate_permille: int) -> str:
 def compute_vat(net_cents: int, rate_permille: int) -> int:
     """Return the VAT on a net amount, rounded as on a document."""
     return floor_divide(net_cents * rate_permille + 500, 1000)
+
+
+def _find_number(versions: Sequence[Document], day: date) -> str:
+    """Return the number that a payment reference had on a day, or else its first one."""
+    issued = [document for document in versions if document.issued <= day] or versions[:1]
+    return issued[-1].number if issued else ""
 
 
 def _sum_pairs(rows: Iterable[JournalRow]) -> dict[Pair, int]:
