@@ -279,5 +279,5 @@ def test_replacements_and_new_names_leave_a_locked_year_alone(german):
     german.import_statement(f"20.01.2025;{reference} {ADA_IBAN};2,00")
     assert export("2024") == before
     (payment,) = (line for line in export("2025") if "2,00;" in line)
-    assert max(german.invoices()) in payment
+    assert "2025-0007" in payment  # the replacement
     assert "Ada Berg" in payment
