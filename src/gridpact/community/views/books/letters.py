@@ -23,13 +23,13 @@ if TYPE_CHECKING:
 def describe_money(summary: MoneySummary, currency: str) -> list[Table | Message]:
     """Return a member's money summary, followed by the prices that its saving assumes."""
     saving, paid_cents = summary.saving, summary.paid_cents
+    net = Message("You paid, less what you received")
+    if paid_cents < 0:
+        net = Message("You received, less what you paid")
     rows: list[list[Cell]] = [
         [Message("You owe today"), Cents(summary.owed_cents)],
         [Message("You are owed today"), Cents(summary.credit_cents)],
-        [
-            Message("You received") if paid_cents < 0 else Message("You paid"),
-            Cents(abs(paid_cents)),
-        ],
+        [net, Cents(abs(paid_cents))],
     ]
     header = (labels.DESCRIPTION, labels.AMOUNT)
     payments = Table(Message("Owed and paid"), header, rows)
