@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.actions.correction_checks import check_corrected_drafts
 from gridpact.community.actions.issuance.cancellation import (
     cancel,
     find_document,
@@ -80,6 +81,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         findings = [
             *self._check(office, documents),
             *check_drafts(office, self.period, bills, today),
+            *check_corrected_drafts(office, self.period, bills),
             *DebitForecast(office).check(bills),
             *list_findings("no_replacement", Level.NOTE, _explain_empty_replacements(bills)),
         ]

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.bookings import list_unmatched
+from gridpact.community.actions.correction_checks import check_correction
 from gridpact.community.actions.corrections import corrections
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
@@ -82,6 +83,7 @@ class CorrectPeriod(Action[PeriodCorrection, list[Difference]]):
             after = get_mode(office).read_facts()
             after.changed[self.period] = corrected
             findings += [*_compare_amounts(facts, after), *self._check_rows(after)]
+            findings += check_correction(facts, self.period, self.facts)
         digest = compute_digest(
             [[item.fact, item.present] for item in chosen] + [list(map(str, findings))]
         )

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions import bookings
 from gridpact.community.actions.bookings import Draft, Report
+from gridpact.community.actions.correction_checks import check_corrected_debts
 from gridpact.community.actions.types import (
     Action,
     ActionOutcome,
@@ -213,6 +214,7 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
             if abs(item.open_cents) > REMAINDER_MAX_CENTS
         )
         findings = list_findings("large_write_off", Level.CONFIRM, texts)
+        findings += check_corrected_debts(office, items)
         cents = books.sum_by_member((item.reference, item.open_cents) for item in items)
         findings += check_limit(office, plan_manual_bookings(office, cents, WRITTEN_OFF))
         return replace(_plan_items(office, self.invoices), findings=findings)

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
+from datetime import date
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.database.journal import REVERSAL, Account
-from gridpact.community.views.books.records import charges_vat, separate_untaxed, sign_of
+from gridpact.community.views.books.input_vat import Deductions
+from gridpact.community.views.books.records import separate_untaxed, sign_of
 from gridpact.community.views.books.write_offs import list_taxed_write_offs
 from gridpact.core.text.translation import Message
 
@@ -175,18 +177,12 @@ _OTHER_ACCOUNTS: tuple[tuple[Side, int, Account, Account], ...] = (
 
 
 def list_non_deductible(records: Records, year: int) -> list[Document]:
-    """Return the year's credit notes for periods in which the community charged no VAT itself."""
-    # The invoices tell the status at the time, which the settings may no longer have.
-    charged: dict[str, bool] = {}
-    for period, _, document in records.own_documents:
-        if document.purpose == "invoice":
-            is_taxed = any(line.vat.category == "S" for line in document.lines)
-            charged[period] = charged.get(period, False) or is_taxed
+    """Return the year's credit notes whose VAT was not deductible on their own date."""
+    deductions = Deductions(records.settings, records.own_documents)
     return [
         document
         for period, _, document in records.documents_of_year(year)
-        if document.kind == "self_billed"
-        and not charged.get(period, charges_vat(records.settings, document.last_day))
+        if document.kind == "self_billed" and not deductions.is_allowed(period, document.issued)
     ]
 
 
@@ -197,14 +193,25 @@ def is_deductible(records: Records, document: Document) -> bool:
 
 
 def _sum_non_deductible_vat(records: Records, year: int) -> int:
-    documents = list_non_deductible(records, year)
-    cents = sum(sign_of(item) * (item.total_cents - item.net_cents) for item in documents)
-    return cents - sum(
-        total.vat_cents
-        for document, totals in list_taxed_write_offs(records, year).values()
-        if not is_deductible(records, document)
+    """Return the year's change of all input VAT that is a cost, so also that of corrections."""
+    deductions = Deductions(records.settings, records.own_documents)
+    years = {row.day.year for row in records.journal if row.change_of(Account.WRITE_OFFS)}
+    written_off = [
+        (day, records.documents[document.number].period, total.vat_cents)
+        for taxed in (list_taxed_write_offs(records, item) for item in years)
+        for (day, _), (document, totals) in taxed.items()
+        if document.kind == "self_billed"
         for total in totals
-    )
+    ]
+
+    def sum_until(end: date) -> int:
+        return deductions.sum_non_deductible(end) - sum(
+            cents
+            for day, period, cents in written_off
+            if day <= end and not deductions.is_allowed(period, end)
+        )
+
+    return sum_until(date(year, 12, 31)) - sum_until(date(year - 1, 12, 31))
 
 
 def _compute_balances(records: Records, year: int) -> list[AccountBalance]:

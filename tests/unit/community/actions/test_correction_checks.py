@@ -1,0 +1,148 @@
+"""Corrections of written-off invoices, and of the status that decides on input VAT."""
+
+from datetime import date
+
+import pytest
+from tests.support.community_folder import day_file, new_office, take
+from tests.support.tariff_settings import edit_settings
+from tests.unit.community.actions.test_past_periods import (
+    DAYS,
+    DECEMBER,
+    NOVEMBER,
+    Books,
+    write_table,
+)
+
+from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.past_periods import CorrectPeriod, LockYear
+from gridpact.community.actions.payments import WriteOff
+from gridpact.community.views.books.accountant.bookings import list_bookings
+from gridpact.community.views.books.records import read_records
+from gridpact.community.views.books.result import compute_result
+from gridpact.core.units import NANO_PER_CENT
+
+STANDARD, SMALL = '"standard"', '"small_business"'
+ADA = "2026-0001"
+
+
+@pytest.fixture
+def start(tmp_path, monkeypatch):
+    """Bill November in 2026: 6.92 net to Ada, 5.00 to Sun, and 1.60 with 0.32 of VAT from Sun."""
+
+    def bill(status):
+        monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2026, 12, 3))
+        office = new_office(tmp_path, write_table(status="standard"))
+        office = edit_settings(office, fee_per_month=5, vat=status)
+        take(office, *(day_file(tmp_path, day) for day in DAYS))
+        books = Books(office.folder)
+        books.close(NOVEMBER)
+        monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2027, 2, 3))
+        return books
+
+    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    return bill
+
+
+def list_cents(outcome, code, name):
+    values = (item.values[name] for item in outcome.findings if item.code == code)
+    return [value["amount_nano"] // NANO_PER_CENT for value in values]
+
+
+def list_results(books):
+    return [compute_result(read_records(books.office), year) for year in (2026, 2027)]
+
+
+def sum_output_vat(books):
+    rows = (row for result in list_results(books) for row in result.vat)
+    return sum(row.vat_cents for row in rows if row.side == "sales")
+
+
+@pytest.mark.parametrize("is_replaced", [False, True])
+@pytest.mark.parametrize(("old", "new", "sign"), [(STANDARD, SMALL, -1), (SMALL, STANDARD, 1)])
+def test_input_vat_follows_a_corrected_status_in_the_open_year(start, old, new, sign, is_replaced):
+    books = start(old)
+    books.apply(LockYear(2026))
+    locked = list_results(books)[0]
+    days = date(2026, 1, 1), date(2026, 12, 31)
+    bookings = list_bookings(read_records(books.office), *days)
+    edit_settings(books.office, vat=new)
+    receipt = books.apply(CorrectPeriod(NOVEMBER, ["vat"]))
+    assert list_cents(receipt, "input_vat_changed", "amount") == [32]
+    if is_replaced:
+        books.apply(CancelDocument(ADA))
+        books.close(NOVEMBER)
+        assert "input_vat_changed" in books.codes
+    books.close(DECEMBER)
+    assert ("input_vat_changed" in books.codes) != is_replaced
+    before, after = list_results(books)
+    assert (before.rows, before.vat_payable_cents) == (locked.rows, locked.vat_payable_cents)
+    assert list_bookings(read_records(books.office), *days) == bookings
+    assert (after.vat_payable_cents, after.result_cents) == (sign * (138 + 100 - 32), sign * 32)
+
+
+def test_the_announced_input_vat_includes_earlier_corrections_of_the_period(start):
+    books = start(STANDARD)
+    take(books.office, day_file(books.folder.parent, DAYS[0], sun=0.5))
+    books.close(DECEMBER)
+    edit_settings(books.office, vat=SMALL)
+    receipt = books.apply(CorrectPeriod(NOVEMBER, ["vat"]))
+    assert list_cents(receipt, "input_vat_changed", "amount") == [32 - 8]
+
+
+def test_a_later_credit_note_follows_the_status_of_the_days_that_it_corrects(start):
+    books = start(STANDARD)
+    edit_settings(books.office, vat='{2026-01-01 = "small_business", 2026-12-01 = "standard"}')
+    books.apply(CorrectPeriod(NOVEMBER, ["vat"]))
+    take(books.office, day_file(books.folder.parent, DAYS[0], sun=0.5))
+    assert books.close(DECEMBER)["Sun", "self_billed"] == -48
+    assert sum(result.vat_payable_cents for result in list_results(books)) == 0
+
+
+@pytest.mark.parametrize(
+    ("fact", "setting", "twice_cents", "paid_cents"),
+    [
+        ("vat", {"vat": SMALL}, -138, 0),
+        ("fees", {"fee_per_month": 3}, -40, 60),
+        ("prices", {"shared": 10}, -6, 100),
+        ("readings", {}, -10, 100),
+    ],
+)
+def test_a_written_off_invoice_is_corrected_by_its_replacement(
+    start, fact, setting, twice_cents, paid_cents
+):
+    books = start(STANDARD)
+    books.apply(WriteOff([ADA]))
+    if setting:
+        edit_settings(books.office, **setting)
+        receipt = books.apply(CorrectPeriod(NOVEMBER, [fact]))
+        assert list_cents(receipt, "corrects_write_off", "amount") == [830]
+    else:
+        take(books.office, day_file(books.folder.parent, DAYS[0], sun=0.5))
+    plan = books.plan(ClosePeriod(DECEMBER))
+    assert list_cents(plan, "corrects_write_off", "vat") == [twice_cents]
+    books.apply(CancelDocument(ADA))
+    books.close(NOVEMBER)
+    books.apply(WriteOff([books.new[0].number]))
+    assert ("Ada", "invoice") not in books.close(DECEMBER)
+    assert "corrects_write_off" not in books.codes
+    assert sum_output_vat(books) == paid_cents  # only Sun's fee
+
+
+@pytest.mark.parametrize("is_written_off_first", [False, True])
+def test_replacing_both_documents_takes_the_vat_back_once(start, is_written_off_first):
+    books = start(STANDARD)
+    if is_written_off_first:
+        books.apply(WriteOff([ADA]))
+    edit_settings(books.office, vat=SMALL)
+    books.apply(CorrectPeriod(NOVEMBER, ["vat"]))
+    books.close(DECEMBER)
+    if not is_written_off_first:
+        assert list_cents(books.plan(WriteOff([ADA])), "write_off_at_old_vat", "vat") == [115]
+    for number in (books.new[0].number, ADA):
+        books.apply(CancelDocument(number))
+    books.close(NOVEMBER)
+    replacement = books.new[0].number
+    books.close(DECEMBER)
+    receipt = books.apply(WriteOff([replacement]))
+    assert [item.code for item in receipt.findings] == ["large_write_off"]
+    assert sum_output_vat(books) == 0
