@@ -102,11 +102,11 @@ def bill_community(folder: Path) -> None:
     for key, value in SENDER.items():
         text = text.replace(f'{key} = ""', f'{key} = "{value}"')
     settings.write_text(text, encoding="utf-8")
-    use(BILL, folder)
+    root = re.findall(r"last block +(\w+)", use(BILL, folder))[-1]
     documents = [path.relative_to(folder) for path in folder.glob("sonnfeld/documents/*/*.pdf")]
     if not documents:
         sys.exit("community close wrote no document")
-    use(tuple(f"verify {path}" for path in documents), folder)
+    use(tuple(f"verify {path} --root {root}" for path in documents), folder)
 
 
 def main(chosen: list[str]) -> None:
