@@ -73,6 +73,8 @@ def _serve_former_names(module: ModuleType, names: dict[str, str]) -> None:
         raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
 
     vars(module)["__getattr__"] = get_attribute
+    exported = vars(module).get("__all__", [])
+    exported += [former for former, current in names.items() if current in exported]  # `import *`
 
 
 class _RenamingLoader:

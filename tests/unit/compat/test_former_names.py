@@ -15,6 +15,8 @@ def test_a_former_name_yields_the_renamed_object(path):
     for former, current in RENAMED[path].items():
         assert getattr(module, former) is getattr(module, current)
         assert former not in vars(module)
+        exported = getattr(module, "__all__", ())
+        assert (former in exported) == (current in exported)
     assert not hasattr(module, "no_such_name")
 
 
