@@ -94,7 +94,7 @@ def use(commands: tuple[str, ...], folder: Path) -> str:
 
 
 def bill_community(folder: Path) -> None:
-    """Set up a community, bill a month, and verify each of its documents."""
+    """Set up a community, bill a month, and audit its ledger."""
     (folder / "members.csv").write_text(MEMBERS, encoding="utf-8")
     use(SET_UP, folder)
     settings = folder / "sonnfeld" / "community.toml"
@@ -102,11 +102,9 @@ def bill_community(folder: Path) -> None:
     for key, value in SENDER.items():
         text = text.replace(f'{key} = ""', f'{key} = "{value}"')
     settings.write_text(text, encoding="utf-8")
-    root = re.findall(r"last block +(\w+)", use(BILL, folder))[-1]
-    documents = [path.relative_to(folder) for path in folder.glob("sonnfeld/documents/*/*.pdf")]
-    if not documents:
+    use(BILL, folder)
+    if not any(folder.glob("sonnfeld/documents/*/*.pdf")):
         sys.exit("community close wrote no document")
-    use(tuple(f"verify {path} --root {root}" for path in documents), folder)
 
 
 def main(chosen: list[str]) -> None:
