@@ -111,7 +111,8 @@ def main(chosen: list[str]) -> None:
     """Print a line for each interpreter and package; stop at the first command that fails."""
     (wheel,), (source,) = ROOT.glob("dist/*.whl"), ROOT.glob("dist/*.tar.gz")
     commit = run(["git", "rev-parse", "HEAD"], ROOT).strip()
-    packages = {"wheel": f"{wheel}[web]", "Git": f"gridpact[web] @ git+{ROOT.as_uri()}@{commit}"}
+    url = ROOT.as_uri().replace("file://", "git+file://localhost")  # pip 23 requires a host.
+    packages = {"wheel": f"{wheel}[web]", "Git": f"gridpact[web] @ {url}@{commit}"}
     for python in chosen or pythons():
         version = run([python, "--version"], ROOT).strip()
         for origin, package in packages.items():
