@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, install
+from gridpact.core.highs import run_solver
 from gridpact.core.model.routes import PathQueue, Routing, TradePaths
 from gridpact.energy.routing.greedy import route_greedily, route_trade
 from gridpact.energy.routing.queue import branch_flows_wh, losses_uwh
@@ -152,7 +153,7 @@ class _FlowModel:
         ):
             model.setOptionValue(option, value)
         model.passModel(self._build_lp(highs))
-        model.run()
+        run_solver(model)
         solution = model.getSolution()
         if not solution.value_valid:
             return None

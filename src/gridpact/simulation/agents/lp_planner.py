@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from gridpact.core.errors import GridpactError, InputError, Problem, install
+from gridpact.core.highs import run_solver
 from gridpact.core.units import MICRO_PER_CURRENCY, UWH_PER_KWH, UWH_PER_WH, WH_PER_KWH
 
 if TYPE_CHECKING:
@@ -159,7 +160,7 @@ class LinearSolver:
         model.changeRowsBounds(len(rows), rows, programme.row_low, programme.row_high)
 
     def _run(self, model: Any) -> FloatArray:
-        model.run()
+        run_solver(model)
         status = model.getModelStatus()
         if status != self._highs.HighsModelStatus.kOptimal:
             iterations = int(model.getInfo().simplex_iteration_count)

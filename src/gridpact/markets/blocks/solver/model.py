@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, install
+from gridpact.core.highs import run_solver
 from gridpact.core.model import Side
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
 
@@ -114,7 +115,7 @@ class Programme:
         for column, share in fixed.items():
             self._model.changeColBounds(column, float(share), float(share))
         self._fixed = list(fixed)
-        self._model.run()
+        run_solver(self._model)
         if self._model.getModelStatus() != self._optimal:
             return None
         solution = self._model.getSolution()
