@@ -59,7 +59,7 @@ def draw_charged_scenario(seed):
 
 def test_arrays_equal_the_engine_memory_and_gains_include_the_charges(tmp_path):
     cases = Counter()
-    for seed in range(4):
+    for seed in (0, 1, 2, 3, 6):  # In the last, the market changes a member's peak.
         scenario = draw_charged_scenario(seed)
         compare_paths(scenario, tmp_path)
         plain = run_study(replace(scenario, grid_charges=None)).accounts

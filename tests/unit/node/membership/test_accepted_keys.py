@@ -101,7 +101,7 @@ MUTANTS = {
     "no history": ("_is_until", lambda *_: False),
     "later heights count": ("_is_until", lambda data, until: _is_until(data, (until[0], 99))),
     "later views count": ("_is_until", lambda data, until: _is_until(data, (99, until[1]))),
-    "the old key closes itself": ("vouching", lambda *_: lambda *_: True),
+    "the old key closes itself": ("build_vouch_check", lambda *_: lambda *_: True),
     "the cut-off is not stored": ("write_rotations", lambda *_: None),
 }
 
