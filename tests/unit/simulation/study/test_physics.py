@@ -2,13 +2,17 @@
 
 from dataclasses import replace
 
+import msgspec
 import pytest
 
 from gridpact.simulation.scenario import builtin_scenario, load_profiles
 from gridpact.simulation.study import run_study
 
 VILLAGE = replace(builtin_scenario(), slot_length_s=6 * 3600, days=2)
-NETWORK, CARBON = VILLAGE.network, VILLAGE.carbon
+# With emissions from the plants, batteries carry carbon from one day to the next.
+RULES = msgspec.structs.replace(VILLAGE.carbon.rules, generation_mg_per_kwh=50_000)
+NETWORK, CARBON = VILLAGE.network, replace(VILLAGE.carbon, rules=RULES)
+VILLAGE = replace(VILLAGE, carbon=CARBON)
 
 
 def change_last_day(scenario):
