@@ -74,7 +74,7 @@ def test_a_month_of_payments(
         document("G-2026-1", member(2), 2500, kind="self_billed"),
     ]
     kept: dict[str, object] = {"payments": [], "batches": []}
-    (code,) = examples("reference/python-payments.md", "## Every month")
+    (code,) = examples("reference/python-invoices.md", "## Collect and book payments")
     exec(code, {"community": COMMUNITY, "documents": documents, **kept})  # noqa: S102
     printed = capsys.readouterr().out.splitlines()
     assert printed == ["Jörg Groß 2026-06-15 3210", "Ada Lovelace 2026-06-15 -2500"]

@@ -1,6 +1,6 @@
 """Run the tests against a seeded sample of mutants of the code that decides money.
 
-`make mutants SEED=1 COUNT=100` runs it; docs/contributing/mutation-testing.md has the method.
+`make mutants SEED=1 COUNT=100` runs it; docs/contributing/testing.md has the method.
 mutmut's operators make the mutants. Each replaces a function's code in a forked process, so no
 source file is ever changed.
 """

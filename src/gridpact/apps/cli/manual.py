@@ -12,23 +12,6 @@ import typer
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import written_aside
 
-_RENAMED = {
-    "bilateral": "bilateral-contracts",
-    "blocks": "block-orders",
-    "chains": "child-chains",
-    "country": "national-scale",
-    "documents": "python-invoices",
-    "faults": "fault-tolerance",
-    "network": "validators",
-    "payments": "python-payments",
-    "requests": "energy-requests",
-    "start-community": "first-invoices",
-    "start-member": "first-steps-for-members",
-    "start-research": "first-market",
-    "start-validators": "first-validators",
-}
-"""Current page names by the topic names of earlier releases, which keep working."""
-
 
 def manual(
     context: typer.Context,
@@ -45,7 +28,7 @@ def manual(
     Example: `gridpact manual meter-files`, `gridpact manual --site out/manual`
     """
     from gridpact.apps.manual.generated.pages import read_markdown
-    from gridpact.apps.manual.sources import manual_pages
+    from gridpact.apps.manual.sources import RENAMED_PAGES, manual_pages
 
     pages, cli = manual_pages(), context.find_root().command
     if site is not None:
@@ -59,7 +42,7 @@ def manual(
             sys.stdout.write(f"{name:{width}}  {title.lstrip('# ').rstrip()}\n")
         return
     name = page.rpartition("/")[2].removesuffix(".md").lower()
-    name = _RENAMED.get(name, name)
+    name = RENAMED_PAGES.get(name, name)
     if name not in known:
         raise InputError([Problem("manual", f"{page!r} is not one of: {', '.join(known)}")])
     text = read_markdown(known[name], pages[known[name]], cli)

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import re
 from functools import cache
+from pathlib import PurePosixPath
 from typing import Any
 from urllib.parse import urljoin
 
 from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
+from litestar.response import Redirect
 from markupsafe import Markup
 
 from gridpact.apps.manual.generated.pages import read_markdown
-from gridpact.apps.manual.sources import manual_pages
+from gridpact.apps.manual.sources import RENAMED_PAGES, manual_pages
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.markdown import convert_markdown
 from gridpact.apps.web.rendering import render
@@ -31,6 +33,10 @@ def show_manual(request: WebRequest, name: FromPath[str]) -> Response[Any]:
     """Show a page or an image. Addresses follow the manual's folders, so its links work."""
     source = f"docs{name}"
     if (path := manual_pages().get(source)) is None:
+        successor = RENAMED_PAGES.get(PurePosixPath(name).stem)
+        for other, file in manual_pages().items():
+            if successor and file.name == f"{successor}.md":
+                return Redirect(f"/manual{other.removeprefix('docs')}")
         raise NotFoundException
     if path.suffix in _IMAGE_TYPES:
         return Response(path.read_bytes(), media_type=_IMAGE_TYPES[path.suffix])

@@ -13,6 +13,7 @@ import msgspec
 
 from gridpact.apps.manual.generated.pages import read_markdown
 from gridpact.apps.manual.parser import Page, Section, read_page
+from gridpact.apps.manual.sources import RENAMED_PAGES
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.palette import css_variables
 
@@ -51,6 +52,7 @@ def site_of(sources: Mapping[str, Path], cli: Any) -> dict[str, bytes]:
     groups = [section for section in start.sections[1:] if section.links]
     assets = files(__package__)
     texts = {
+        **{f"{old}.html": _render_redirect(f"{new}.html") for old, new in RENAMED_PAGES.items()},
         **{page.name: _page(page, groups) for page in pages},
         "manual.css": css_variables() + (assets / "manual.css").read_text(encoding="utf-8"),
         "manual.js": (assets / "manual.js").read_text(encoding="utf-8"),
@@ -69,6 +71,13 @@ def _file_name(source: str) -> str:
     """
     short = re.sub(r"^docs/((?!adr/)[^/]+/)?|^src/gridpact/consensus/", "", source)
     return short.replace("/", "-").lower().replace(".md", ".html")
+
+
+def _render_redirect(address: str) -> str:
+    """Render the page that leads a bookmark of a former page to its successor."""
+    refresh = f'<meta http-equiv="refresh" content="0; url={address}">'
+    link = tag("a", "This page has moved.", href=address)
+    return f"<!DOCTYPE html>\n{refresh}{tag('title', 'Moved')}{link}\n"
 
 
 def _page(page: Page, groups: Sequence[Section]) -> str:

@@ -7,6 +7,24 @@ from pathlib import Path
 _PACKAGE = Path(__file__).parents[2]
 _SHIPPED = _PACKAGE / "manual"
 _SUFFIXES = {".md", ".png", ".svg"}
+RENAMED_PAGES = {
+    "bilateral": "bilateral-contracts",
+    "blocks": "block-orders",
+    "chains": "child-chains",
+    "country": "national-scale",
+    "documents": "python-invoices",
+    "faults": "fault-tolerance",
+    "file-limits": "meter-files",
+    "network": "validators",
+    "payments": "python-invoices",
+    "python-payments": "python-invoices",
+    "requests": "energy-requests",
+    "start-community": "first-invoices",
+    "start-member": "first-steps-for-members",
+    "start-research": "first-market",
+    "start-validators": "first-validators",
+}
+"""Current page names by the topic names of earlier releases, which keep working."""
 
 
 def manual_pages() -> dict[str, Path]:

@@ -30,6 +30,7 @@ def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path) -> None:
     site = tmp_path / "manual"
     for _ in range(2):
         assert call("manual", "--site", site).out == f"open {site / 'index.html'}\n"
+    assert set(RELEASED_TOPICS.split()) <= {path.stem for path in site.glob("*.html")}
     (site / "mine.txt").write_text("kept")
     refused = call("manual", "--site", site)
     assert (refused.code, (site / "mine.txt").read_text()) == (2, "kept")
@@ -37,12 +38,21 @@ def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path) -> None:
 
 
 RELEASED_TOPICS = """
-agents allowances bilateral blocks byzantine-study carbon certificates chains cometbft community
-comparing country documents elections ethereum extending extending-protocols faults glossary
-grid how-it-works index ledger-folder live market-studies meter meter-files microgrid-study
-microgrids network orders-csv outsourcing papers payments personal-data preferences python
-requests results routing scenario scores security serving sharing simulator sources speed
-start-community start-member start-research start-validators sweep transactions readme
+agents allowances architecture backups bank-statements bilateral bilateral-contracts block-orders
+blocks bookings bookkeeping byzantine-study carbon certificates chains child-chains closing
+cometbft commands community community-folder community-json community-settings comparing
+contracts-and-requests contracts-austria contracts-germany country demo-day direct-debits dispatch
+documents elections energy-requests ethereum extending extending-protocols fault-tolerance faults
+file-limits first-consortium first-invoices first-market first-steps-for-members first-trades
+first-validators glossary governance grid home-automation how-it-works http-api index installation
+invoices learning ledger-folder live market-studies market-terms markets member-client
+member-table members meter meter-files meter-formats meter-settings microgrid-study microgrids
+moving national-scale neighbour-contracts network operating orders-csv outsourcing papers payments
+personal-data preferences preview prices python python-api python-invoices python-payments quorums
+readings readme real-settlement requests research results routing runbook running-a-node scenario
+scores security serving setup-in-the-browser sharing simulate-meter-files simulator sources speed
+standing-instructions start-community start-member start-research start-validators sweep trading
+trading-agent transactions translating troubleshooting upgrading validator-folder validators
 """
 
 

@@ -22,6 +22,8 @@ def test_signed_in_users_can_open_the_linked_pages_and_nothing_else(folder, tmp_
         assert 'href="../reference/community-folder.md#files"' in upgrading
         assert not re.search(r'href="[^"]*CHANGELOG', upgrading)
         assert "for all commands" in client.get("/manual/reference/commands.md").text
+        merged = client.get("/manual/reference/file-limits.md", follow_redirects=True)
+        assert (merged.status_code, merged.url.path) == (200, "/manual/reference/meter-files.md")
         for name in ("how-to", "%2E%2E/pyproject.toml"):
             assert client.get(f"/manual/{name}").status_code == 404
         client.cookies.clear()
