@@ -18,7 +18,7 @@ from tests.unit.simulation.runner.test_allowance_day import TRADING
 import gridpact
 from gridpact.core.registry import MARKETS
 from gridpact.node.engine import batch
-from gridpact.node.launcher import hosted
+from gridpact.node.launcher import run_engine
 from gridpact.simulation.runner import run
 
 DESIGNS = ["grid", *sorted(MARKETS)]
@@ -42,7 +42,7 @@ def test_block_boundaries_change_no_result(seed: int, monkeypatch: pytest.Monkey
         if options["days"] > 1 and design != "grid":
             scenario.write_text(scenario.read_text().replace("2024-03-09", "2024-03-08"))
         with gridpact.run(scenario, **options) as batched:
-            monkeypatch.setattr(run, "batch_engine", partial(hosted, "embedded"))
+            monkeypatch.setattr(run, "batch_engine", partial(run_engine, "embedded"))
             with gridpact.run(scenario, **options) as reference:
                 assert (
                     batched.result.ledger.market_state_root

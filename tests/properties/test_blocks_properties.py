@@ -21,21 +21,21 @@ from gridpact.markets.blocks import clearing, settlement
 from gridpact.markets.blocks.clearing import Day, DayClearing, clear_day
 from gridpact.markets.blocks.ladder import Ladder
 from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
-from gridpact.markets.blocks.terms import Accepted
+from gridpact.markets.blocks.terms import AcceptedBlock
 
 SEEDS = range(60)
-Clear = Callable[[Day, Sequence[Accepted]], DayClearing | Verdict]
+Clear = Callable[[Day, Sequence[AcceptedBlock]], DayClearing | Verdict]
 
 
-def some_blocks(day: Day, chance: Random) -> list[Accepted]:
+def some_blocks(day: Day, chance: Random) -> list[AcceptedBlock]:
     return [
-        Accepted(place, chance.randrange(block.later_slots + 1))
+        AcceptedBlock(place, chance.randrange(block.later_slots + 1))
         for place, block in enumerate(day.blocks)
         if chance.random() < 0.2
     ]
 
 
-def check(day: Day, accepted: Sequence[Accepted], cleared: DayClearing) -> None:
+def check(day: Day, accepted: Sequence[AcceptedBlock], cleared: DayClearing) -> None:
     """Check a clearing against the orders."""
     chosen = {selection.block for selection in accepted}
     net_wh = [0] * len(day.slots)
@@ -101,7 +101,7 @@ def test_a_clearing_that_always_takes_the_middle_price_is_caught(
 
 
 def test_a_clearing_that_trades_blocks_in_part_is_caught() -> None:
-    def in_part(day: Day, accepted: Sequence[Accepted]) -> DayClearing | Verdict:
+    def in_part(day: Day, accepted: Sequence[AcceptedBlock]) -> DayClearing | Verdict:
         halves = [
             order._replace(energy_wh=[wh // 2 for wh in order.energy_wh]) for order in day.blocks
         ]

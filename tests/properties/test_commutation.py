@@ -122,7 +122,7 @@ class DaySpec:
 
 
 @dataclass(frozen=True)
-class Outcome:
+class BlockEffects:
     """All results that must be independent of transaction order."""
 
     market_root: bytes
@@ -464,12 +464,14 @@ def blocks(row: Segment, chance: Random) -> list[Segment]:
     return cut
 
 
-def play(rows: list[Segment], sort: DaySpec, engine: str = "embedded", time_s: int = 0) -> Outcome:
+def play(
+    rows: list[Segment], sort: DaySpec, engine: str = "embedded", time_s: int = 0
+) -> BlockEffects:
     """Execute these blocks as committed, without admission checks."""
     genesis = GENESIS[sort.tie, sort.sealed, sort.settlement]
     application = Application(genesis, engine_of(genesis, engine), verify_once)
     application.init_chain()
-    outcome = Outcome(b"", {}, {}, [], [], [])
+    outcome = BlockEffects(b"", {}, {}, [], [], [])
     for row in rows:
         candidates = []
         for raw, sealed in row:
@@ -495,12 +497,12 @@ def play(rows: list[Segment], sort: DaySpec, engine: str = "embedded", time_s: i
     return replace(outcome, market_root=application.state_map.root, validators=validators)
 
 
-def as_written(sort: DaySpec) -> Outcome:
+def as_written(sort: DaySpec) -> BlockEffects:
     """One transaction per block."""
     return play([[sent] for segment in day(sort) for sent in segment], sort)
 
 
-def run_permutation(sort: DaySpec, chance: Random) -> Outcome:
+def run_permutation(sort: DaySpec, chance: Random) -> BlockEffects:
     row = [sent for segment in day(sort) for sent in interleave(segment, chance)]
     engine = chance.choice(["embedded", "raft", "pbft"])
     return play(blocks(row, chance), sort, engine, chance.randrange(10**6))

@@ -71,7 +71,7 @@ def test_the_highest_premiums_are_served_first(
 
 
 @dataclass(frozen=True)
-class Outcome:
+class PremiumResult:
     """Certificates, and money in nano, by member."""
 
     held: dict[str, int]
@@ -82,7 +82,7 @@ Orders = dict[str, tuple[int, int]]
 """Buyer -> (energy, premium)."""
 
 
-def play(sold: dict[str, int], orders: Orders, turns: list[tuple[str, ...]]) -> Outcome:
+def play(sold: dict[str, int], orders: Orders, turns: list[tuple[str, ...]]) -> PremiumResult:
     """Trade a slot and issue for these devices, one group after the other."""
     bench = CertificateBench(SCHEMES["granular"])
     bench.join(*SELLERS, *BUYERS[2:], mode=AccountMode.POSTPAID)
@@ -108,7 +108,7 @@ def play(sold: dict[str, int], orders: Orders, turns: list[tuple[str, ...]]) -> 
         bench.accept(bench.issue(sum(sold[name] for name in devices), *devices))
         bench.barrier()
     names = (*SELLERS, *BUYERS)
-    return Outcome(
+    return PremiumResult(
         {name: sum(bench.held(name)) for name in names},
         {name: bench.account(name)[0] for name in names},
     )

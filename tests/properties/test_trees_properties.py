@@ -161,7 +161,7 @@ def test_the_map_agrees_with_the_definition_and_old_maps_stay(
     history: list[tuple[StateMap, dict[bytes, bytes]]] = [(StateMap.empty(), {})]
     for batch in changes:
         tree, content = history[-1]
-        history.append((tree.updated(batch), apply(content, batch)))
+        history.append((tree.with_changes(batch), apply(content, batch)))
     for tree, content in history:
         assert tree.root == reference_map_root(content)
         assert len(tree) == len(content)
@@ -176,7 +176,7 @@ def test_large_batches_agree_with_the_definition() -> None:
             key: random.choice([None, random.randbytes(32)]) for key in old
         }
         batch |= {random.randbytes(32): random.randbytes(32) for _ in range(size - len(old))}
-        tree, content = tree.updated(batch), apply(content, batch)
+        tree, content = tree.with_changes(batch), apply(content, batch)
         assert tree.root == reference_map_root(content)
         assert len(tree) == len(content)
 
@@ -194,8 +194,8 @@ def test_order_and_batching_leave_no_trace(
     steps += list(content.items())
     stepwise = StateMap.empty()
     for key, value in steps:
-        stepwise = stepwise.updated({key: value})
-    at_once = StateMap.empty().updated(content)
+        stepwise = stepwise.with_changes({key: value})
+    at_once = StateMap.empty().with_changes(content)
     assert stepwise.root == at_once.root
     assert len(stepwise) == len(at_once)
     assert [stepwise.prove(key) for key in POOL] == [at_once.prove(key) for key in POOL]
@@ -203,7 +203,7 @@ def test_order_and_batching_leave_no_trace(
 
 @given(st.dictionaries(keys, contents))
 def test_every_key_is_proven_present_or_absent(content: dict[bytes, bytes]) -> None:
-    tree = StateMap.empty().updated(content)
+    tree = StateMap.empty().with_changes(content)
     for key in POOL:
         proof = tree.prove(key)
         assert decode(MapProof, encode(proof)) == proof
@@ -218,7 +218,7 @@ def test_only_the_one_proof_of_a_true_claim_is_accepted(
     content: dict[bytes, bytes], key: bytes, bit: int
 ) -> None:
     """Neither a tampered proof nor another key's proof verifies; each claim has one proof."""
-    tree = StateMap.empty().updated(content)
+    tree = StateMap.empty().with_changes(content)
     honest = {other: tree.prove(other) for other in POOL}
     for proof in (honest[key], *tampered_map_proofs(honest[key], bit)):
         for claimed in (key, flip_bit(key, bit), *POOL[::5]):

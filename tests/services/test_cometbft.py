@@ -194,7 +194,7 @@ def test_one_validator_has_the_state_of_the_embedded_engine(tmp_path: Path) -> N
 
 
 @asynccontextmanager
-async def alone(home: Path) -> AsyncIterator[CometbftValidator]:
+async def run_single_validator(home: Path) -> AsyncIterator[CometbftValidator]:
     validator = await CometbftValidator.start(home)
     try:
         yield validator
@@ -230,7 +230,7 @@ def test_admitted_transactions_commit_after_cometbft_is_killed(
 
     async def run() -> None:
         (home,) = write_homes(tmp_path / "net", bench.genesis, timing=TIMING)
-        async with alone(home) as validator:
+        async with run_single_validator(home) as validator:
             for name in ("bob", "dan", "fay"):
                 first = await submit_tracked(validator, bench.register(name))
                 while not (validator.adapter._nonces or first.done()):  # noqa: ASYNC110
@@ -251,7 +251,7 @@ def test_a_future_phase_change_stays_out_of_the_mempool(tmp_path: Path, bench: B
         (home,) = write_homes(tmp_path / "net", bench.genesis, timing=TIMING)
         settings = read_settings(home)
         rpc = RpcClient(settings.host, settings.rpc_port)
-        async with alone(home) as validator:
+        async with run_single_validator(home) as validator:
             in_an_hour = int(time.time()) + 3600
             early = await submit_tracked(
                 validator, bench.phase(Phase.OPEN, not_before_s=in_an_hour)
@@ -274,14 +274,14 @@ def test_cometbft_data_older_than_the_ledger_is_reported(tmp_path: Path, bench: 
         (home,) = write_homes(tmp_path / "net", bench.genesis, timing=TIMING)
         data, backup = home / "cometbft" / "data", tmp_path / "backup"
         for name in ("ann", "bob"):
-            async with alone(home) as validator:
+            async with run_single_validator(home) as validator:
                 assert not validator.health().is_well, "before CometBFT answers"
                 await await_commit(await submit_tracked(validator, bench.register(name)))
             if not backup.exists():
                 shutil.copytree(data, backup)
         shutil.rmtree(data)
         backup.rename(data)
-        async with alone(home) as validator, asyncio.timeout(HANG_S):
+        async with run_single_validator(home) as validator, asyncio.timeout(HANG_S):
             while "ended" not in validator.health().reason:  # noqa: ASYNC110
                 await asyncio.sleep(0.01)
             assert "is higher than core" in validator.health().reason

@@ -24,7 +24,7 @@ from gridpact.ledger.rules.transactions import Kind, PlaceOrder
 from gridpact.markets.blocks.clearing import Block, Day
 from gridpact.markets.blocks.ladder import Ladder
 from gridpact.markets.blocks.terms import (
-    Accepted,
+    AcceptedBlock,
     BlockPayload,
     Position,
     ProposalBody,
@@ -126,7 +126,8 @@ def proposal(
 ) -> Signed:
     """Sign a proposal that accepts blocks, each given as an index or as (index, delay in slots)."""
     rows = [
-        Accepted(*(choice if isinstance(choice, tuple) else (choice, 0))) for choice in accepted
+        AcceptedBlock(*(choice if isinstance(choice, tuple) else (choice, 0)))
+        for choice in accepted
     ]
     return bench.write(sender, Kind.BLOCK_PROPOSAL, ProposalBody(market, at(slot), rows))
 

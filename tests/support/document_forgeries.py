@@ -104,7 +104,7 @@ class Sent:
     def rebuild(self) -> None:
         """Make another ledger in which the claim holds."""
         key = self.state["key"].encode()
-        tree = StateMap.empty().updated({key: self.content(), b"another": bytes(32)})
+        tree = StateMap.empty().with_changes({key: self.content(), b"another": bytes(32)})
         self.state["path"] = text(encode(tree.prove(key)))
         self.put_under(tree.root)
 
@@ -338,7 +338,7 @@ def a_source_bill_of_another_member(sent: Sent, chance: Random) -> None:
     other = deepcopy(sent)
     other.state["key"] = "bill/m2/2026-10"
     keys = [sent.state["key"].encode(), other.state["key"].encode()]
-    tree = StateMap.empty().updated(dict.fromkeys(keys, sent.content()))
+    tree = StateMap.empty().with_changes(dict.fromkeys(keys, sent.content()))
     for proof, key in zip((sent, other), keys, strict=True):
         proof.state["path"] = text(encode(tree.prove(key)))
         proof.put_under(tree.root)

@@ -623,7 +623,7 @@ class Bench:
                     violations.append(f"energy: {key} is {residual} Wh from balancing")
         assert not violations, "\n".join(violations)
         contents = {key.encode(): entry.content() for key, entry in state.entries.items()}
-        assert StateMap.empty().updated(contents).root == self.market_root
+        assert StateMap.empty().with_changes(contents).root == self.market_root
 
     @property
     def market_root(self) -> bytes:

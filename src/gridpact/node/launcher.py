@@ -28,7 +28,7 @@ LOG_LINES = 20
 
 
 @asynccontextmanager
-async def hosted(
+async def run_engine(
     engine: str, folder: Path, genesis: Genesis, *, program: Sequence[str] = ()
 ) -> AsyncIterator[EnginePort]:
     """Run an engine on a new ledger for the duration of the `async with` block.
@@ -77,7 +77,7 @@ async def hosted(
 
 
 def running_ledger(folder: Path) -> Path:
-    """Return the ledger to read while `hosted` runs an engine for a folder."""
+    """Return the ledger to read while `run_engine` runs an engine for a folder."""
     from gridpact.node.devnet import LEDGER
 
     homes = sorted(folder.with_name(NETWORK).glob(f"*/{LEDGER}"))

@@ -65,7 +65,7 @@ class Validator(ABC):
         """Report whether this validator can accept transactions, and if not, why."""
 
     def report_signing(self) -> SigningReport:
-        """Return whether this validator is silent, and who has signed twice or runs twice."""
+        """Return whether this validator is silent, and the validators that sign or run twice."""
         return SigningReport()
 
     def report_state(self, number: int = 0) -> NodeState:

@@ -20,7 +20,7 @@ class Exposure(NamedTuple):
 
     @property
     def risk(self) -> str:
-        """The description of what one key can do."""
+        """The description of one key's powers."""
         return (
             f"Under rules {GOVERNANCE_SINCE}, one key can book any amount, issue documents and "
             "report any reading. That is true of the office's key, and of the unencrypted duty key "

@@ -1,4 +1,4 @@
-"""Read-only views of a ledger's state, from which duties and agents decide what to send."""
+"""Read-only views of a ledger's state, from which duties and agents derive transactions."""
 
 from __future__ import annotations
 

@@ -90,7 +90,7 @@ from gridpact.core.model.certificates import (
     PowerLimits,
     Premiums,
     Registers,
-    Retired,
+    RetiredCertificates,
     SoldPart,
     SourceSums,
     Support,
@@ -125,7 +125,7 @@ from gridpact.ledger.allowances.types import (
     Flows,
     Scheme,
 )
-from gridpact.ledger.anchoring.instructions import Instruction, Noted
+from gridpact.ledger.anchoring.instructions import Instruction, RecordedHash
 from gridpact.ledger.anchoring.types import Anchor, SlaveChain
 from gridpact.ledger.app import genesis3
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
@@ -253,7 +253,7 @@ from gridpact.markets.bilateral.terms import (
     end_of,
 )
 from gridpact.markets.blocks.terms import (
-    Accepted,
+    AcceptedBlock,
     BestProposal,
     BlockPayload,
     BlockResults,
@@ -269,10 +269,10 @@ from gridpact.markets.blocks.terms import (
 )
 from gridpact.markets.order_book.ledger.gates import EarlierGates
 from gridpact.markets.requests.terms import (
-    Asked,
     RecentTrades,
     RequestBody,
     RequestPayload,
+    SlotRequest,
     SupplyCall,
 )
 
@@ -424,7 +424,10 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.SUPPLY_OFFER: (RequestBody("rq", SLOT), RequestPayload(100, 150_000, TIME_MS)),
     Kind.SLOT_QUOTES: (PlaceOrder("bk", SLOT), QuotesPayload([QUOTE])),
     Kind.BLOCK_ORDER: (PlaceOrder("bk", SLOT), BLOCK),
-    Kind.BLOCK_PROPOSAL: (ProposalBody("bk", SLOT, [Accepted(0, 3), Accepted(2, 0)]), None),
+    Kind.BLOCK_PROPOSAL: (
+        ProposalBody("bk", SLOT, [AcceptedBlock(0, 3), AcceptedBlock(2, 0)]),
+        None,
+    ),
     Kind.TRACE_REQUEST: (RequestTrace("lv1", TERMS), None),
     Kind.TRACE_PACKAGE: (SendPackage("dso", 12, HASH), None),
     Kind.TRACE_RESULT: (SendResult("dso", 12, HASH, KEY), None),
@@ -470,8 +473,23 @@ STRUCTS: dict[str, tuple[Wire, Callable[[], dict[str, bytes]]]] = {}
 """Each case's value and tagged hashes, by title."""
 
 
+# The golden file keeps the names that these classes had when it was recorded.
+RECORDED_NAMES = {
+    AcceptedBlock: "Accepted",
+    RecordedHash: "Noted",
+    RetiredCertificates: "Retired",
+    SlotRequest: "Asked",
+    TraceComparison: "TraceSame",
+    TraceResidualCheck: "TraceRight",
+}
+
+
+def get_recorded_name(struct: type) -> str:
+    return RECORDED_NAMES.get(struct, struct.__name__)
+
+
 def case(value: Wire, hashes: Callable[[], dict[str, bytes]] = dict) -> None:
-    STRUCTS[type(value).__name__] = (value, hashes)
+    STRUCTS[get_recorded_name(type(value))] = (value, hashes)
 
 
 ENGINE = EngineState("embedded", 3, 1, [("operator", 1), ("zoe", 2)])
@@ -524,7 +542,11 @@ case(PROPOSAL, lambda: {"proposal hash": proposal_hash(PROPOSAL)})
 case(RulesInForce(6))
 case(SlaveChain("village", "south", "pbft", VALIDATORS[:1], 5, 20_000, 7, HASH, 3, HASH))
 case(Anchor(5, HASH))
-case(Instruction(HASH, "gridco", 3, ["ann"], "eve", 4, [Noted(HASH, 5)], Noted(b"", 0), b""))
+case(
+    Instruction(
+        HASH, "gridco", 3, ["ann"], "eve", 4, [RecordedHash(HASH, 5)], RecordedHash(b"", 0), b""
+    )
+)
 case(ROUTES.routes)
 case(Connection(3))
 case(SENT)
@@ -573,12 +595,12 @@ case(
         [Contract(0, Side.BID, 2, "bob", 12, 601, 300_001, 90_150_301, 12_020_000, 50, "line-7")],
     )
 )
-case(Asked(12, 100, 150_000, TIME_MS, 51, 100))
+case(SlotRequest(12, 100, 150_000, TIME_MS, 51, 100))
 case(EarlierGates(12, 1, 0, 1_500))
 case(SupplyCall(505, 180_000))
 case(RecentTrades([150_000, 148_000], 505, 1_000))
 case(PlacedOrders([PlacedQuotes(12, [QUOTE])], [PlacedBlock(13, BLOCK)]))
-case(BestProposal(90_150_301, [Accepted(0, 3), Accepted(2, 0)]))
+case(BestProposal(90_150_301, [AcceptedBlock(0, 3), AcceptedBlock(2, 0)]))
 case(SlotOutcome(9, 4, 1_200, 180_000_000, 150_000))
 case(Position(-300, 450))
 case(BlockResults([BlockRun(Side.BID, 3, 2, 1_000)]))
@@ -663,7 +685,7 @@ ORIGIN = Origin(
     Support.NONE,
     0,
 )
-RETIRED = Retired("2023-11-14", ORIGIN, [0, 7], [300, 0], [4, -2], HASH, None, [300, 0])
+RETIRED = RetiredCertificates("2023-11-14", ORIGIN, [0, 7], [300, 0], [4, -2], HASH, None, [300, 0])
 case(Zone("issuer", SCHEMES["cn-gec"], 3))
 case(ListedDevice("valley", 3))
 case(PowerLimits(9_000, None))
@@ -783,16 +805,12 @@ def format_fields(value: Wire) -> str:
     )
 
 
-# The golden file keeps the names that these classes had when it was recorded.
-RECORDED_NAMES = {TraceResidualCheck: "TraceRight", TraceComparison: "TraceSame"}
-
-
 def shown(value: object) -> str:
     match value:
         case bytes():
             return value.hex() or "-"
         case Wire():
-            name = RECORDED_NAMES.get(type(value), type(value).__name__)
+            name = get_recorded_name(type(value))
             return f"{name}({format_fields(value)})"
         case list() | tuple():
             return "[" + ", ".join(map(shown, value)) + "]"
@@ -862,7 +880,7 @@ def test_bytes_of_all_kinds_and_structs(golden: Callable[[str, str], None]) -> N
 
 def test_every_kind_and_stored_value_is_covered() -> None:
     assert set(BODIES) == set(Kind)
-    assert {leaf.wire_type.__name__ for leaf in LEAVES.values()} <= set(STRUCTS)
+    assert {get_recorded_name(leaf.wire_type) for leaf in LEAVES.values()} <= set(STRUCTS)
     text = (Path(__file__).parent / "kinds.txt").read_text()
     assert all(f"\n[{int(kind)} {kind.name.lower()}]\n" in text for kind in Kind)
 

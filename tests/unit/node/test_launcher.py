@@ -13,7 +13,7 @@ from tests.support.ledger_harness import genesis_with
 
 from gridpact.core.errors import GridpactError
 from gridpact.node import SimulatedKeys, devnet
-from gridpact.node.launcher import NETWORK, hosted
+from gridpact.node.launcher import NETWORK, run_engine
 
 
 def test_a_validator_that_stops_ends_the_run_with_its_reason(
@@ -24,7 +24,7 @@ def test_a_validator_that_stops_ends_the_run_with_its_reason(
     )
 
     async def run() -> None:
-        async with hosted("sdbft", tmp_path / "ledger", genesis_with(SimulatedKeys(7))):
+        async with run_engine("sdbft", tmp_path / "ledger", genesis_with(SimulatedKeys(7))):
             pytest.fail("nobody answers")
 
     with pytest.raises(GridpactError) as failure:

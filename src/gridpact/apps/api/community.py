@@ -73,7 +73,7 @@ class Community:
         self._cache = Office.open(self.folder, may_lack_members=is_restored(self.folder)).cache
 
     def plan(self, action: Action[Preview, Result]) -> Plan[Preview]:
-        """Return what an action would change and its findings, without changing anything.
+        """Return an action's changes and findings, without applying it.
 
         Raises:
             InputError: the action is not possible.
@@ -130,7 +130,7 @@ class Community:
     def summarize_money(
         self, member: str, first: date = date.min, last: date = date.max
     ) -> MoneySummary:
-        """Return what a member owes today, and has paid and saved after fees in a range of days.
+        """Return a member's amount due today, and payments and net savings in a range of days.
 
         Raises:
             InputError: no member or several members have this name, number or id.

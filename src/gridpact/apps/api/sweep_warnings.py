@@ -1,4 +1,4 @@
-"""Warnings on what a sweep's table of runs does not show at a glance."""
+"""Warnings about results that a sweep's table of runs does not show at a glance."""
 
 from __future__ import annotations
 

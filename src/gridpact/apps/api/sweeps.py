@@ -84,7 +84,7 @@ def sweep_gains(
     dask: str | None = None,
     progress: Callable[[int, int], None] | None = None,
 ) -> SweepGains:
-    """Run a sweep, and return who gains: by member, by group, and as means over the seeds.
+    """Run a sweep, and return the gains by member, by group, and as means over the seeds.
 
     The arguments and errors are those of `sweep`. With `out`, the folder also receives each table
     of the result as a Parquet file, and a page with charts, `index.html`.

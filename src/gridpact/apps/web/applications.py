@@ -64,7 +64,7 @@ def submit_application(request: WebRequest) -> Response[Any]:
 
 @get("/apply/received", sync_to_thread=True)
 def confirm_application(request: WebRequest) -> Response[Any]:
-    """Tell an applicant what happens next."""
+    """Show an applicant the next steps."""
     sender = get_context(request).community.read().office.settings.sender
     return render(request, "applications/received.html", contact=sender.email)
 

@@ -50,13 +50,13 @@ _ANY_AUTHORITY = Message("You can complain to the authority that supervises data
 
 @get("/legal", sync_to_thread=True)
 def show_legal_notice(request: WebRequest) -> Response[Any]:
-    """Say who runs the site."""
+    """Name the site's operator."""
     return _render(request, "legal/notice.html")
 
 
 @get("/privacy", sync_to_thread=True)
 def show_privacy_page(request: WebRequest) -> Response[Any]:
-    """Say which personal data the community keeps, who sees it, and for how long."""
+    """List the personal data that the community stores, its recipients and retention periods."""
     country = get_context(request).community.read().office.settings.country
     return _render(
         request,

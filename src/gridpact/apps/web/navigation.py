@@ -1,4 +1,4 @@
-"""Navigation links, which depend on the user's role and on what the folder contains."""
+"""Navigation links, which depend on the user's role and on the folder's contents."""
 
 from __future__ import annotations
 

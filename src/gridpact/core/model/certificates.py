@@ -315,7 +315,7 @@ class DailyUse(Wire, frozen=True):
     """Subtree hashes of the RFC 6962 tree over the salted `UseLine`s."""
 
 
-class Retired(Wire, frozen=True):
+class RetiredCertificates(Wire, frozen=True):
     """Retired certificates and the consumption that they cover."""
 
     produced: Name
@@ -343,7 +343,7 @@ class CorrectedUse(Wire, frozen=True):
 class UseLine(Wire, frozen=True):
     """Line of a statement of certificate use: a retirement, a correction or `WITHDRAWAL`."""
 
-    retired: Retired | None
+    retired: RetiredCertificates | None
     corrected: CorrectedUse | None
 
 

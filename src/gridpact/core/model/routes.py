@@ -72,7 +72,7 @@ class PathQueue(Wire, frozen=True):
 
 
 @dataclass(frozen=True, slots=True)
-class Undelivered:
+class UnroutedEnergy:
     """Energy of a trade that could not be routed."""
 
     trade: int
@@ -88,5 +88,5 @@ class Routing:
     """Result of routing a slot's trades."""
 
     queue: PathQueue
-    undelivered: tuple[Undelivered, ...]
+    undelivered: tuple[UnroutedEnergy, ...]
     """Undelivered energy, sorted by trade number."""

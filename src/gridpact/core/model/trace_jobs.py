@@ -160,7 +160,7 @@ class TraceJob(Wire, frozen=True):
     strikes: list[Name]
     """Provider ids, one entry for each wrong result."""
     stands: Int64
-    """Index of the accepted run; -1 while there is none."""
+    """Index of the accepted run; -1 while there is none. The name is a released JSON key."""
     rates: Digest
     """Hash of the carbon rates, [SUN23] (37)-(39)."""
     shares: list[Hash]

@@ -176,7 +176,7 @@ class ChannelReader:
             if self._decimal == ","
             else Message("write digits with a decimal point")
         )
-        for row in self._rejected(track.rows[~numbers.valid & ~empty]):
+        for row in self._list_rejected_rows(track.rows[~numbers.valid & ~empty]):
             text = shown(self._text(channel, row))
             self._report(
                 channel, row, Message("{text} is not a number; {remedy}", text=text, remedy=remedy)
@@ -296,7 +296,7 @@ class ChannelReader:
         remedy = verbatim("correct the value or profiles.unit").in_browser(
             Message("correct the value, or choose its unit under “Reading options”")
         )
-        for row in self._rejected(rows[wrong]):
+        for row in self._list_rejected_rows(rows[wrong]):
             text = self._text(channel, row)
             amount = f"{text} {name}"
             if channel.negate and not signed and not text.startswith("-"):
@@ -408,7 +408,7 @@ class ChannelReader:
             for row in track.rows[restarts].tolist()
         ]
         wrong = valid & ((steps < 0) | (steps > limit))
-        for row in self._rejected(track.rows[wrong]):
+        for row in self._list_rejected_rows(track.rows[wrong]):
             self._report(
                 channel,
                 row,
@@ -428,7 +428,7 @@ class ChannelReader:
         remedy = verbatim('correct the reading, or set profiles.absurd = "substitute"').in_browser(
             Message("correct the reading, or delete it to leave a gap")
         )
-        for row in self._rejected(track.rows[dropouts]):
+        for row in self._list_rejected_rows(track.rows[dropouts]):
             message = Message(
                 "the register drops to {value} and then returns, which is no energy; {remedy}",
                 value=shown(self._text(channel, row)),
@@ -437,7 +437,7 @@ class ChannelReader:
             self._report(channel, row, message)
         return valid & ~dropouts
 
-    def _rejected(self, absurd_rows: IntArray) -> list[int]:
+    def _list_rejected_rows(self, absurd_rows: IntArray) -> list[int]:
         """Return the implausible rows to report; if the data policy skips them, only count them."""
         if self._policy.substitute_absurd:
             self.skipped["absurd"] += len(absurd_rows)

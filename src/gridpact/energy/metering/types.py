@@ -135,7 +135,7 @@ class MeterData:
 
     @property
     def has_allocation(self) -> bool:
-        """Whether the files state what the grid operator has allocated."""
+        """Whether the files state the grid operator's allocation."""
         return any(series.role in {*ALLOCATIONS, Role.SURPLUS} for series in self.series)
 
 

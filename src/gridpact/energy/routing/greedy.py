@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import invariant
-from gridpact.core.model.routes import PathPart, PathQueue, Routing, TradePaths, Undelivered
+from gridpact.core.model.routes import PathPart, PathQueue, Routing, TradePaths, UnroutedEnergy
 from gridpact.energy.routing.shortest_paths import NOTHING_FULL
 
 if TYPE_CHECKING:
@@ -31,14 +31,14 @@ def route_greedily(ways: Ways, trades: Iterable[BusTrade], slot_length_s: int) -
     residual_wh = ways.room_wh(slot_length_s)
     saturated = frozenset(arc for arc, capacity_wh in enumerate(residual_wh) if not capacity_wh)
     routed: list[TradePaths] = []
-    undelivered: list[Undelivered] = []
+    undelivered: list[UnroutedEnergy] = []
     for trade in sorted(trades, key=lambda trade: trade.made):
         invariant(not routed or routed[-1].trade < trade.made, f"two trades {trade.made}")
         parts, remaining_wh, saturated = route_trade(ways, trade, residual_wh, saturated)
         routed.append(TradePaths(trade.made, parts))
         if remaining_wh:
             undelivered.append(
-                Undelivered(trade.made, remaining_wh, _find_bottleneck(ways, trade, saturated))
+                UnroutedEnergy(trade.made, remaining_wh, _find_bottleneck(ways, trade, saturated))
             )
     return Routing(PathQueue(routed), tuple(undelivered))
 

@@ -105,7 +105,7 @@ class TableReader:
         """Return whether `key` was requested, even if the table lacks it."""
         return key in self._asked
 
-    def given(self, key: str) -> object:
+    def get_raw(self, key: str) -> object:
         """Return the raw value of `key` without validation, or None if it is absent."""
         return self._values.get(key)
 
@@ -291,7 +291,7 @@ def refuse_shared(rows: list[TableReader], keys: tuple[str, ...], fact: str, rem
     first: dict[str, str] = {}
     for row in rows:
         for key in keys:
-            value = row.given(key)
+            value = row.get_raw(key)
             if not isinstance(value, str) or row.faulty(key):
                 continue
             if value in first:

@@ -52,7 +52,7 @@ from gridpact.ledger.rules.transactions import (
 )
 from gridpact.node.client.submitter import TransactionRequest
 from gridpact.node.engine.identity import EMBEDDED
-from gridpact.node.launcher import hosted
+from gridpact.node.launcher import run_engine
 from gridpact.simulation.runner.outbox import Outbox
 
 DEVICES = 100
@@ -153,7 +153,7 @@ async def _measure(devices: int, days: int) -> Figures:
     genesis = msgspec.structs.replace(load.genesis, parties=[*load.genesis.parties, issuer])
     with tempfile.TemporaryDirectory() as folder:
         baseline_s = _rows_s(Path(folder) / "rows.sqlite", devices, days)
-        async with hosted(EMBEDDED, Path(folder) / "ledger", genesis) as engine:
+        async with run_engine(EMBEDDED, Path(folder) / "ledger", genesis) as engine:
             load.wallet.genesis_hash = engine.genesis_hash
             fleet = _Fleet(load.members, Outbox(engine, load.wallet, MARKET))
             started = time.perf_counter()

@@ -122,7 +122,7 @@ def exclude_absent_members(draft: Draft, market: str, day: str) -> None:
 
 
 def record_verification(draft: Draft, verified: NumberedCycle, members: Iterable[str]) -> None:
-    """Record what is known of the memberships when trading opens."""
+    """Record the memberships as they are known when trading opens."""
     number, cycle = verified
     for member in members:
         absent_days = [

@@ -48,7 +48,7 @@ from gridpact.ledger.rules.postings import FUND
 
 
 def restate_closed_cycles(claimed: DeferredContext, market: str, day: str | None = None) -> None:
-    """Compute the closed cycles again, oldest first, and book what has changed.
+    """Compute the closed cycles again, oldest first, and book the differences.
 
     Args:
         day: a billed day, to leave out the cycles that it cannot change. An import bills many days.
@@ -161,7 +161,7 @@ def _count_rewarded(result: CycleResult) -> int:
 
 
 def _correct_carried(draft: Draft, member: str, record: CycleRecord) -> None:
-    """Make a holding carry what the member has banked in the last closed cycle.
+    """Make a holding carry the allowances that the member banked in the last closed cycle.
 
     Allowances that are sold or on offer stay, until the next cycle closes and is restated.
     """

@@ -57,7 +57,7 @@ class NoteShare(Wire, frozen=True):
     share: Hash
 
 
-class Noted(Wire, frozen=True):
+class RecordedHash(Wire, frozen=True):
     """A hash with the number of the phase in which it was recorded."""
 
     data: Annotated[bytes, Meta(max_length=32)]
@@ -65,7 +65,7 @@ class Noted(Wire, frozen=True):
     phase: Natural
 
 
-NOTHING = Noted(b"", 0)
+NOTHING = RecordedHash(b"", 0)
 
 
 class Instruction(Wire, frozen=True):
@@ -78,9 +78,9 @@ class Instruction(Wire, frozen=True):
     security: Name
     phase: Natural
     """Number of the phase in which the instruction was issued."""
-    parts: list[Noted]
+    parts: list[RecordedHash]
     """The data hash that each functional node has recorded, in the order of `nodes`."""
-    package: Noted
+    package: RecordedHash
     share: Annotated[bytes, Meta(max_length=32)]
 
 
@@ -115,7 +115,7 @@ def note_part(call: Call, body: NotePackage, _: None) -> Verdict:
     index = instruction.nodes.index(call.sender)
     if instruction.parts[index].data:
         return Verdict.ALREADY_SENT
-    noted = Noted(body.package, call.draft.phase)
+    noted = RecordedHash(body.package, call.draft.phase)
     parts = [*instruction.parts[:index], noted, *instruction.parts[index + 1 :]]
     call.draft.put(
         instruction_key(body.substation, body.instruction), replace(instruction, parts=parts)
@@ -137,7 +137,7 @@ def note_package(call: Call, body: NotePackage, _: None) -> Verdict:
         return Verdict.NOT_ASKED
     if instruction.package.data:
         return Verdict.ALREADY_SENT
-    updated = replace(instruction, package=Noted(body.package, call.draft.phase))
+    updated = replace(instruction, package=RecordedHash(body.package, call.draft.phase))
     call.draft.put(instruction_key(body.substation, body.instruction), updated)
     return Verdict.ACCEPTED
 
@@ -166,7 +166,7 @@ def _visible_instruction(draft: Draft, substation: str, nonce: int) -> Instructi
     return instruction if instruction is not None and instruction.phase < draft.phase else None
 
 
-def _is_visible(draft: Draft, noted: Noted) -> bool:
+def _is_visible(draft: Draft, noted: RecordedHash) -> bool:
     return bool(noted.data) and noted.phase < draft.phase
 
 

@@ -157,7 +157,7 @@ class Application(Executor):
         if self.genesis.succession is not None:
             draft.put(IMPORT, PendingImport(self.genesis.succession.root, 0))
         draft.commit()
-        self.state_map = self.state_map.updated(_contents(draft.writes))
+        self.state_map = self.state_map.with_changes(_contents(draft.writes))
         return draft.writes
 
     def restore(
@@ -168,7 +168,7 @@ class Application(Executor):
         for key, entry in entries:
             self.state.put(key, entry)
             contents[key.encode()] = entry.content()
-        self.state_map = StateMap.empty().updated(contents)
+        self.state_map = StateMap.empty().with_changes(contents)
         self.height = height
         self.last_hash = last_hash
         self.time_s = time_s
@@ -347,7 +347,7 @@ class Application(Executor):
     def seal_block(self, block: OpenBlock, proposal: Proposal) -> BlockResult:
         """Compute the roots and the record of an executed block, given its proposal."""
         decided_by, receipts = block.decided_by, block.receipts
-        state_map = self.state_map.updated(_contents(block.changes))
+        state_map = self.state_map.with_changes(_contents(block.changes))
         engine = engine_root(msgspec.structs.replace(decided_by, height=proposal.height))
         record = Record(
             version=FORMAT_VERSION,

@@ -55,7 +55,7 @@ class UnknownMarketError(CodecError):
     """A genesis names a market that is not installed, so it may well be valid."""
 
 
-class Named(Wire, frozen=True):
+class NamedRules(Wire, frozen=True):
     """The name of a mechanism or registry with its canonically encoded rules."""
 
     name: Name
@@ -67,8 +67,8 @@ class Market(Wire, frozen=True):
 
     market: Name
     slot_length_s: PositiveQuantity
-    mechanism: Named
-    registers: list[Named]
+    mechanism: NamedRules
+    registers: list[NamedRules]
     """Registries of the market, sorted by name."""
 
 
@@ -168,6 +168,8 @@ def _read_market(market: Market) -> now.Market:
 
 def _write_market(market: now.Market) -> Market:
     chosen = {"carbon": market.carbon, "deviations": market.deviations, "scores": market.scores}
-    registers = [Named(name, encode(rules)) for name, rules in chosen.items() if rules is not None]
-    mechanism = Named(market.mechanism, encode(market.rules))
+    registers = [
+        NamedRules(name, encode(rules)) for name, rules in chosen.items() if rules is not None
+    ]
+    mechanism = NamedRules(market.mechanism, encode(market.rules))
     return Market(market.market, market.slot_length_s, mechanism, registers)

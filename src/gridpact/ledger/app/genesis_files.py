@@ -149,7 +149,7 @@ def _problems(genesis: Genesis) -> list[str]:
 
 def _to_json_value(value: object) -> object:
     """Turn structs into objects with field names, bytes into hexadecimal."""
-    if isinstance(value, genesis4.Named):
+    if isinstance(value, genesis4.NamedRules):
         return {
             "name": value.name,
             "rules": _to_json_value(decode(_rules(value.name), value.rules)),
@@ -174,7 +174,7 @@ def _fields(value: object, struct: type[Wire]) -> list[object]:
     if not isinstance(value, dict) or set(value) != names:
         actual = sorted(value) if isinstance(value, dict) else type(value).__name__
         raise ValueError(f"{struct.__name__} needs the keys {sorted(names)}, found {actual}")
-    if struct is genesis4.Named:
+    if struct is genesis4.NamedRules:
         shape = _rules(value["name"])
         rules = msgspec.convert(_fields(value["rules"], shape), shape)
         return [value["name"], encode(rules)]

@@ -34,7 +34,7 @@ def is_tracked(rules: Rules, draft: Draft, owner: str, day: str) -> bool:
 
 
 def get_plant_day(rules: Rules, draft: Draft, owner: str, day: str) -> PlantDay:
-    """Return what has been noted about a producer's day."""
+    """Return the record of a producer's day."""
     key = plant_day_key(owner, certified_market(rules, draft) or "", day)
     return draft.get(key, PlantDay) or NOTHING_NOTED
 

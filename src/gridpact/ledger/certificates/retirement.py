@@ -19,7 +19,7 @@ from gridpact.core.model.certificates import (
     Device,
     MeasuredDay,
     Registers,
-    Retired,
+    RetiredCertificates,
     UseLine,
 )
 from gridpact.core.units import floor_divide
@@ -193,7 +193,7 @@ def _write(
         retired_wh = add_by_slot(retired_wh, energies_wh)
     else:
         _charge(call, storage, day, energies_wh)
-    retired = Retired(
+    retired = RetiredCertificates(
         produced=produced,
         origin=bundle.origin,
         firsts=bundle.firsts,

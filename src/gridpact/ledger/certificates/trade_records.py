@@ -193,7 +193,7 @@ def refund_sales(
 def post_changes(
     draft: Draft, market: str, before: TradesByMember, after: TradesByMember, certificate_wh: int
 ) -> None:
-    """Refund or charge what has changed in the trades, on the days on which they were billed."""
+    """Refund or charge the changes in the trades, on the days on which they were billed."""
     legs = []
     for member, rows in after.items():
         for old, new in zip(before[member], rows, strict=True):

@@ -201,4 +201,4 @@ def entry_of(namespaces: Mapping[str, Namespace], key: str, salt: bytes, value: 
 def root_of(entries: Mapping[str, Entry]) -> bytes:
     """Compute the market state root over these entries."""
     contents = {key.encode(): entry.content() for key, entry in entries.items()}
-    return StateMap.empty().updated(contents).root
+    return StateMap.empty().with_changes(contents).root

@@ -123,7 +123,7 @@ class StateMap:
     def __len__(self) -> int:
         return self._count
 
-    def updated(self, changes: Mapping[bytes, bytes | None]) -> StateMap:
+    def with_changes(self, changes: Mapping[bytes, bytes | None]) -> StateMap:
         """Return the map after a batch of changes; this one stays as it is.
 
         Every inner node on a changed path is hashed once, however many changes lie below it, so

@@ -30,7 +30,7 @@ class EnergyLimit(NamedTuple):
 def read_plant_limit(
     state: StateReader, market: Market, member: str, start_s: int
 ) -> EnergyLimit | None:
-    """Return what a member's plant and battery can deliver in a slot; None if that is unknown."""
+    """Return the energy that a member's plant and battery can deliver in a slot, or None."""
     output_w = get_rating(state, member).output_w
     if output_w is None:
         return None

@@ -145,6 +145,6 @@ def divide(
 
 
 def list_pairs(draft: Draft, market: Market, start_s: int) -> dict[str, PairedSlot]:
-    """Return what a correction needs to repeat `divide` after the contracts are archived."""
+    """Return the inputs with which a correction repeats `divide` for archived contracts."""
     allocation = ALLOCATIONS[bilateral_rules(market).split]
     return pair_contracts(start_s, contracts_of(draft, market, start_s), allocation)

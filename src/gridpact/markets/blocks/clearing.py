@@ -14,7 +14,7 @@ from typing import NamedTuple
 from gridpact.core.model import Side, Verdict
 from gridpact.core.units import money_nano
 from gridpact.markets.blocks.ladder import Ladder, Point
-from gridpact.markets.blocks.terms import Accepted
+from gridpact.markets.blocks.terms import AcceptedBlock
 
 PRICE_STEPS = 1000
 """Number of steps into which each slot's range of clearing prices is divided."""
@@ -77,13 +77,13 @@ class DayClearing(NamedTuple):
 class Choice(NamedTuple):
     """A selection of blocks with its clearing result and optimality gap."""
 
-    accepted: list[Accepted]
+    accepted: list[AcceptedBlock]
     cleared: DayClearing
     gap_nano: int
     """Upper bound on the extra welfare of any other selection; 0 if this one is optimal."""
 
 
-def clear_day(day: Day, accepted: Sequence[Accepted]) -> DayClearing | Verdict:
+def clear_day(day: Day, accepted: Sequence[AcceptedBlock]) -> DayClearing | Verdict:
     """Clear a day with exactly these blocks accepted.
 
     Each slot has a uniform price, the middle of its range of clearing prices. If an accepted block
@@ -118,7 +118,7 @@ def clear_day(day: Day, accepted: Sequence[Accepted]) -> DayClearing | Verdict:
     return DayClearing(prices, blocks_wh, gain_nano)
 
 
-def _validate_selection(blocks: Sequence[Block], accepted: Sequence[Accepted]) -> Verdict:
+def _validate_selection(blocks: Sequence[Block], accepted: Sequence[AcceptedBlock]) -> Verdict:
     """Check that a selection is sorted, names valid placements and includes all parents."""
     if any(entry.block >= following.block for entry, following in pairwise(accepted)):
         return Verdict.ACCEPTED_WRONG

@@ -22,7 +22,7 @@ from gridpact.ledger.settlement.sharing import exchange_lines, in_proportion, sh
 from gridpact.markets.blocks.book import Book, book_of, opened_together
 from gridpact.markets.blocks.clearing import DayClearing, clear_day
 from gridpact.markets.blocks.terms import (
-    Accepted,
+    AcceptedBlock,
     BestProposal,
     BlockResults,
     BlockRules,
@@ -125,7 +125,7 @@ def _clear(draft: Draft, market: Market, starts: range) -> None:
 
 
 def _store_block_results(
-    draft: Draft, market: str, starts: range, book: Book, accepted: Sequence[Accepted]
+    draft: Draft, market: str, starts: range, book: Book, accepted: Sequence[AcceptedBlock]
 ) -> None:
     """Record when each accepted block runs, which a member cannot tell from its net positions."""
     later_slots = {entry.block: entry.later_slots for entry in accepted}
@@ -140,7 +140,7 @@ def _store_block_results(
 
 
 def _compute_positions(
-    book: Book, cleared: DayClearing, accepted: Sequence[Accepted]
+    book: Book, cleared: DayClearing, accepted: Sequence[AcceptedBlock]
 ) -> tuple[list[dict[str, int]], list[dict[str, int]]]:
     """Return each member's net sales and unserved bids, by slot."""
     sold_wh: list[dict[str, int]] = [defaultdict(int) for _ in book.quotes]

@@ -76,7 +76,7 @@ class PlacedOrders(Wire, frozen=True):
     blocks: list[PlacedBlock]
 
 
-class Accepted(Wire, frozen=True):
+class AcceptedBlock(Wire, frozen=True):
     """A block that a proposal accepts."""
 
     block: Natural
@@ -91,7 +91,7 @@ class ProposalBody(Wire, frozen=True):
     market: Name
     slot_start_s: Natural
     """Start of the first of the slots that clear jointly."""
-    accepted: list[Accepted]
+    accepted: list[AcceptedBlock]
     """Accepted blocks, sorted by index."""
 
 
@@ -99,7 +99,7 @@ class BestProposal(Wire, frozen=True):
     """The proposal with the highest welfare so far."""
 
     gain_nano: Int64
-    accepted: list[Accepted]
+    accepted: list[AcceptedBlock]
 
 
 class SlotOutcome(Wire, frozen=True):

@@ -23,8 +23,8 @@ from gridpact.markets.requests.rules import request_rules
 from gridpact.markets.requests.terms import (
     KEY_PREFIXES,
     NOTHING_RECENT,
-    Asked,
     RecentTrades,
+    SlotRequest,
     SupplyCall,
     call_key,
     recent_key,
@@ -33,7 +33,7 @@ from gridpact.markets.requests.terms import (
 if TYPE_CHECKING:
     from gridpact.ledger.orderbook.orders import Orders
 
-MemberOrder = tuple[str, Asked]
+MemberOrder = tuple[str, SlotRequest]
 """A member with its request or offer at a gate."""
 
 
@@ -100,7 +100,7 @@ def _read_orders(draft: Draft, market: Market, start_s: int, side: Side) -> list
     keys = sorted(
         draft.group(position_group(KEY_PREFIXES[side], market.market, start_s)), key=owner_of
     )
-    stored = ((owner_of(key), draft.require(key, Asked)) for key in keys)
+    stored = ((owner_of(key), draft.require(key, SlotRequest)) for key in keys)
     return [(owner, order) for owner, order in stored if order.energy_wh]
 
 

@@ -17,7 +17,7 @@ from gridpact.ledger.settlement import contract_lines, deliverable_wh, registers
 from gridpact.ledger.settlement.scores import Delivery, share_excess_wh
 from gridpact.markets.order_book.ledger.metered_volume import contracts_of
 from gridpact.markets.requests.rules import request_rules
-from gridpact.markets.requests.terms import KEY_PREFIXES, Asked
+from gridpact.markets.requests.terms import KEY_PREFIXES, SlotRequest
 
 
 class _ConfirmedContract(NamedTuple):
@@ -52,7 +52,7 @@ def divide(
 
 
 def list_pairs(draft: Draft, market: Market, start_s: int) -> dict[str, PairedSlot]:
-    """Return what a correction needs to repeat `divide` after the contracts are archived."""
+    """Return the inputs with which a correction repeats `divide` for archived contracts."""
     contracts = contracts_of(draft, market, start_s)
 
     def get_requested_wh(owner: str, side: Side) -> int:
@@ -60,7 +60,7 @@ def list_pairs(draft: Draft, market: Market, start_s: int) -> dict[str, PairedSl
             return 0  # A seller's export is compared with its sales.
         key = position_key(KEY_PREFIXES[side], owner, market.market, start_s)
         curtailed_wh = sum(own.curtailed_wh for own in contracts[owner] if own.side == side)
-        return draft.require(key, Asked).most_wh - curtailed_wh
+        return draft.require(key, SlotRequest).most_wh - curtailed_wh
 
     return pair_contracts(start_s, contracts, Allocation.SCALED, get_requested_wh)
 
@@ -103,7 +103,7 @@ def _confirm_contracts(
             if not own_contracts:
                 continue
             order = draft.require(
-                position_key(KEY_PREFIXES[side], owner, market.market, start_s), Asked
+                position_key(KEY_PREFIXES[side], owner, market.market, start_s), SlotRequest
             )
             due_wh = order.most_wh if side == Side.BID else order.agreed_wh
             curtailed_wh = sum(contract.curtailed_wh for contract in own_contracts)

@@ -20,7 +20,7 @@ from gridpact.markets.requests.delivery import deliveries, divide, list_pairs
 from gridpact.markets.requests.orders import cancel, list_order_nonces, place_offer, place_request
 from gridpact.markets.requests.rules import RequestRules, request_rules
 from gridpact.markets.requests.suggested_price import call_for_offers
-from gridpact.markets.requests.terms import Asked, RecentTrades, SupplyCall, call_key
+from gridpact.markets.requests.terms import RecentTrades, SlotRequest, SupplyCall, call_key
 
 _METERED = MeteredMarket(
     divide, archived=("requests", "supplies", "contracts", "readings", "parts")
@@ -52,8 +52,8 @@ _MECHANISM = Mechanism(
     },
     leaves=(
         CONTRACTS,
-        Leaf("requests", Asked, Privacy.OWNED, of_slot, of_a_slot=True),
-        Leaf("supplies", Asked, Privacy.OWNED, of_slot, of_a_slot=True),
+        Leaf("requests", SlotRequest, Privacy.OWNED, of_slot, of_a_slot=True),
+        Leaf("supplies", SlotRequest, Privacy.OWNED, of_slot, of_a_slot=True),
         Leaf("call", SupplyCall, Privacy.PUBLIC),
         Leaf("recent", RecentTrades, Privacy.PUBLIC),
     ),

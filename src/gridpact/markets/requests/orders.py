@@ -20,9 +20,9 @@ from gridpact.markets.requests.rules import RequestRules
 from gridpact.markets.requests.suggested_price import band_of
 from gridpact.markets.requests.terms import (
     KEY_PREFIXES,
-    Asked,
     RequestBody,
     RequestPayload,
+    SlotRequest,
     SupplyCall,
     call_key,
 )
@@ -64,7 +64,7 @@ def place_offer(call: Call, body: RequestBody, payload: RequestPayload) -> Verdi
         return verdict
     if call.draft.get(call_key(body.market, body.slot_start_s), SupplyCall) is None:
         return Verdict.NOT_CALLED
-    requested = call.draft.get(_key(call, "requests", body), Asked)
+    requested = call.draft.get(_key(call, "requests", body), SlotRequest)
     if requested is not None and requested.energy_wh:
         return Verdict.OWN_REQUEST
     _store_order(call, "supplies", body, payload)
@@ -73,14 +73,14 @@ def place_offer(call: Call, body: RequestBody, payload: RequestPayload) -> Verdi
 
 def list_order_nonces(call: Call, market: str, start_s: int) -> list[int]:
     """Return the nonce of the sender's request in a slot, if there is one."""
-    stored = call.draft.get(position_key("requests", call.sender, market, start_s), Asked)
+    stored = call.draft.get(position_key("requests", call.sender, market, start_s), SlotRequest)
     return [] if stored is None else [stored.nonce]
 
 
 def cancel(call: Call, body: CancelOrder) -> bool:
     """Cancel a request by its nonce; return False if there is none. Offers are binding."""
     key = position_key("requests", call.sender, body.market, body.slot_start_s)
-    stored = call.draft.get(key, Asked)
+    stored = call.draft.get(key, SlotRequest)
     if stored is None or not stored.energy_wh or stored.nonce != body.order_nonce:
         return False
     closed = msgspec.structs.replace(stored, energy_wh=0) if stored.most_wh else None
@@ -101,7 +101,7 @@ def _validate(
         return Verdict.METER_MISSING
     if not isinstance(rules, RequestRules):
         return Verdict.MECHANISM_WRONG
-    stored = call.draft.get(_key(call, KEY_PREFIXES[side], body), Asked)
+    stored = call.draft.get(_key(call, KEY_PREFIXES[side], body), SlotRequest)
     asked_wh = payload.energy_wh + (0 if stored is None else stored.agreed_wh)
     if not can_do(call.draft, market, call.sender, body.slot_start_s, side, asked_wh):
         return Verdict.BEYOND_DEVICES
@@ -117,8 +117,8 @@ def _key(call: Call, prefix: str, body: RequestBody) -> str:
 def _store_order(call: Call, prefix: str, body: RequestBody, payload: RequestPayload) -> None:
     """Store the sender's order for this gate, keeping its totals from earlier gates."""
     key = _key(call, prefix, body)
-    stored = call.draft.get(key, Asked)
-    order = Asked(
+    stored = call.draft.get(key, SlotRequest)
+    order = SlotRequest(
         call.envelope.nonce,
         payload.energy_wh,
         payload.price_micro_per_kwh,

@@ -13,8 +13,8 @@ from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.markets.requests.rules import RequestRules, request_rules
 from gridpact.markets.requests.terms import (
     NOTHING_RECENT,
-    Asked,
     RecentTrades,
+    SlotRequest,
     SupplyCall,
     call_key,
     recent_key,
@@ -62,7 +62,7 @@ def suggested_price(rules: RequestRules, recent: RecentTrades, band: range) -> i
 def call_for_offers(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
     """Publish the total requested energy and the suggested price; return the `closed` slot."""
     group = position_group("requests", market.market, start_s)
-    requested_wh = sum(draft.require(key, Asked).energy_wh for key in draft.group(group))
+    requested_wh = sum(draft.require(key, SlotRequest).energy_wh for key in draft.group(group))
     if requested_wh:
         recent = draft.get(recent_key(market.market), RecentTrades) or NOTHING_RECENT
         rules = request_rules(market)

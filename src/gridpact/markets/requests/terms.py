@@ -26,7 +26,7 @@ class RequestPayload(Wire, frozen=True):
     """Submission time, which breaks price ties under time priority."""
 
 
-class Asked(Wire, frozen=True):
+class SlotRequest(Wire, frozen=True):
     """A member's request or offer in one slot."""
 
     nonce: Natural

@@ -215,7 +215,7 @@ class Guard:
         return mark
 
     def _is_authentic(self, statement: Statement) -> bool:
-        """Believe only this validator's own signature, so that no peer can silence it by lying."""
+        """Believe only this validator's own signature, so that no Byzantine peer can silence it."""
         return self._validators.find_key(statement) is not None
 
     def _is_forgotten(self, mark: Mark) -> bool:

@@ -75,7 +75,7 @@ class VotingMonitor:
         """The height at which it is behind, and since when."""
 
     def list_non_voters(self) -> list[str]:
-        """Return who reports that it cannot vote: this validator and its connected peers."""
+        """Return the validators that report being unable to vote, of this one and its peers."""
         links, statuses = self._get_peers()
         reports = statuses.peers
         names = [name for name in links.reached & reports.keys() if reports[name].status.is_silent]

@@ -70,7 +70,7 @@ class ReplicaEngine(LocalEngine):
         weights: Callable[[], Weights],
         others: list[str] | None = None,
         *,
-        leaders_lie: bool = False,
+        is_bft: bool = False,
     ) -> None:
         """Start without a known leader.
 
@@ -80,7 +80,7 @@ class ReplicaEngine(LocalEngine):
             weights: returns the voting weights for the next block; empty if the protocol chooses
                 its voters itself.
             others: all other validators; the list changes as they join and leave.
-            leaders_lie: whether the protocol can replace a leader that censors transactions. If so,
+            is_bft: whether the protocol can replace a leader that censors transactions. If so,
                 long-pending transactions are broadcast to all validators.
         """
         super().__init__(ledger)
@@ -102,7 +102,7 @@ class ReplicaEngine(LocalEngine):
             weights,
             self._tokens,
             lambda: self._ended or bool(self._outputs) or self.is_catching_up,
-            leaders_lie=leaders_lie,
+            is_bft=is_bft,
         )
         self.led_rounds = LedRounds([entry.market for entry in ledger.application.genesis.markets])
         self.retained = RetainedBlocks()
@@ -395,7 +395,7 @@ class ReplicaEngine(LocalEngine):
         """
         time_s = self.read_time_s()
         proposals = self._proposals
-        if proposals.leaders_lie and proposals.pool.next_block(self.application, time_s):
+        if proposals.is_bft and proposals.pool.next_block(self.application, time_s):
             return True
         waiting = self._validated_pending()
         is_early = self.application.is_early
@@ -404,7 +404,7 @@ class ReplicaEngine(LocalEngine):
 
     def _broadcast_pending(self) -> None:
         """Broadcast pending transactions, so that all validators detect a censoring leader."""
-        if not self._proposals.leaders_lie:
+        if not self._proposals.is_bft:
             return
         waiting = [
             (pending.transaction.raw, pending.payload) for pending in self._validated_pending()

@@ -124,7 +124,7 @@ class Host:
         snapshot: Callable[[], bytes] = getattr(self._view, "snapshot", bytes)
         return snapshot()
 
-    def received(self, peer: str, data: bytes) -> None:
+    def receive(self, peer: str, data: bytes) -> None:
         """Deliver a peer's frame to the replica."""
         if self.idle_timers.is_wake_up_call(peer, self._leadership.leader):
             self.wake()
@@ -246,7 +246,7 @@ class Host:
     def _announce(self) -> None:
         """Fire the heartbeat early to announce a commit, unless a sent message carries it."""
         del self._timers[ANNOUNCE]
-        if timer := self._view.hurried():
+        if timer := self._view.get_update_timer():
             self.feed(TimerFired(timer))
 
 

@@ -77,7 +77,7 @@ async def make_network(
             raise _stale_log_error(home, protocol.promises, position, begun)
         # The signer may know a term or vote that the log lacks. Persist it first, so that the
         # replica starts bound by everything that its key has signed.
-        if owed := protocol.promises.owed(position, begun.position):
+        if owed := protocol.promises.list_missing_records(position, begun.position):
             wal.append(owed)
             stored, position = protocol.recover(first, [*records, *owed])
         origin = _origin(settings, roster.others, stored, chain)
@@ -122,14 +122,14 @@ async def make_network(
 
         def on_frame(peer: str, channel: int, data: bytes) -> None:
             if channel == REPLICA:
-                host.received(peer, data)
+                host.receive(peer, data)
                 if guard is not None:
                     guard.service.flush()
             elif channel == GUARD_CHANNEL:
                 if guard is not None:
                     guard.service.receive(peer, data)
             else:
-                thread.received(peer, channel, data)
+                thread.receive(peer, channel, data)
 
         own = settings.listening
         mesh = Mesh(
@@ -160,7 +160,7 @@ async def make_network(
             try:
                 roster.check_dismissals(dismissed_by)
             except InputError as error:
-                thread.failed(error)
+                thread.report_failure(error)
 
         contacts, dismissed_by = set(roster.others), set[str]()
         mesh.dismissed = on_dismissal
@@ -193,7 +193,10 @@ def _stale_log_error(
     home: Path, promises: Promises, log: Position, begun: Begun
 ) -> SignerRefusedError:
     """Return the error for a validator that was restored from an older copy."""
-    (term, last), (signed_term, _) = promises.place(log), promises.place(begun.position)
+    (term, last), (signed_term, _) = (
+        promises.get_progress(log),
+        promises.get_progress(begun.position),
+    )
     return SignerRefusedError(
         f"{home}: was restored from an older copy: its log ends at {last} in term {term}, but this "
         f"validator has signed up to {begun.reach} in term {signed_term}; it stays silent until "

@@ -60,7 +60,7 @@ class Proposals:
         tokens: Iterator[int],
         is_behind: Callable[[], bool],
         *,
-        leaders_lie: bool,
+        is_bft: bool,
     ) -> None:
         """Start without a known leader.
 
@@ -70,7 +70,7 @@ class Proposals:
             weights: see `ReplicaEngine`, which also describes the other arguments.
         """
         self.leadership = Leadership(0, "", ready=False)
-        self.leaders_lie = leaders_lie
+        self.is_bft = is_bft
         self.pool = Pool()
         self.clocks = PeerClocks(name, StatusExchange(lambda: ledger.application.height))
         self._name, self._ledger, self._network = name, ledger, network
@@ -98,7 +98,7 @@ class Proposals:
     @property
     def is_awaiting_votes(self) -> bool:
         """Whether a BFT leader has a proposal in flight, with no idle tick since the last block."""
-        is_fresh = self.leaders_lie and not self._idle_ticks and not self._is_behind()
+        is_fresh = self.is_bft and not self._idle_ticks and not self._is_behind()
         return bool(self._proposed) and is_fresh
 
     @property
@@ -126,7 +126,7 @@ class Proposals:
         if (leadership.term, leadership.leader) == (before.term, before.leader):
             return False
         self._proposed = self._idle_ticks = 0
-        if not self.leaders_lie:
+        if not self.is_bft:
             self.pool.clear()
         return True
 
@@ -148,7 +148,7 @@ class Proposals:
 
     def take(self, items: Iterable[Item]) -> None:
         """Add transactions forwarded by a peer until the mempool is full."""
-        if not self._leads and not self.leaders_lie:
+        if not self._leads and not self.is_bft:
             return  # the sender forwards them again once it learns the leader
         before = len(self.pool)
         checked, application = self._ledger.checked, self._ledger.application
@@ -185,7 +185,7 @@ class Proposals:
         Args:
             idle: whether the chain is idle, so that an empty block may prove the last one.
         """
-        if idle and self.leaders_lie and not self._is_behind():
+        if idle and self.is_bft and not self._is_behind():
             self._report_stall()
         if not self.leadership.ready or self._proposed or self._is_behind():
             return
@@ -216,7 +216,7 @@ class Proposals:
 
     def _may_set_time(self) -> bool:
         """Return whether this leader's clock may date a block; if not, hand over the leadership."""
-        if self.leaders_lie or not self._ledger.application.is_timed:
+        if self.is_bft or not self._ledger.application.is_timed:
             return True  # Byzantine replicas compare the header time with their own clocks
         trusted = self.clocks.list_trusted(self.leadership.weights)
         if trusted and self._name not in trusted:

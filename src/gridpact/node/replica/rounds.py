@@ -38,6 +38,6 @@ class LedRounds:
                 self._waited_for[market] = entry.value.number, acknowledged
 
     def waited_for(self, market: str, number: int) -> tuple[str, ...]:
-        """Return who acknowledged the latest round's last block; empty unless this node led."""
+        """Return the validators that acknowledged the latest round; empty unless this node led."""
         latest, validators = self._waited_for.get(market, (0, ()))
         return validators if latest == number else ()

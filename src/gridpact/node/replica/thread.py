@@ -160,13 +160,13 @@ class NetworkThread:
         """Pass an output of the replica to the application's loop."""
         self._call_home(self._tell_to, output)
 
-    def received(self, peer: str, channel: int, data: bytes) -> None:
+    def receive(self, peer: str, channel: int, data: bytes) -> None:
         """Queue a non-consensus message for the application; drop it if the backlog is full."""
         if self._queued[peer] - self._handled[peer] < BACKLOG_BYTES_MAX:
             self._queued[peer] += max(len(data), MESSAGE_COST_BYTES)
             self._call_home(self._handle, peer, channel, data)
 
-    def failed(self, error: Exception) -> None:
+    def report_failure(self, error: Exception) -> None:
         """Report a fatal error to the application's loop and stop the thread."""
         self._call_failed(error)
         self._end.set()
@@ -218,7 +218,7 @@ class NetworkThread:
         """Stop on an exception in a callback: a disk failure, a signer failure or a bug."""
         error = context.get("exception")
         if isinstance(error, Exception):
-            self.failed(error)
+            self.report_failure(error)
         else:
             loop.default_exception_handler(context)
 

@@ -94,7 +94,7 @@ class ReplicaValidator(Validator):
             self._network,
             self._weights,
             others,
-            leaders_lie=protocol_of(self.settings.engine).finality is Finality.BYZANTINE,
+            is_bft=protocol_of(self.settings.engine).finality is Finality.BYZANTINE,
         )
         self.engine.failed = self._on_failure
         self._network.statuses = self.engine.statuses

@@ -315,7 +315,7 @@ class RemoteEngine:
 async def _who_acknowledged(
     path: Path, market: str, round_number: int
 ) -> api.Acknowledgements | None:
-    """Ask one node who acknowledged a round; None if it is down, slow or of an old release."""
+    """Fetch a round's acknowledgements; None if the node is down, slow or of an old release."""
     with contextlib.suppress(OSError, LocalApiError):
         async with asyncio.timeout(SILENT_S):
             with unix_address(path) as address:

@@ -60,12 +60,12 @@ _Mark = TypeVar("_Mark", Behind, Permission, Rollback)
 
 
 def read_rollback(folder: Path) -> Rollback:
-    """Return what peers have shown to a signer; raise StoreError if the file is damaged."""
+    """Return the evidence that a signer has from peers; raise StoreError if it is damaged."""
     return _read(folder / ROLLBACK, Rollback) or Rollback()
 
 
 def write_rollback(folder: Path, rollback: Rollback) -> None:
-    """Store what peers have shown to a signer; raise StoreError if the write fails."""
+    """Store the evidence that a signer has from peers; raise StoreError if the write fails."""
     _write(folder / ROLLBACK, rollback)
 
 

@@ -351,7 +351,7 @@ class _Replay:
     def _check_balances(
         self, where: str, changes: Mapping[str, Entry | None], *, all_accounts: bool
     ) -> None:
-        """Check that what has changed balances and, with `all_accounts`, that all money does."""
+        """Check that the changes balance and, with `all_accounts`, that all money does."""
         slots = {
             key: entry.value
             for key, entry in changes.items()

@@ -51,7 +51,7 @@ def prove_states(
         entries, state_map = application.state.entries, application.state_map
     else:
         entries = dict(store.entries(resident.known))
-        state_map = StateMap.empty().updated(
+        state_map = StateMap.empty().with_changes(
             {name.encode(): entry.content() for name, entry in entries.items()}
         )
     if state_map.root != record.market_root:

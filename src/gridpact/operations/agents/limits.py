@@ -10,5 +10,5 @@ from gridpact.operations.agents.contract import AgentContext
 
 
 def cap_wh(context: AgentContext[Any], start_s: int, side: Side, total_wh: int) -> int:
-    """Reduce the sum of the member's orders on one side of a slot to what the ledger accepts."""
+    """Reduce the sum of the member's orders on one side of a slot to the ledger's limit."""
     return cap_total_wh(context.view, context.market, context.member, start_s, side, total_wh)

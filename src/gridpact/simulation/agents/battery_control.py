@@ -1,4 +1,4 @@
-"""Control of a home's battery in one slot: its planned step, corrected for what really happens."""
+"""Control of a household's battery in one slot: its planned step, corrected for actual flows."""
 
 from __future__ import annotations
 

@@ -151,7 +151,9 @@ class LearnedForecast:
             slots: number of slots T, at most three days; they may extend beyond the traded ones.
         """
         invariant(0 <= first < len(self._profiles.slots), f"slot {first} is not traded")
-        max_slots = self._column(self._known(first), HORIZON_DAYS_MAX) - self._known(first)
+        max_slots = self._column(
+            self._count_known_slots(first), HORIZON_DAYS_MAX
+        ) - self._count_known_slots(first)
         invariant(
             0 < slots <= max_slots, f"a horizon of {slots} slots exceeds the maximum of {max_slots}"
         )
@@ -161,7 +163,7 @@ class LearnedForecast:
 
     def _band(self, first: int, slots: int) -> ForecastBand:
         model = self._model(first)
-        known, members = self._known(first), len(self._profiles.load_wh)
+        known, members = self._count_known_slots(first), len(self._profiles.load_wh)
         if model is None:
             season_days = LAG_DAYS if self._days(0, known) >= LAG_DAYS else 1
             net_wh = seasonal_path(self._profiles, 0, [season_days] * members, first, slots)
@@ -180,7 +182,7 @@ class LearnedForecast:
         ).reshape(len(QUANTILES), members, slots)
         return ForecastBand(rounded_wh[0], rounded_wh[1], rounded_wh[2], learned=True)
 
-    def _known(self, first: int) -> int:
+    def _count_known_slots(self, first: int) -> int:
         """Return the number of slots, history included, that precede the traded slot `first`."""
         return self._profiles.history + first
 
@@ -197,7 +199,7 @@ class LearnedForecast:
 
         Energies are rescaled to the length of the first slot at constant power.
         """
-        known = slice(oldest, self._known(first))
+        known = slice(oldest, self._count_known_slots(first))
         actual_wh = self._profiles.pv_wh[:, known] - self._profiles.load_wh[:, known]
         net_wh: FloatArray = actual_wh / self._size[known]
         return net_wh

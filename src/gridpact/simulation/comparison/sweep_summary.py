@@ -114,7 +114,7 @@ def split_summary(summary: pl.DataFrame) -> tuple[list[str], list[Combination]]:
 
 
 def explain_intervals(combinations: Sequence[Combination]) -> str:
-    """Say what the intervals rest on, or why there are none."""
+    """Explain the basis of the intervals, or why there are none."""
     fewest, most = (choose(c.seeds for c in combinations) for choose in (min, max))
     if most == 1:
         return "Each figure is from one run. Vary the seed to get confidence intervals."

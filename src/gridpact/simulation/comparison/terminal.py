@@ -61,7 +61,7 @@ class ComparisonTable:
         if self.page is not None:
             yield Text()
             yield Text("Open the page", style="dim")
-            yield paper.copied(str(self.page))
+            yield paper.format_copyable(str(self.page))
 
 
 class _Column(NamedTuple):

@@ -53,7 +53,7 @@ class LiveDevices:
         """Return the settlement delay of a slot; 0 if no device is connected."""
         return self._patience_s if any(self.changes.at(start_s).values()) else 0
 
-    async def reported(self, start_s: int) -> Mapping[str, Device]:
+    async def read_status(self, start_s: int) -> Mapping[str, Device]:
         """Return the status of each member's device in a slot."""
         known = self.changes.at(start_s)
         outside = [name for name, reports in known.items() if reports]

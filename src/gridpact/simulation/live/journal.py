@@ -24,7 +24,7 @@ class Began(msgspec.Struct, frozen=True, tag="began"):
     """Initial (import, export) register values of each member's meter."""
 
 
-class Limited(msgspec.Struct, frozen=True, tag="limits"):
+class LimitChange(msgspec.Struct, frozen=True, tag="limits"):
     """A member set its standing limits, or cleared them so that its agent quotes again."""
 
     from_s: int
@@ -34,7 +34,7 @@ class Limited(msgspec.Struct, frozen=True, tag="limits"):
     """(minimum selling price, maximum buying price), in micro-currency per kWh."""
 
 
-class Metered(msgspec.Struct, frozen=True, tag="metered"):
+class MeterChange(msgspec.Struct, frozen=True, tag="metered"):
     """A member connected or disconnected an external meter, effective from a slot."""
 
     from_s: int
@@ -46,14 +46,14 @@ class Silent(msgspec.Struct, frozen=True, tag="silent"):
     """A journal entry that only earlier releases wrote; it is read and ignored."""
 
 
-class Waited(msgspec.Struct, frozen=True, tag="waited"):
+class ClockWait(msgspec.Struct, frozen=True, tag="waited"):
     """The simulation has finished a wait for its clock; see `gridpact.simulation.live.replay`."""
 
     height: int
     """Height of the ledger at that moment."""
 
 
-Note = Began | Limited | Metered | Silent | Waited
+Note = Began | LimitChange | MeterChange | Silent | ClockWait
 _LINE = msgspec.json.Decoder(Note)
 
 

@@ -14,7 +14,7 @@ from gridpact.core.registry import MARKETS, load
 from gridpact.node import EnginePort
 from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.simulation.live.clock import LiveClock
-from gridpact.simulation.live.journal import Limited, Metered
+from gridpact.simulation.live.journal import LimitChange, MeterChange
 from gridpact.simulation.live.limits import check_limits
 from gridpact.simulation.live.meter_registers import MeterRegisters
 from gridpact.simulation.live.results import DeviceKey, MarketNow, MemberDay
@@ -196,7 +196,7 @@ class LiveMarket:
         if limits is not None:
             check_limits(limits, run.prices, self.scenario.currency)
             pair = limits.sell_above_micro_per_kwh, limits.buy_below_micro_per_kwh
-        run.decide(Limited(run.limits.from_s, participant_id, pair))
+        run.decide(LimitChange(run.limits.from_s, participant_id, pair))
 
     def connect_device(self, participant_id: str) -> DeviceKey:
         """Let an external device report a member's readings, from the next slot on.
@@ -215,7 +215,7 @@ class LiveMarket:
                 "[certificates] table needs simulated meters; remove these tables from the scenario"
             )
             raise InputError([Problem(participant_id, text)])
-        run.decide(Metered(run.closed_s + 1, participant_id, outside=True))
+        run.decide(MeterChange(run.closed_s + 1, participant_id, outside=True))
         meter_id = self.scenario.members[row].meter_id
         return DeviceKey(participant_id, meter_id, run.keys.pair(meter_id)[1][:32])
 
@@ -229,7 +229,7 @@ class LiveMarket:
         if not self.member(participant_id).has_device:
             raise InputError([Problem(participant_id, "has no device; nothing to disconnect")])
         run = self._run
-        run.decide(Metered(run.closed_s + 1, participant_id, outside=False))
+        run.decide(MeterChange(run.closed_s + 1, participant_id, outside=False))
 
     def registers(self, participant_id: str) -> MeterRegisters:
         """Return a simulated home's current register values, for a program that acts as its meter.

@@ -25,7 +25,7 @@ from gridpact.node import EmbeddedEngine, LedgerStore
 from gridpact.node.engine.identity import EMBEDDED, engine_state
 from gridpact.node.engine.local import ResidentState
 from gridpact.node.engine.signature_worker import verify_signature
-from gridpact.simulation.live.journal import Journal, Waited
+from gridpact.simulation.live.journal import ClockWait, Journal
 
 WAITS = "waits.jsonl"
 """File in the ledger's folder. A ledger without it cannot be replayed."""
@@ -54,7 +54,9 @@ class ReplayingEngine(EmbeddedEngine):
         if self._waits is None or not store.height():
             self.caught_up.set()
             return
-        self._heights.extend(note.height for note in self._waits.read() if isinstance(note, Waited))
+        self._heights.extend(
+            note.height for note in self._waits.read() if isinstance(note, ClockWait)
+        )
         application = Application(
             store.genesis, engine_state(store.genesis, EMBEDDED), verify_signature
         )
@@ -98,7 +100,7 @@ class ReplayingEngine(EmbeddedEngine):
             StoreError: the file could not be written.
         """
         if self._waits is not None:
-            self._waits.write(Waited(self.application.height))
+            self._waits.write(ClockWait(self.application.height))
 
     def end_replay(self) -> None:
         """Execute the remaining blocks, which only devices and members can have caused.

@@ -24,7 +24,7 @@ from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.view import StateView
 from gridpact.simulation.live.day_view import DayBook
 from gridpact.simulation.live.devices import LiveDevices
-from gridpact.simulation.live.journal import Began, Journal, Limited, Metered, Note
+from gridpact.simulation.live.journal import Began, Journal, LimitChange, MeterChange, Note
 from gridpact.simulation.live.limits import LiveLimits, price_range
 from gridpact.simulation.live.meter_registers import MeterRegisters, register_at
 from gridpact.simulation.live.replay import WAITS, ReplayingEngine
@@ -104,10 +104,10 @@ class LiveRun:
         match note:
             case Began():
                 self.begin_wh = note.registers_wh
-            case Limited():
+            case LimitChange():
                 limits = StandingLimits(*note.limits) if note.limits is not None else None
                 self.limits.add(note.participant, note.from_s, limits)
-            case Metered():
+            case MeterChange():
                 self.devices.changes.add(note.participant, note.from_s, note.outside)
 
     def decide(self, note: Note) -> None:
@@ -136,8 +136,8 @@ class LiveRun:
         limits, devices = self.limits.latest(), self.devices.changes.latest()
         return [
             Began(first_day.isoformat(), registers_wh),
-            *(Limited(0, name, _pair(value)) for name, value in limits.items()),
-            *(Metered(0, name, outside=True) for name, outside in devices.items() if outside),
+            *(LimitChange(0, name, _pair(value)) for name, value in limits.items()),
+            *(MeterChange(0, name, outside=True) for name, outside in devices.items() if outside),
         ]
 
 

@@ -58,12 +58,12 @@ class Community:
         await driver.barrier()
         boxes = {node: encrypt_part(node_part, keys[0]) for node, node_part in self._known.items()}
         await driver.send(
-            [(node, Kind.NODE_PART, self._noted(box)) for node, box in boxes.items()],
+            [(node, Kind.NODE_PART, self._build_note(box)) for node, box in boxes.items()],
         )
         await driver.barrier()
         merged = join_parts([decrypt_part(box, *keys) for box in boxes.values()])
         box = encrypt_part(merged, public_key)
-        await driver.send([(SECURITY, Kind.CHAIN_PACKAGE, self._noted(box))])
+        await driver.send([(SECURITY, Kind.CHAIN_PACKAGE, self._build_note(box))])
         await driver.barrier()
         return box
 
@@ -72,5 +72,5 @@ class Community:
         share = NoteShare(self._instruction, sha256(box))
         await self._driver.send([(self.name, Kind.CHAIN_SHARE, share)])
 
-    def _noted(self, box: bytes) -> NotePackage:
+    def _build_note(self, box: bytes) -> NotePackage:
         return NotePackage(self.name, self._instruction, sha256(box))

@@ -50,7 +50,7 @@ from gridpact.ledger.rules.transactions import (
 from gridpact.ledger.settlement.arbitration import CENTRE, Mode, exposure
 from gridpact.node import SimulatedKeys
 from gridpact.node.engine.identity import EMBEDDED
-from gridpact.node.launcher import hosted, running_ledger
+from gridpact.node.launcher import run_engine, running_ledger
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.simulation.outsourcing.anchorers import Anchorers
 from gridpact.simulation.outsourcing.communities import Community
@@ -195,7 +195,7 @@ def outsource_on_ledger(
 
             async def begun(ledger: Path, chain: str) -> ChainDriver:
                 genesis = genesis_of_trace(keys, chain, validators)
-                engine = await stack.enter_async_context(hosted(hosts.engine, ledger, genesis))
+                engine = await stack.enter_async_context(run_engine(hosts.engine, ledger, genesis))
                 return ChainDriver.on(engine, keys)
 
             driver = await begun(folder / LEDGER, "tracing")
@@ -365,7 +365,7 @@ class _JobSimulation:
                 answer = self.answers[place] = compute_in_house(problem, UNITS)
                 return GRID_COMPANY, sha256(b"in the clear"), sha256(answer.x_mw.tobytes())
             reply = await hire(problem, UNITS, self.providers[name], terms)
-            if reply is None or (decoded := reply.opened()) is None:
+            if reply is None or (decoded := reply.unmask()) is None:
                 return None
             self.answers[place] = decoded
             return name, *reply.hashes

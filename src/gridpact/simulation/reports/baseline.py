@@ -48,7 +48,7 @@ _LABELS = {
 
 
 def describe_baseline(result: RunResult) -> str:
-    """Return a sentence that says what the gains are measured against."""
+    """Return a sentence that names the baseline of the gains."""
     if not result.changed_members:
         return "Compared with the feed-in and retail tariffs alone, for the same meter readings."
     return (
@@ -58,7 +58,7 @@ def describe_baseline(result: RunResult) -> str:
 
 
 def describe_own_readings(result: RunResult, account: Account, at_tariffs: str) -> str:
-    """Tell a member how the market changed its readings, and what generation it had to spill.
+    """Describe the market's effect on a member's readings, and the curtailed generation.
 
     Args:
         at_tariffs: the formatted size of `account.at_tariffs_nano`.

@@ -28,7 +28,7 @@ def estimates_by_member(result: RunResult) -> dict[str, Estimated]:
     return members
 
 
-def marked(text: str, *, estimated: bool) -> str:
+def mark_estimate(text: str, *, estimated: bool) -> str:
     """Prefix an amount with `MARK` if it is based on an estimate."""
     return f"{MARK}{NO_BREAK}{text}" if estimated else text
 

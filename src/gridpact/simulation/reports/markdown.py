@@ -12,7 +12,7 @@ from gridpact.core.text.amounts import money_fixed, real_text
 from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import text_of
 from gridpact.simulation.reports.commands import NO_LEDGER, checking_commands
-from gridpact.simulation.reports.estimates import MARK_EXPLAINED, estimates_by_member, marked
+from gridpact.simulation.reports.estimates import MARK_EXPLAINED, estimates_by_member, mark_estimate
 from gridpact.simulation.reports.facts import facts_of, heading_of
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.page.corrections_section import corrected_bills
@@ -143,7 +143,7 @@ def _format_bills(result: RunResult) -> list[str]:
     rows: list[Sequence[str]] = [
         (
             rounded.participant_id,
-            marked(
+            mark_estimate(
                 money_fixed(rounded.total_nano, digits),
                 estimated=rounded.participant_id in estimated,
             ),

@@ -76,10 +76,10 @@ class RunTable:
             yield Text()
         for command in checking_commands(result, self.program):
             yield Text(command.purpose, style="dim")
-            yield paper.copied(command.broken(options.max_width))
+            yield paper.format_copyable(command.broken(options.max_width))
         if self.report_path is not None:
             yield Text("Open the report", style="dim")
-            yield paper.copied(str(self.report_path))
+            yield paper.format_copyable(str(self.report_path))
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +98,7 @@ class Terminal:
         encoded = words.translate(_ASCII).encode(self.encoding, "replace")
         return Text(encoded.decode(self.encoding), style=style)
 
-    def copied(self, words: str) -> Text:
+    def format_copyable(self, words: str) -> Text:
         """Return text that is meant to be copied, and so is left for the terminal to wrap."""
         text = self.text(words, "cyan")
         text.no_wrap, text.overflow = True, "ignore"

@@ -146,10 +146,10 @@ def _aggregate_steps(slots: pl.DataFrame, grid: pl.DataFrame) -> pl.DataFrame:
     )
 
 
-def known(values: Iterable[float | None]) -> list[float]:
+def drop_missing(values: Iterable[float | None]) -> list[float]:
     """Return the values that are neither None nor NaN.
 
-    >>> known([1.0, None, float("nan")])
+    >>> drop_missing([1.0, None, float("nan")])
     [1.0]
     """
     return [value for value in values if value is not None and not isnan(value)]

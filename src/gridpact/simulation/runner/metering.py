@@ -71,7 +71,7 @@ class Devices(Protocol):
     def waits_s(self, start_s: int) -> int:
         """Return how many seconds after a slot's end settlement waits for external meters."""
 
-    async def reported(self, start_s: int) -> Mapping[str, Device]:
+    async def read_status(self, start_s: int) -> Mapping[str, Device]:
         """Return the current status of the external meters for a slot, by owner."""
 
 
@@ -211,7 +211,7 @@ class Metering(MeterValues):
             after_restart: skip the meters that have already reported.
         """
         reported = await self._read_reported(index) if after_restart else set()
-        devices = await self.devices.reported(self._start_s(index)) if self.devices else {}
+        devices = await self.devices.read_status(self._start_s(index)) if self.devices else {}
         transactions = []
         for number, measured in enumerate(self.read_actual(index)):
             row, meter_id = self._players.meters[number]

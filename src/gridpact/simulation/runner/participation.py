@@ -31,7 +31,7 @@ async def report_participation(validators: RemoteEngine, outbox: Outbox) -> None
     if quorum is None:
         return
 
-    def signed(name: str, statement: bytes) -> bytes:
+    def sign(name: str, statement: bytes) -> bytes:
         return countersign(outbox.wallet.genesis_hash, outbox.wallet.keys.pair(name)[1], statement)
 
     ack_statement = acknowledgement(outbox.market, participation.number, quorum.name)
@@ -39,10 +39,10 @@ async def report_participation(validators: RemoteEngine, outbox: Outbox) -> None
         market=outbox.market,
         number=participation.number,
         leader=quorum.name,
-        signature=signed(
+        signature=sign(
             quorum.name, waited_for(outbox.market, participation.number, quorum.validators)
         ),
-        acknowledged=[(name, signed(name, ack_statement)) for name in quorum.validators],
+        acknowledged=[(name, sign(name, ack_statement)) for name in quorum.validators],
         submitted_ms=0,
     )
     await outbox.submit_checked([outbox.by(quorum.name, Kind.PARTICIPATION, body)])

@@ -11,7 +11,7 @@ from gridpact.core.codec import encode
 from gridpact.core.errors import InvariantError, invariant
 from gridpact.core.model import SlotPaths, TradePath
 from gridpact.core.model.grid import CurtailmentRule, GridLimits
-from gridpact.core.model.routes import RoutingMethod, Undelivered
+from gridpact.core.model.routes import RoutingMethod, UnroutedEnergy
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.grid import GridModel, curtail
 from gridpact.energy.grid.route_network import route_network
@@ -104,7 +104,7 @@ class Router:
 class DeliverableFlows(NamedTuple):
     """Result of curtailing trades by both power flow and routing."""
 
-    undelivered: tuple[Undelivered, ...]
+    undelivered: tuple[UnroutedEnergy, ...]
     """Undelivered energy per trade in input order, with the first element that limited it."""
     queue: PathQueue | None
     """Paths of the delivered energy; None without routing, or if some of it has no path."""
@@ -114,7 +114,7 @@ class DeliverableFlows(NamedTuple):
 
 def curtail_and_route(
     trades: Sequence[BusTrade],
-    curtailed: Callable[[Sequence[BusTrade]], Sequence[DeliverableTrade]],
+    limit_trades: Callable[[Sequence[BusTrade]], Sequence[DeliverableTrade]],
     router: Router | None,
     slot_length_s: int,
 ) -> DeliverableFlows:
@@ -125,7 +125,7 @@ def curtail_and_route(
 
     Args:
         trades: trades of one slot; `made` is the trade number.
-        curtailed: returns the deliverable part of each trade, in input order.
+        limit_trades: returns the deliverable part of each trade, in input order.
         router: None to skip routing.
         slot_length_s: slot length in seconds, positive.
     """
@@ -134,7 +134,7 @@ def curtail_and_route(
     causes: set[tuple[str, str]] = set()
     seller_bus = {trade.made: trade.seller_bus for trade in trades}
     for _ in range(ROUNDS_MAX):
-        deliverable = curtailed(remaining)
+        deliverable = limit_trades(remaining)
         for result, trade in zip(deliverable, remaining, strict=True):
             if result.curtailed_wh:
                 limited_by.setdefault(trade.made, result.bound_by[0] if result.bound_by else "")
@@ -157,7 +157,7 @@ def curtail_and_route(
             for trade in remaining
         ]
     undelivered = tuple(
-        Undelivered(trade.made, trade.energy_wh - result.energy_wh, limited_by[trade.made])
+        UnroutedEnergy(trade.made, trade.energy_wh - result.energy_wh, limited_by[trade.made])
         for trade, result in zip(trades, remaining, strict=True)
         if result.energy_wh < trade.energy_wh
     )
@@ -190,7 +190,7 @@ def plan_delivery(
     if not is_shared:
         return flows, {trade.made: fed.delivered_wh for trade, fed in pairs if fed.delivered_wh}
     undelivered = tuple(
-        Undelivered(trade.made, fed.curtailed_wh, next(iter(fed.bound_by), ""))
+        UnroutedEnergy(trade.made, fed.curtailed_wh, next(iter(fed.bound_by), ""))
         for trade, fed in pairs
         if fed.curtailed_wh
     )
@@ -214,7 +214,7 @@ class RoutedSlot:
 
     queue: PathQueue
     queue_hash: bytes
-    undelivered: tuple[Undelivered, ...]
+    undelivered: tuple[UnroutedEnergy, ...]
     losses_uwh: int
     """Losses on the paths, computed separately for each direction of a branch."""
     peak: Peak | None
@@ -234,12 +234,12 @@ def route_slot(
     model, limits = GridModel(network), GridLimits()
     zero_load_w = np.zeros(len(network.buses))
 
-    def curtailed(left: Sequence[BusTrade]) -> Sequence[DeliverableTrade]:
+    def limit_trades(left: Sequence[BusTrade]) -> Sequence[DeliverableTrade]:
         rule = CurtailmentRule.PRO_RATA
         return curtail(model, left, zero_load_w, rule, limits, slot_length_s=slot_length_s).trades
 
     router = Router(network, limits, method)
-    undelivered, queue, _ = curtail_and_route(trades, curtailed, router, slot_length_s)
+    undelivered, queue, _ = curtail_and_route(trades, limit_trades, router, slot_length_s)
     if queue is None:
         raise InvariantError("no paths")
     return RoutedSlot(

@@ -19,7 +19,7 @@ from gridpact.node import EnginePort, LedgerStore, SimulatedKeys, Wallet
 from gridpact.node.engine.batch import BatchEngine, BatchWallet, batch_engine
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.engine.memory import MemoryEngine, UnsignedWallet
-from gridpact.node.launcher import NETWORK, hosted
+from gridpact.node.launcher import NETWORK, run_engine
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.simulation.runner.carbon_checks import TRACER_MODULE, CarbonCheckRun, checks_carbon
 from gridpact.simulation.runner.genesis import genesis_of
@@ -49,7 +49,7 @@ def run_scenario(
     Args:
         scenario: the scenario to run.
         folder: folder for the ledger; it must be empty or absent.
-        engine: name of the engine, as for `hosted`.
+        engine: name of the engine, as for `run_engine`.
         validators: number of validators on a networked engine; `VALIDATORS` if None.
         progress: called with (completed slots, total slots, result of the latest slot).
         trade_log: receives all orders and trades.
@@ -123,7 +123,7 @@ async def _trade(
     async with (
         batch_engine(folder, genesis)
         if engine_name == EMBEDDED
-        else hosted(engine_name, folder, genesis, program=program)
+        else run_engine(engine_name, folder, genesis, program=program)
     ) as engine:
         trader = DayTrader(engine, scenario, profiles, _make_wallet(keys, engine), players=players)
         if module:

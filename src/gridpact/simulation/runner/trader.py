@@ -164,7 +164,7 @@ class DayTrader:
         await self.duties.open_day(self.profiles.slots[first:end], tariffs)
 
     async def _register(self) -> None:
-        """Register the members, and whatever the scenario needs before its first day."""
+        """Register the members, and set up the scenario for its first day."""
         await self.outbox.submit_checked(
             registrations(self.scenario, self.players.meters, self.outbox)
         )

@@ -41,7 +41,7 @@ def read_allowances(top: TableReader, members: Sequence[Member]) -> AllowancePol
     if not top.has("allowances"):
         return None
     table = top.table("allowances")
-    if not top.given("carbon"):
+    if not top.get_raw("carbon"):
         remedy = "add a [carbon] table, which needs a network"
         table.problem("per_member_day", f"allowances require carbon tracing; {remedy}")
     if any(member.participant_id == ALLOWANCE_AUTHORITY for member in members):

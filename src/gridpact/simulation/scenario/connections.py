@@ -153,7 +153,7 @@ def read_bus(row: TableReader, places: Connections, usual: str = "") -> str:
         return ""
     if bus not in places.buses:
         hint = closest(bus, places.buses) or "; correct it"
-        origin = "" if row.given("bus") else ", where the load is in SimBench's grid,"
+        origin = "" if row.get_raw("bus") else ", where the load is in SimBench's grid,"
         row.problem("bus", f"{shown(bus)}{origin} is not known; allowed: {allowed}{hint}")
     elif bus not in places.supplied:
         row.problem("bus", no_supply(bus, places))

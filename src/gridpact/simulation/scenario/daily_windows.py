@@ -32,7 +32,7 @@ def read_daily_window(row: TableReader) -> DailyWindow:
 
 def check_span(row: TableReader, from_minute: int, to_minute: int) -> None:
     """Report a window that is empty or starts at 24:00."""
-    if row.given("from") == "24:00":
+    if row.get_raw("from") == "24:00":
         row.problem("from", "'24:00' is the end of a day; write \"00:00\" for midnight")
     if not row.faulty("from", "to") and from_minute == to_minute:
         row.problem("to", 'is the same as from; for a whole day write "00:00" to "24:00"')

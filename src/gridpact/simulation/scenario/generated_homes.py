@@ -81,18 +81,18 @@ def generate_homes(
     table = top.table("population")
     names = [f"home-{n}" for n in range(1, table.integer("homes", 1, HOMES_MAX) + 1)]
     for row in rows:
-        if row.given("id") in names:
-            row.problem("id", f"{row.given('id')!r} is a home of [population]; rename it")
+        if row.get_raw("id") in names:
+            row.problem("id", f"{row.get_raw('id')!r} is a home of [population]; rename it")
     percents = _read_shares(top, table)
     if offered.of_grid:
-        listed = [row.given("load") for row in rows]
+        listed = [row.get_raw("load") for row in rows]
         sites = _draw_grid_sites(table, names, seed, listed)
     else:
         sites = _draw_file_sites(table, names, seed, offered, needs_pv=percents[PV] > 0)
     sites = _connect(table, sites, seed, offered)
     table.refuse(("id",), "the homes are named home-1, home-2 and so on")
     table.refuse((BATTERY, "own_battery"), "[battery] and battery_percent give the batteries")
-    template = {key: table.given(key) for key in table.unknown()}
+    template = {key: table.get_raw(key) for key in table.unknown()}
     # A fully equipped home comes first, so that mistakes show whatever the shares and the seed.
     sample_keys = _select_keys(template, names[0], {PV, VEHICLE, HEAT_PUMP})
     sample = _read_home(table, sample_keys, replace(sites[0], pv="pv"), read_member)
@@ -116,7 +116,7 @@ def _read_shares(top: TableReader, table: TableReader) -> dict[str, int]:
     percents = {PV: table.integer("pv_percent", 0, 100, default=0)}
     for kind, header in DEVICE_TABLES.items():
         key = f"{kind}_percent"
-        is_described = top.has(kind) if kind == BATTERY else table.given(kind) is not None
+        is_described = top.has(kind) if kind == BATTERY else table.get_raw(kind) is not None
         usual = percents[PV] if kind == BATTERY else 100
         percents[kind] = table.integer(key, 0, 100, default=usual if is_described else 0)
         if percents[kind] and not is_described:

@@ -61,7 +61,7 @@ def read_import_limits(rows: Sequence[TableReader], slot_length_s: int) -> tuple
         for key, minute in (("from", window.from_minute), ("to", window.to_minute)):
             if minute * SECONDS_PER_MINUTE % slot_length_s:
                 message = f"is inside a slot of {slot_length_s} s; move it to a slot boundary"
-                row.problem(key, f"{row.given(key)} {message}")
+                row.problem(key, f"{row.get_raw(key)} {message}")
         announced = row.boolean("announced", default=True)
         power_w = row.integer("power_w", 0, QUANTITY_MAX, default=DEVICE_MIN_W)
         limits.append(ImportLimit(window, announced, power_w))

@@ -267,7 +267,7 @@ def _read_tariff_table(
     top: TableReader, network: TableReader, slot_length_s: int, *, any_prices: bool
 ) -> Tariff:
     """Read the tariff in the currency that the file names, even if that is invalid."""
-    currency = str(top.given("currency"))
+    currency = str(top.get_raw("currency"))
     table = top.table("tariff")
     region = network.name("region", default="local")
     return read_tariff(table, region, slot_length_s, currency=currency, any_prices=any_prices)
@@ -314,8 +314,8 @@ def _read_sealed_deposit(market: TableReader) -> int:
 
 def _read_tolerance(market: TableReader, *, scored: bool) -> int:
     """Read the tolerated share of undelivered contract energy, which needs member scores."""
-    score_settings = market.given("scores"), market.given("participation_permille")
-    if not (scored or any(score_settings) or market.given("voting") in {"scores", "delegates"}):
+    score_settings = market.get_raw("scores"), market.get_raw("participation_permille")
+    if not (scored or any(score_settings) or market.get_raw("voting") in {"scores", "delegates"}):
         market.refuse(("tolerance_permille",), "members are scored only with scores = true")
     return market.integer("tolerance_permille", 0, PERMILLE, default=SCORE_TOLERANCE_PERMILLE)
 

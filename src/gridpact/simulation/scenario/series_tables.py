@@ -38,7 +38,7 @@ def add_series(tariff: Tariff, top: TableReader, folder: Path, first_day: date) 
     """Read the series of a scenario's [tariff] with their files, recording problems in `top`."""
     if top.faulty("tariff"):
         return tariff
-    table, currency = top.table("tariff"), str(top.given("currency"))
+    table, currency = top.table("tariff"), str(top.get_raw("currency"))
     series = (
         _read_table(table, price, folder, currency, first_day)
         for price in PRICES
@@ -132,7 +132,7 @@ def _read_table(
 
 
 def _has_constant(tariff: TableReader, price: str) -> bool:
-    windows = tariff.tables("window") if isinstance(tariff.given("window"), list) else []
+    windows = tariff.tables("window") if isinstance(tariff.get_raw("window"), list) else []
     return any(table.has(f"{price}_micro_per_kwh") for table in (tariff, *windows))
 
 

@@ -211,7 +211,7 @@ def _read_slot_minute(row: TableReader, key: str, slot_length_s: int) -> int:
     if minute * SECONDS_PER_MINUTE % slot_length_s:
         row.problem(
             key,
-            f"{shown(row.given(key))} is inside a slot; allowed: multiples of slot_length_s = "
+            f"{shown(row.get_raw(key))} is inside a slot; allowed: multiples of slot_length_s = "
             f"{slot_length_s}; move it to the start of a slot",
         )
     return minute

@@ -18,7 +18,7 @@ from tests.unit.energy.routing.small_networks import HOUR_S, network, random_cas
 from gridpact.core.codec import decode, encode
 from gridpact.core.errors import InvariantError
 from gridpact.core.model.grid import BusTrade
-from gridpact.core.model.routes import PathQueue, RouteNetwork, Routing, Undelivered
+from gridpact.core.model.routes import PathQueue, RouteNetwork, Routing, UnroutedEnergy
 from gridpact.energy.routing import Ways, fault_of, queue_hash, route_greedily
 
 CASES = 300
@@ -61,7 +61,7 @@ def test_trades_are_routed_by_number_not_input_order() -> None:
     net = network(2, ("line", 0, 1, 500, 10))
     routing = route_and_validate(net, trade(7, 0, 1, 400), trade(2, 0, 1, 300))
     assert paths(routing) == {2: [(300, ["line"])], 7: [(200, ["line"])]}
-    assert routing.undelivered == (Undelivered(7, 200, "line"),)
+    assert routing.undelivered == (UnroutedEnergy(7, 200, "line"),)
 
 
 def test_each_direction_has_the_full_capacity() -> None:
@@ -74,7 +74,7 @@ def test_capacity_scales_with_slot_length() -> None:
     net = network(2, ("line", 0, 1, 999, 10))
     routing = route_and_validate(net, trade(0, 0, 1, 500), slot_length_s=900)
     assert paths(routing) == {0: [(249, ["line"])]}
-    assert routing.undelivered == (Undelivered(0, 251, "line"),)
+    assert routing.undelivered == (UnroutedEnergy(0, 251, "line"),)
 
 
 def test_seller_and_buyer_at_one_busbar_need_no_branch() -> None:
@@ -98,7 +98,7 @@ def test_seller_and_buyer_at_one_busbar_need_no_branch() -> None:
 def test_undeliverable_trade_names_its_bottleneck(net: RouteNetwork, place: str) -> None:
     routing = route_and_validate(net, trade(0, 0, 3, 400))
     assert paths(routing) == {0: []}
-    assert routing.undelivered == (Undelivered(0, 400, place),)
+    assert routing.undelivered == (UnroutedEnergy(0, 400, place),)
 
 
 def test_outage_reroutes_up_to_the_remaining_capacity() -> None:
@@ -108,7 +108,7 @@ def test_outage_reroutes_up_to_the_remaining_capacity() -> None:
     failed = replace(ring, branches=ring.branches[1:])
     routing = route_and_validate(failed, request)
     assert paths(routing) == {0: [(200, ["c", "b"])]}
-    assert routing.undelivered == (Undelivered(0, 100, "c"),)
+    assert routing.undelivered == (UnroutedEnergy(0, 100, "c"),)
 
 
 def test_duplicate_trade_numbers_are_rejected() -> None:

@@ -57,7 +57,7 @@ def own_hash(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_the_empty_map_is_32_zero_bytes() -> None:
     assert EMPTY.root == EMPTY_ROOT == bytes(32)
     assert len(EMPTY) == 0
-    assert EMPTY.updated({}).root == EMPTY_ROOT
+    assert EMPTY.with_changes({}).root == EMPTY_ROOT
 
 
 def test_a_key_is_hashed_apart_from_leaves_and_inner_nodes() -> None:
@@ -65,7 +65,7 @@ def test_a_key_is_hashed_apart_from_leaves_and_inner_nodes() -> None:
 
 
 def test_one_leaf_is_the_whole_tree() -> None:
-    alone = EMPTY.updated({b"key": A})
+    alone = EMPTY.with_changes({b"key": A})
     assert alone.root == sha256(b"\x03" + key_hash(b"key") + A).digest()
     assert len(alone) == 1
 
@@ -73,7 +73,7 @@ def test_one_leaf_is_the_whole_tree() -> None:
 @pytest.mark.usefixtures("own_hash")
 def test_leaves_sit_where_their_paths_diverge() -> None:
     left, high, low = at("0"), at("1101"), at("1100")
-    tree = EMPTY.updated({left: A, high: B, low: C})
+    tree = EMPTY.with_changes({left: A, high: B, low: C})
     fork = inner(leaf(low, C), leaf(high, B))
     stem = inner(EMPTY_ROOT, inner(fork, EMPTY_ROOT))
     assert tree.root == inner(leaf(left, A), stem)
@@ -83,29 +83,29 @@ def test_leaves_sit_where_their_paths_diverge() -> None:
 @pytest.mark.usefixtures("own_hash")
 def test_a_lone_leaf_rises_past_empty_subtrees() -> None:
     left, high, low = at("0"), at("1101"), at("1100")
-    three = EMPTY.updated({left: A, high: B, low: C})
-    assert three.updated({low: None}).root == inner(leaf(left, A), leaf(high, B))
-    assert three.updated({left: None, low: None}).root == leaf(high, B)
-    assert three.updated({left: None, low: None, high: None}).root == EMPTY_ROOT
-    assert three.updated({left: None}).updated({low: None}).root == leaf(high, B)
+    three = EMPTY.with_changes({left: A, high: B, low: C})
+    assert three.with_changes({low: None}).root == inner(leaf(left, A), leaf(high, B))
+    assert three.with_changes({left: None, low: None}).root == leaf(high, B)
+    assert three.with_changes({left: None, low: None, high: None}).root == EMPTY_ROOT
+    assert three.with_changes({left: None}).with_changes({low: None}).root == leaf(high, B)
 
 
 @pytest.mark.usefixtures("own_hash")
 def test_keys_may_differ_in_the_last_bit_only() -> None:
     even, odd = at("0" * 256), at("0" * 255 + "1")
-    tree = EMPTY.updated({even: A}).updated({odd: B})
-    assert tree.root == EMPTY.updated({odd: B, even: A}).root
+    tree = EMPTY.with_changes({even: A}).with_changes({odd: B})
+    assert tree.root == EMPTY.with_changes({odd: B, even: A}).root
     for key, content in ((even, A), (odd, B)):
         proof = tree.prove(key)
         assert len(proof.siblings) == DEPTH_MAX
         assert proof.siblings[1:] == (None,) * 255
         assert verify_map_proof(tree.root, key, content, proof)
         assert not verify_map_proof(tree.root, key, None, proof)
-    assert tree.updated({even: None}).root == leaf(odd, B)
+    assert tree.with_changes({even: None}).root == leaf(odd, B)
 
 
 def test_the_root_of_a_thousand_keys_never_changes_unannounced() -> None:
-    tree = EMPTY.updated(many(1000))
+    tree = EMPTY.with_changes(many(1000))
     assert tree.root.hex() == "1aabc98c68a8e602f354f40f92cd8ffe6b3bfd3df150b05f7c3af18cca37df73"
 
 
@@ -113,9 +113,9 @@ def test_the_root_of_a_thousand_keys_never_changes_unannounced() -> None:
 
 
 def test_updating_a_map_leaves_the_original_unchanged() -> None:
-    first = EMPTY.updated(many(50))
+    first = EMPTY.with_changes(many(50))
     root, proof = first.root, first.prove(b"key 7")
-    second = first.updated({b"key 7": A, b"key 8": None, b"new": B})
+    second = first.with_changes({b"key 7": A, b"key 8": None, b"new": B})
     assert (len(first), len(second)) == (50, 50)
     assert first.root == root != second.root
     assert first.prove(b"key 7") == proof
@@ -126,43 +126,43 @@ def test_updating_a_map_leaves_the_original_unchanged() -> None:
 
 
 def test_removing_an_absent_key_changes_nothing() -> None:
-    tree = EMPTY.updated(many(50))
+    tree = EMPTY.with_changes(many(50))
     for absent in ({b"absent": None}, {b"absent %d" % i: None for i in range(200)}):
-        assert tree.updated(absent).root == tree.root
-        assert len(tree.updated(absent)) == 50
-        assert EMPTY.updated(absent).root == EMPTY_ROOT
-        assert len(EMPTY.updated(absent)) == 0
-        single = EMPTY.updated({b"key": A})
-        assert single.updated(absent).root == single.root
-        assert len(single.updated(absent)) == 1
+        assert tree.with_changes(absent).root == tree.root
+        assert len(tree.with_changes(absent)) == 50
+        assert EMPTY.with_changes(absent).root == EMPTY_ROOT
+        assert len(EMPTY.with_changes(absent)) == 0
+        single = EMPTY.with_changes({b"key": A})
+        assert single.with_changes(absent).root == single.root
+        assert len(single.with_changes(absent)) == 1
 
 
 def test_the_same_content_again_changes_nothing() -> None:
-    tree = EMPTY.updated(many(50))
-    assert tree.updated(many(50)).root == tree.root
-    assert len(tree.updated(many(50))) == 50
+    tree = EMPTY.with_changes(many(50))
+    assert tree.with_changes(many(50)).root == tree.root
+    assert len(tree.with_changes(many(50))) == 50
 
 
 def test_keys_may_be_of_any_length() -> None:
     keys = [b"", b"\x00", b"\x00\x00", b"k" * 1000]
-    tree = EMPTY.updated(dict.fromkeys(keys, A))
+    tree = EMPTY.with_changes(dict.fromkeys(keys, A))
     assert len(tree) == 4
     assert all(verify_map_proof(tree.root, key, A, tree.prove(key)) for key in keys)
 
 
 @pytest.mark.parametrize("content", [b"", b"short", bytes(31), bytes(33)])
 def test_content_of_the_wrong_length_rejects_the_whole_batch(content: bytes) -> None:
-    tree = EMPTY.updated(many(5))
+    tree = EMPTY.with_changes(many(5))
     root = tree.root
     with pytest.raises(InvariantError, match=f"{len(content)} bytes; 32 are needed"):
-        tree.updated({b"good": A, b"bad": content})
+        tree.with_changes({b"good": A, b"bad": content})
     assert tree.root == root
     assert len(tree) == 5
 
 
 def test_a_batch_hashes_each_changed_node_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """Only the keys, their leaves and the inner nodes on their paths are hashed, once each."""
-    tree = EMPTY.updated(many(2000))
+    tree = EMPTY.with_changes(many(2000))
     changes = {b"key %d" % i: A for i in range(0, 2000, 10)}
     touched = {
         (depth, int.from_bytes(key_hash(key), "big") >> DEPTH_MAX - depth)
@@ -178,7 +178,7 @@ def test_a_batch_hashes_each_changed_node_once(monkeypatch: pytest.MonkeyPatch) 
 
     key_hash.cache_clear()
     monkeypatch.setattr(statemap, "sha256", counting_sha256)
-    tree.updated(changes)
+    tree.with_changes(changes)
     assert calls == 2 * len(changes) + len(touched)
 
 
@@ -187,7 +187,7 @@ def test_a_batch_hashes_each_changed_node_once(monkeypatch: pytest.MonkeyPatch) 
 
 def test_presence_and_absence_are_proven() -> None:
     content = many(200)
-    tree = EMPTY.updated(content)
+    tree = EMPTY.with_changes(content)
     for key, value in content.items():
         proof = tree.prove(key)
         assert proof.other is None
@@ -213,7 +213,7 @@ def test_everything_is_absent_from_the_empty_map() -> None:
 
 
 def test_proof_round_trips_through_the_codec() -> None:
-    tree = EMPTY.updated(many(200))
+    tree = EMPTY.with_changes(many(200))
     for key in (b"key 7", b"absent 1", b"absent 2", b"absent 3", b"absent 4"):
         proof = tree.prove(key)
         assert decode(MapProof, encode(proof)) == proof
@@ -237,7 +237,7 @@ def test_malformed_proof_fails_to_decode(proof: MapProof) -> None:
 def proven() -> Iterator[tuple[bytes, bytes, bytes | None, MapProof]]:
     """(root, key, content, proof) of a present key, and of both kinds of absent ones."""
     content = many(40)
-    tree = EMPTY.updated(content)
+    tree = EMPTY.with_changes(content)
     absent = [b"absent %d" % i for i in range(40)]
     by_empty = next(key for key in absent if tree.prove(key).other is None)
     by_other = next(key for key in absent if tree.prove(key).other)
@@ -277,7 +277,7 @@ def test_every_flipped_bit_is_noticed(claim: tuple[bytes, bytes, bytes | None, M
 def test_an_empty_sibling_has_one_form() -> None:
     """The lowest sibling of a path is also never empty."""
     low, high = at("100"), at("101")
-    tree = EMPTY.updated({low: A, high: B})
+    tree = EMPTY.with_changes({low: A, high: B})
     proof = tree.prove(low)
     assert proof.siblings == (leaf(high, B), None, None)
     assert verify_map_proof(tree.root, low, A, proof)
@@ -333,7 +333,7 @@ def test_path_of_257_is_rejected_even_if_the_hashes_agree() -> None:
     ],
 )
 def test_malformed_arguments_return_false(wrong: dict[str, object]) -> None:
-    tree = EMPTY.updated({b"key": A})
+    tree = EMPTY.with_changes({b"key": A})
     right = {"root": tree.root, "key": b"key", "content": A, "proof": tree.prove(b"key")}
     assert verify_map_proof(**right) is True
     assert verify_map_proof(**right | wrong) is False
@@ -347,7 +347,7 @@ def test_malformed_arguments_return_false(wrong: dict[str, object]) -> None:
 
 def test_leaf_bytes_cannot_be_split_at_another_offset() -> None:
     """Split after 31 bytes, a key's own leaf would look like another key's."""
-    root = EMPTY.updated({b"key": A}).root
+    root = EMPTY.with_changes({b"key": A}).root
     both = key_hash(b"key") + A
     for cut in (0, 31, 33, 64):
         forged = MapProof((), MapLeaf(both[:cut], both[cut:]))
@@ -356,7 +356,7 @@ def test_leaf_bytes_cannot_be_split_at_another_offset() -> None:
 
 def posing_node() -> tuple[bytes, MapProof]:
     """A root, and its two halves written as if they were the key hash and content of a leaf."""
-    tree = EMPTY.updated({b"1": A, b"2": B, b"3": C, b"4": D})
+    tree = EMPTY.with_changes({b"1": A, b"2": B, b"3": C, b"4": D})
     left, right = tree._top.left.hash, tree._top.right.hash
     return tree.root, MapProof((), MapLeaf(left, right))
 
@@ -392,7 +392,7 @@ def careless_verify(root: bytes, key: bytes, content: bytes | None, proof: MapPr
 
 
 def own_leaf_as_other() -> tuple[bytes, MapProof]:
-    tree = EMPTY.updated(many(40))
+    tree = EMPTY.with_changes(many(40))
     content = many(40)[b"key 7"]
     return tree.root, MapProof(tree.prove(b"key 7").siblings, MapLeaf(key_hash(b"key 7"), content))
 

@@ -226,7 +226,7 @@ def discharging_parts(given_ug: tuple[int, int]) -> list[MemberCarbon]:
     return [part(load=(10, ug), discharged=(10, ug)) for ug in given_ug]
 
 
-def alone(bench: Bench, *parts: MemberCarbon) -> Signed:
+def allocate_to_one_member(bench: Bench, *parts: MemberCarbon) -> Signed:
     """Submit parts and totals for a day with Bob as the only member and zero readings."""
     bench.join("bob")
     bench.open(slots=len(parts))
@@ -256,12 +256,12 @@ def test_storage_cannot_release_more_carbon_than_it_holds_at_the_time(
 ) -> None:
     """Carbon that is charged later or already discharged in another slot is unavailable."""
     bench = fresh()
-    fails(bench, alone(bench, *parts), Verdict.CARBON_STORE_SHORT)
+    fails(bench, allocate_to_one_member(bench, *parts), Verdict.CARBON_STORE_SHORT)
 
 
 def test_a_storage_gives_all_that_it_holds() -> None:
     bench = fresh()
-    asked = alone(bench, SUN, *discharging_parts((200_000, 200_000)), SUN)
+    asked = allocate_to_one_member(bench, SUN, *discharging_parts((200_000, 200_000)), SUN)
     barrier(bench)
     assert event_of(bench, asked) == Verdict.ACCEPTED
     assert held_ug(bench, "bob") == 400_000
@@ -272,9 +272,9 @@ def test_carbon_charged_in_a_slot_is_available_only_later() -> None:
         load=(10, 400_000), generated_wh=10, charged=(10, 400_000), discharged=(10, 400_000)
     )
     bench = fresh()
-    fails(bench, alone(bench, both), Verdict.CARBON_STORE_SHORT)
+    fails(bench, allocate_to_one_member(bench, both), Verdict.CARBON_STORE_SHORT)
     bench = fresh()
-    asked = alone(bench, SUN, both)
+    asked = allocate_to_one_member(bench, SUN, both)
     barrier(bench)
     assert event_of(bench, asked) == Verdict.ACCEPTED
     assert held_ug(bench, "bob") == 400_000

@@ -17,7 +17,7 @@ from gridpact.markets.blocks.clearing import (
 )
 from gridpact.markets.blocks.ladder import Ladder
 from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
-from gridpact.markets.blocks.terms import Accepted
+from gridpact.markets.blocks.terms import AcceptedBlock
 
 
 def best_nano(day: Day) -> int:
@@ -25,7 +25,9 @@ def best_nano(day: Day) -> int:
     ways = [[None, *range(block.later_slots + 1)] for block in day.blocks]
     gains = []
     for way in product(*ways):
-        accepted = [Accepted(place, later) for place, later in enumerate(way) if later is not None]
+        accepted = [
+            AcceptedBlock(place, later) for place, later in enumerate(way) if later is not None
+        ]
         cleared = clear_day(day, accepted)
         if isinstance(cleared, DayClearing):
             gains.append(cleared.gain_nano)

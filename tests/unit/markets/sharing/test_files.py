@@ -20,7 +20,7 @@ from gridpact.markets.sharing.io.allocations import (
     shares_over_time,
     write_allocations,
 )
-from gridpact.markets.sharing.io.terms import read_terms, unnamed
+from gridpact.markets.sharing.io.terms import list_unnamed_meters, read_terms
 from gridpact.markets.sharing.rules import ALWAYS_S, MIDDLE, SharingKey, SharingRules
 
 UTC, VIENNA = parse_zone("+00:00"), parse_zone("Europe/Vienna")
@@ -158,7 +158,7 @@ b,,,,,40,sun
         Share("a", "", june, july, 125_000),
         Share("b", "sun", 0, ALWAYS_S, 400_000),
     ]
-    assert unnamed(terms, ["a", "b", "c", "sun"]) == ["c"]
+    assert list_unnamed_meters(terms, ["a", "b", "c", "sun"]) == ["c"]
 
 
 def test_terms_name_every_wrong_field(tmp_path: Path) -> None:

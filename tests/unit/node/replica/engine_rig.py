@@ -95,7 +95,7 @@ class Rig:
 
     def distrust(self) -> None:
         """Act as a protocol that replaces censoring leaders."""
-        self.engine._proposals.leaders_lie = True
+        self.engine._proposals.is_bft = True
         self.weights = dict.fromkeys(range(10), ((ME, 1), (OTHER, 1), (THIRD, 1)))
 
     def follow(self, leader: str = OTHER, term: int = 1) -> None:

@@ -86,7 +86,7 @@ class Station:
     def hear(self, peer: str, message: RaftMessage) -> list[Call]:
         """Deliver a peer's message and return the host's resulting actions."""
         before = len(self.calls)
-        self.host.received(peer, framing(peer).seal(message, self.name))
+        self.host.receive(peer, framing(peer).seal(message, self.name))
         return self.calls[before:]
 
     def follow(self, leader: str = "b", entries: int = 0, term: int = 1) -> list[Call]:
@@ -132,7 +132,7 @@ def find_premature_sends(begun: RaftPosition, calls: list[Call]) -> list[str]:
     for kind, what in calls:
         if kind == "append":
             assert isinstance(what, tuple)
-            written = RAFT.promises.passed(written, what)
+            written = RAFT.promises.apply_records(written, what)
         elif kind == "advance":
             if what != (written.term, written.voted_for, written.index):
                 violations.append(f"the signer heard {what}, the log holds {written}")
@@ -179,7 +179,7 @@ class Cluster:
     def _arrives(self, sender: str, receiver: str, data: bytes) -> None:
         station = self.stations.get(receiver)
         if station is not None:
-            station.host.received(sender, data)
+            station.host.receive(sender, data)
 
     def start(self) -> None:
         for station in self.stations.values():

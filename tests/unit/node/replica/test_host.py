@@ -403,8 +403,8 @@ def test_protocol_violation_is_counted_and_changes_nothing(
     def work(node: Station) -> None:
         before = list(node.calls)
         for _ in range(host_module.SUSPECTS_LOGGED + 5):
-            node.host.received("b", b"no frame")
-        node.host.received("c", framing("b").seal(Append(1, 0, 0, [], 0, 0), "a"))
+            node.host.receive("b", b"no frame")
+        node.host.receive("c", framing("b").seal(Append(1, 0, 0, [], 0, 0), "a"))
         assert node.host.suspected == host_module.SUSPECTS_LOGGED + 6
         assert len(lines) == host_module.SUSPECTS_LOGGED
         assert node.calls == before
@@ -415,7 +415,7 @@ def test_protocol_violation_is_counted_and_changes_nothing(
 def test_every_event_is_recorded_with_its_time(station: Run, clock: Clock) -> None:
     def work(node: Station) -> None:
         frame = framing("b").seal(VoteRequest(1, 0, 0, trial=False, asked_to=False), "a")
-        node.host.received("b", frame)
+        node.host.receive("b", frame)
         started, received, persisted = [(step.now_ms, step.event) for step in node.given()]
         assert started == (clock.now_ms, None)
         assert received == (clock.now_ms, Received("b", frame))

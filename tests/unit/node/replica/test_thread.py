@@ -47,7 +47,7 @@ class Rig:
 
     def send(self, peer: str, channel: int, data: bytes) -> None:
         self.sent.append((peer, channel, data))
-        self.thread.received(peer, channel, data)
+        self.thread.receive(peer, channel, data)
 
     def emit(self, told: ReplicaOutput) -> None:
         self.told.append(told)
@@ -119,9 +119,9 @@ def test_one_peer_cannot_fill_the_queue_of_a_busy_application(
     async def work(rig: Rig) -> None:
         await rig.thread.start()
         for peer in "bbbbbbc":
-            rig.thread.received(peer, 2, bytes(4_000))
+            rig.thread.receive(peer, 2, bytes(4_000))
         await rig.until(lambda: [peer for peer, *_ in rig.said[-1:]] == ["c"])
-        rig.thread.received("b", 2, b"again")
+        rig.thread.receive("b", 2, b"again")
         await rig.until(lambda: rig.said[-1][2] == b"again")
         assert "".join(peer for peer, *_ in rig.said) == "bbbcb"
 

@@ -258,7 +258,7 @@ def test_fatal_error_reaches_all_waiters(run: Run) -> None:
         ending = asyncio.create_task(validator.until_over())
         await asyncio.sleep(0)
         network_thread = validator._network
-        network_thread._call_thread(network_thread.failed, StoreError("the disk is full"))
+        network_thread._call_thread(network_thread.report_failure, StoreError("the disk is full"))
         for asked in (waiting, ending):
             with pytest.raises(StoreError, match="full"):
                 await asked

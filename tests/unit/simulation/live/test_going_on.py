@@ -31,7 +31,7 @@ from gridpact.markets.microgrid.io.days import microgrid_scenario
 from gridpact.node import LedgerStore, audit_ledger
 from gridpact.operations.view import read_ledger
 from gridpact.simulation.live import LiveMarket, StandingLimits, put_aside
-from gridpact.simulation.live.journal import Journal, Limited
+from gridpact.simulation.live.journal import Journal, LimitChange
 from gridpact.simulation.runner import genesis
 
 HOUR_S = 3600
@@ -239,7 +239,7 @@ def test_damaged_journal_is_reported(tmp_path: Path) -> None:
 
 def test_partial_journal_entry_is_replaced_by_the_next(tmp_path: Path) -> None:
     journal = Journal(tmp_path / "journal.jsonl")
-    first, second = (Limited(from_s, "ada", (None, 90_000)) for from_s in (900, 1800))
+    first, second = (LimitChange(from_s, "ada", (None, 90_000)) for from_s in (900, 1800))
     journal.write(first)
     with (tmp_path / "journal.jsonl").open("ab") as file:
         file.write(b'{"type":"limits","from_s":12')

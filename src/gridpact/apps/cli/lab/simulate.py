@@ -64,7 +64,7 @@ def simulate(
         bool,
         typer.Option(
             "--rollbacks",
-            help="Restore one of four validators from an older copy, while another lies about it.",
+            help="Restore one of four validators from an older copy, while another is Byzantine.",
         ),
     ] = False,
     orders: Annotated[

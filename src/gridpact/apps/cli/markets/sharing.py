@@ -109,7 +109,7 @@ def _build_rules(key: str, terms: Path | None, metered: Energies, zone: tzinfo) 
         InputError: the key, terms and meters are inconsistent; lists all problems.
     """
     from gridpact.markets.sharing.io.allocations import shares_over_time
-    from gridpact.markets.sharing.io.terms import Terms, read_terms, unnamed
+    from gridpact.markets.sharing.io.terms import Terms, list_unnamed_meters, read_terms
     from gridpact.markets.sharing.rules import (
         KEYS,
         MIDDLE,
@@ -135,7 +135,7 @@ def _build_rules(key: str, terms: Path | None, metered: Energies, zone: tzinfo) 
     if terms is not None:
         problems += [
             Problem(terms.name, f"has no row for {meter}, which appears in {metered.file}; add one")
-            for meter in unnamed(sharing_terms, metered.meters)
+            for meter in list_unnamed_meters(sharing_terms, metered.meters)
         ]
     if problems:
         raise InputError(problems)

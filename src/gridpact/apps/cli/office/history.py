@@ -1,4 +1,4 @@
-"""`community history`: who changed what."""
+"""`community history`: the changes and their authors."""
 
 from __future__ import annotations
 

@@ -10,7 +10,13 @@ from gridpact.ledger.kernel.key_parts import parse_last_part
 from gridpact.ledger.kernel.state import owner_of
 
 if TYPE_CHECKING:
-    from gridpact.core.model.certificates import DailyUse, MeasuredDay, Origin, Retired, UseLine
+    from gridpact.core.model.certificates import (
+        DailyUse,
+        MeasuredDay,
+        Origin,
+        RetiredCertificates,
+        UseLine,
+    )
 
 INTERNAL = "internal claims: these certificates are not backed by official guarantees of origin"
 
@@ -110,7 +116,7 @@ def measured_texts(key: str, measured: MeasuredDay) -> Iterator[str]:
             yield f"  {time_text(start_s)}  {'; '.join(texts)}"
 
 
-def _source(retired: Retired, day: str, index: int) -> str:
+def _source(retired: RetiredCertificates, day: str, index: int) -> str:
     """Describe the certificates that cover a slot's use, and the trade that delivered them.
 
     For certificates generated in a different slot, only the device is named.
@@ -130,7 +136,7 @@ def _source(retired: Retired, day: str, index: int) -> str:
     return source if trade == NO_TRADE else f"{source}, trade {trade}"
 
 
-def _is_same_slot(retired: Retired, day: str) -> bool:
+def _is_same_slot(retired: RetiredCertificates, day: str) -> bool:
     """Tell whether each certificate covers use of the slot in which its energy was generated."""
     from gridpact.ledger.certificates.bundles import pad_to_slots
 

@@ -1,4 +1,4 @@
-"""The topics of the help, who needs them, and the pages whose Help link leads to each."""
+"""The topics of the help, their audiences, and the pages whose Help link leads to each."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The page on which a member sees what solar panels or a battery would save."""
+"""The page that estimates a member's savings from solar panels or a battery."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ from gridpact.markets.bilateral.offers import BINDING_OFFERS, OFFERS, OpenOffers
 from gridpact.markets.bilateral.terms import SlotDeals
 from gridpact.markets.blocks.terms import BlockResults, PlacedOrders
 from gridpact.markets.blocks.terms import Position as NetPosition
-from gridpact.markets.requests.terms import KEY_PREFIXES, Asked
+from gridpact.markets.requests.terms import KEY_PREFIXES, SlotRequest
 from gridpact.operations.view import LedgerView
 
 
@@ -112,7 +112,7 @@ class _Reader:
                 limit = order.price_micro_per_kwh
                 yield start_s, self._build(start_s, order.side, order.energy_wh, limit)
         for side, namespace in KEY_PREFIXES.items():
-            for start_s, asked in self._scan(namespace, Asked).items():
+            for start_s, asked in self._scan(namespace, SlotRequest).items():
                 yield (
                     start_s,
                     self._build(start_s, side, asked.energy_wh, asked.price_micro_per_kwh),

@@ -96,7 +96,7 @@ def search(request: WebRequest, q: FromQuery[str] = "") -> Response[Any]:
 
 
 def _may_see_senders(context: RequestContext) -> bool:
-    """Return whether the user may learn who sent a transaction, which reveals a member's habits."""
+    """Return whether the user may see a transaction's sender, which reveals a member's habits."""
     return context.folder.is_demo or context.role in AUDITORS
 
 

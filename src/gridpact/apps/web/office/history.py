@@ -22,7 +22,7 @@ _CHANNELS = {
 
 @get(f"{PATH}/history", guards=[only(*AUDITORS)], sync_to_thread=True)
 def show_history(request: WebRequest) -> Response[str]:
-    """List who changed what. Only the ledger's auditors see members by their ids alone."""
+    """List changes and their authors. Only the ledger's auditors see members by id alone."""
     context = get_context(request)
     snapshot, is_office = context.community.read(), context.role is not Role.AUDITOR
     names = {person.id: person.member.name for person in snapshot.members if is_office}

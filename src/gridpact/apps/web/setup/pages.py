@@ -107,7 +107,7 @@ def submit_step(request: WebRequest, step: FromPath[str]) -> Response[Any]:
 
 
 def explain_error(request: WebRequest, error: HTTPException) -> Response[Any]:
-    """Tell a visitor that the community does not exist yet, or what is wrong with the address."""
+    """Tell a visitor that the community does not exist yet, or why the address is wrong."""
     fault = error.fault if isinstance(error, ForeignRequestError) else None
     return _render(request, "locked", error.status_code, fault=fault)
 

@@ -157,7 +157,7 @@ def read_source(row: TableReader, known: set[str], buses: dict[str, float]) -> S
 
 
 def _read_interval(row: TableReader) -> tuple[float, float]:
-    given = row.given("t_per_mwh")
+    given = row.get_raw("t_per_mwh")
     if not isinstance(given, list):
         value = row.real("t_per_mwh", 0.0, T_PER_MWH_MAX, default=0.0)
         return value, value

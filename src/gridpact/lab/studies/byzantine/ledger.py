@@ -19,7 +19,7 @@ from gridpact.ledger.rules.transactions import BidPayload, Kind, PlaceBid, Propo
 from gridpact.markets.microgrid.io.days import microgrid_scenario
 from gridpact.node import SimulatedKeys, Wallet
 from gridpact.node.engine.identity import EMBEDDED
-from gridpact.node.launcher import hosted
+from gridpact.node.launcher import run_engine
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.simulation.runner.genesis import genesis_of, registrations
 from gridpact.simulation.runner.trader import DayTrader
@@ -72,7 +72,7 @@ async def _clear_hour(folder: Path, market: Market, clearings: Sequence[Submissi
     scenario = microgrid_scenario(None)
     profiles = load_profiles(scenario)
     keys = SimulatedKeys(scenario.seed)
-    async with hosted(EMBEDDED, folder, genesis_of(scenario, keys)) as engine:
+    async with run_engine(EMBEDDED, folder, genesis_of(scenario, keys)) as engine:
         wallet = Wallet(keys, engine.genesis_hash)
         trader = DayTrader(engine, scenario, profiles, wallet)
         outbox, first = trader.outbox, profiles.slots[0]

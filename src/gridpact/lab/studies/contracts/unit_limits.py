@@ -17,7 +17,7 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.bilateral.terms import ContractBody, ContractTerms, SignedTerms, contract_id
 from gridpact.node import SimulatedKeys, Wallet
 from gridpact.node.engine.identity import EMBEDDED
-from gridpact.node.launcher import hosted
+from gridpact.node.launcher import run_engine
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.simulation.runner.genesis import genesis_of, registrations
 from gridpact.simulation.runner.trader import DayTrader
@@ -65,7 +65,7 @@ async def _sign_sales(folder: Path, limits: list[UnitLimits | None]) -> list[boo
     scenario = replace(village, mechanism="bilateral", members=members, network=None, carbon=None)
     buyer, *sellers = (member.participant_id for member in members)
     profiles, keys = load_profiles(scenario), SimulatedKeys(scenario.seed)
-    async with hosted(EMBEDDED, folder, genesis_of(scenario, keys)) as engine:
+    async with run_engine(EMBEDDED, folder, genesis_of(scenario, keys)) as engine:
         trader = DayTrader(engine, scenario, profiles, Wallet(keys, engine.genesis_hash))
         outbox, slot = trader.outbox, profiles.slots[0]
         await outbox.submit_checked(registrations(scenario, trader.players.meters, outbox))

@@ -178,7 +178,7 @@ class BilateralAgents(HouseholdAgents):
         return prices
 
     def _fit_to_limits(self, target_wh: IntArray) -> None:
-        """Reduce the energies to sell, in place, to what the members' units can deliver."""
+        """Reduce the energies to sell, in place, to the capacity of the members' units."""
         lengths_s = [slot.length_s for slot in self._slots[self._today.start : self._today.stop]]
         for row, index in np.argwhere(target_wh > 0).tolist():
             energy_wh = int(target_wh[row, index])

@@ -56,7 +56,7 @@ class BilateralSettings(SettingsReader):
         )
         # The equipment's power is unknown until the profiles are read, so assume the worst case.
         if table.is_valid and compute_output_range(unit.to_limits(0)) is None:
-            given = ", ".join(f"{key} = {table.given(key)}" for key in table.names())
+            given = ", ".join(f"{key} = {table.get_raw(key)}" for key in table.names())
             row.problem(
                 "limits",
                 f"no output satisfies {given}; give a p_max_w that reaches the minimum, and a "

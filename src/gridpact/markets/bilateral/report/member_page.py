@@ -204,7 +204,7 @@ def _sum(label: str, nano: int, digits: int) -> Html:
 
 
 def _credit(result: RunResult, participant: str) -> Html:
-    """Describe a member's credit points and reputation score, and what they affect."""
+    """Describe a member's credit points and reputation score, and their effects."""
     if not result.scores or participant not in result.scores[-1].credit_micro:
         return Html()
     last = result.scores[-1]

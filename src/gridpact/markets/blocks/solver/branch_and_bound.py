@@ -15,7 +15,7 @@ from gridpact.core.errors import InvariantError
 from gridpact.core.model import Verdict
 from gridpact.markets.blocks.clearing import Block, Choice, Day, DayClearing, clear_day
 from gridpact.markets.blocks.solver.model import Programme
-from gridpact.markets.blocks.terms import Accepted
+from gridpact.markets.blocks.terms import AcceptedBlock
 
 if TYPE_CHECKING:
     from gridpact.markets.blocks.solver.model import Relaxation
@@ -43,7 +43,7 @@ def choose_blocks(day: Day, shares_max: int = SHARES_MAX) -> Choice:
         raise InvariantError(f"the result without blocks was rejected: {best.name}")
     if not day.blocks:
         return Choice([], best, 0)
-    accepted: list[Accepted] = []
+    accepted: list[AcceptedBlock] = []
     programme = Programme(day)
     open_nodes: list[tuple[float, int, dict[int, int]]] = [(-float("inf"), 0, {})]
     """Heap of open nodes: (negated upper bound, tie-break number, fixed placements)."""
@@ -99,7 +99,9 @@ def _round_relaxation(programme: Programme, relaxed: Relaxation) -> dict[int, in
     return chosen
 
 
-def _improve_starts(day: Day, accepted: list[Accepted], cleared: DayClearing) -> dict[int, int]:
+def _improve_starts(
+    day: Day, accepted: list[AcceptedBlock], cleared: DayClearing
+) -> dict[int, int]:
     """Local search: move each accepted block in turn to its best start, given the others."""
     blocks_wh, chosen = list(cleared.blocks_wh), {}
     for entry in accepted:
@@ -134,10 +136,10 @@ def _change_nano(day: Day, blocks_wh: list[int], block: Block, later: int) -> in
 
 def _repair_selection(
     day: Day, relaxed: Relaxation, chosen: dict[int, int]
-) -> tuple[list[Accepted], DayClearing]:
+) -> tuple[list[AcceptedBlock], DayClearing]:
     """Clear a day, dropping orphaned or least profitable blocks until prices support the rest."""
     while True:
-        accepted = [Accepted(index, later) for index, later in sorted(chosen.items())]
+        accepted = [AcceptedBlock(index, later) for index, later in sorted(chosen.items())]
         cleared = clear_day(day, accepted)
         if isinstance(cleared, DayClearing):
             return accepted, cleared

@@ -44,7 +44,7 @@ def slot_costs(
     day: Day, index: int, names: Sequence[str], agreements: list[Agreement], prices: SlotPrices
 ) -> Costs:
     """Settle a slot as the ledger does, and add turbine costs and green-energy shortage costs."""
-    metered = day.metered(index)
+    metered = day.read_meters(index)
     lines = bargain_lines(
         market="microgrids",
         slot_start_s=0,

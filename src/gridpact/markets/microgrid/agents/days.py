@@ -96,7 +96,7 @@ class Day:
             for bid, (turbine, storage) in zip(bids, plants, strict=True)
         ]
 
-    def metered(self, index: int) -> list[MicrogridReading]:
+    def read_meters(self, index: int) -> list[MicrogridReading]:
         """Return the readings of each microgrid's two meters in a slot."""
         period = index - self.first
         return [

@@ -187,7 +187,7 @@ class MicrogridAgents:
                 passed_over=self._solved.passed_over,
             )
         )
-        metered = day.metered(index)
+        metered = day.read_meters(index)
         return PhysicalFlows(
             net_wh=[
                 reading.generated_wh

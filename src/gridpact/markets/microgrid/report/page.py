@@ -324,7 +324,7 @@ class MicrogridReport(MarketReport):
         return joined(tag("p", caption), table, save_row(link))
 
     def _solvers(self) -> list[Section]:
-        """Return the section on who solved each slot, unless it was the operator throughout."""
+        """Return the section on each slot's solver, unless it was the operator throughout."""
         if all(s.solver in {"", OPERATOR} and not s.passed_over for s in self.outcome.slots):
             return []
         zone = zone_of(self.result.scenario.time_zone)

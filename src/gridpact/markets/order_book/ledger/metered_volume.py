@@ -64,7 +64,7 @@ def list_pairs(draft: Draft, market: Market, start_s: int) -> dict[str, PairedSl
     return pair_contracts(start_s, contracts, Allocation.SCALED, get_ordered_wh, is_anonymous=True)
 
 
-class _Confirmed(NamedTuple):
+class _ConfirmedVolume(NamedTuple):
     """A slot's contracts as far as meters confirm them, and the remaining metered energy."""
 
     division: Division
@@ -75,7 +75,7 @@ class _Confirmed(NamedTuple):
 
 def _confirm(
     draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
-) -> _Confirmed:
+) -> _ConfirmedVolume:
     offer = Side.OFFER
     surplus_wh, need_wh = {}, {}
     for owner, member_readings in readings.items():
@@ -93,7 +93,9 @@ def _confirm(
             residual_wh[contract.side][owner] -= wh
             if contract.side == offer:
                 doubled_nano += contract.price_sum_micro_per_kwh * wh
-    return _Confirmed(Division(lines, sum(counted_wh.values()), None), residual_wh, doubled_nano)
+    return _ConfirmedVolume(
+        Division(lines, sum(counted_wh.values()), None), residual_wh, doubled_nano
+    )
 
 
 def divide(

@@ -17,9 +17,9 @@ from gridpact.markets.requests.rules import request_rules
 from gridpact.markets.requests.suggested_price import band_of
 from gridpact.markets.requests.terms import (
     KEY_PREFIXES,
-    Asked,
     RequestBody,
     RequestPayload,
+    SlotRequest,
     SupplyCall,
     call_key,
 )
@@ -46,7 +46,7 @@ def plan_requests(context: AgentContext[RequestInstructions]) -> Iterator[Reques
         for start_s, slot in context.slots.items()
         if (slot.phase is Phase.OPEN or calls[start_s] is not None)
         and not any(
-            view.get(position_key(prefix, member, market, start_s), Asked)
+            view.get(position_key(prefix, member, market, start_s), SlotRequest)
             for prefix in KEY_PREFIXES.values()
         )
     ]

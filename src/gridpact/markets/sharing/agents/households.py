@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 
 class SharingAgents(HouseholdAgents):
-    """Households that schedule their assets, and share whatever their meters record."""
+    """Households that schedule their assets, and share their metered energy."""
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox

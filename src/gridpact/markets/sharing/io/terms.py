@@ -137,7 +137,7 @@ class _Rows:
         return 0
 
 
-def unnamed(terms: Terms, meters: Sequence[str]) -> list[str]:
+def list_unnamed_meters(terms: Terms, meters: Sequence[str]) -> list[str]:
     """Return the meters that appear in no participation and no share of the terms file."""
     named = {participation.meter for participation in terms.participations}
     named |= {name for share in terms.shares for name in (share.meter, share.plant)}

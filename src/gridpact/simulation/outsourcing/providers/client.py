@@ -139,7 +139,7 @@ async def outsource(
         if name == CENTRE:
             return ProviderResponse(name, compute_in_house(problem, units))
         reply = await hire(problem, units, providers[name], terms)
-        answer = None if reply is None else reply.opened()
+        answer = None if reply is None else reply.unmask()
         return ProviderTimeout(name) if answer is None else ProviderResponse(name, answer)
 
     eligible = [name for name in providers if standings.may_hire(name, cycle)]
@@ -174,7 +174,7 @@ class Reply:
         """SHA-256 of the task and of the answer as transmitted, for recording on a ledger."""
         return sha256(encode_frame(self.task)), sha256(self.data)
 
-    def opened(self) -> Answer | None:
+    def unmask(self) -> Answer | None:
         """Unmask the answer; return None if the provider declined.
 
         An answer with the wrong shape or infinite values becomes NaN, which equals nothing. Such an

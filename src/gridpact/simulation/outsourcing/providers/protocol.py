@@ -1,7 +1,7 @@
 """Wire protocol between the grid operator and a provider, version 1.
 
 A frame holds a MessagePack array. The grid operator sends one `Task` at a time and reads one
-`Result` or `Refused` with the same number. Arrays are little-endian float64 or int32 bytes in
+`Result` or `Rejection` with the same number. Arrays are little-endian float64 or int32 bytes in
 row-major order. Matrices are in compressed sparse column form.
 
 Incoming data are untrusted: counts are validated before anything is allocated from them. The
@@ -82,7 +82,7 @@ class Result(_Message, frozen=True, tag=2):
     """Masked carbon intensity e' of each unit; float64, shape (units,)."""
 
 
-class Refused(_Message, frozen=True, tag=3):
+class Rejection(_Message, frozen=True, tag=3):
     """Response of a provider that declines a task."""
 
     reason: str
@@ -90,10 +90,10 @@ class Refused(_Message, frozen=True, tag=3):
 
 _encoder = msgspec.msgpack.Encoder()
 _tasks = msgspec.msgpack.Decoder(Task)
-_results = msgspec.msgpack.Decoder(Result | Refused)
+_results = msgspec.msgpack.Decoder(Result | Rejection)
 
 
-def encode_frame(message: Task | Result | Refused) -> bytes:
+def encode_frame(message: Task | Result | Rejection) -> bytes:
     """Encode a message as a frame; raise FrameError if it exceeds the size limit."""
     return frame(_encoder.encode(message), FRAME_BYTES_MAX)
 
@@ -174,7 +174,7 @@ def read_result(data: bytes, task: Task) -> tuple[FloatArray, FloatArray, FloatA
     if (result.version, result.number) != (VERSION, task.number):
         received = f"version {result.version}, task {result.number}"
         raise ProtocolError(f"received {received}; expected version {VERSION}, task {task.number}")
-    if isinstance(result, Refused):
+    if isinstance(result, Rejection):
         raise DeclinedError(f"the provider declined: {result.reason[:REASON_CHARACTERS_MAX]!r}")
     return (
         _read_float64("solution", result.solution, (task.nodes, task.sources)),

@@ -18,7 +18,7 @@ from gridpact.simulation.outsourcing.providers.protocol import (
     REASON_CHARACTERS_MAX,
     VERSION,
     ProtocolError,
-    Refused,
+    Rejection,
     Result,
     encode_frame,
     read_task,
@@ -54,7 +54,7 @@ def serve(
         sink.flush()
 
 
-def answer(data: bytes, solve: Callable[[MaskedProblem], FloatArray]) -> Result | Refused:
+def answer(data: bytes, solve: Callable[[MaskedProblem], FloatArray]) -> Result | Rejection:
     """Solve one task, or return its rejection."""
     try:
         task, problem, curves = read_task(data)
@@ -66,8 +66,8 @@ def answer(data: bytes, solve: Callable[[MaskedProblem], FloatArray]) -> Result 
         return _build_rejection(task.number, error)
 
 
-def _build_rejection(number: int, error: GridpactError) -> Refused:
-    return Refused(VERSION, number, str(error)[:REASON_CHARACTERS_MAX])
+def _build_rejection(number: int, error: GridpactError) -> Rejection:
+    return Rejection(VERSION, number, str(error)[:REASON_CHARACTERS_MAX])
 
 
 def _extract_task_number(data: bytes) -> int:

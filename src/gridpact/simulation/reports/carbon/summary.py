@@ -78,12 +78,12 @@ class CarbonSummary:
             "end": ends[-1] if ends else None,
             "totals": totals,
             "residual_t_per_h": float(residual[np.abs(residual).argmax()]),
-            "stores": self._held(),
+            "stores": self._list_storage_contents(),
             "gaining_branches": self.gaining(),
             "by_snapshot": {"start": starts} | columns,
         }
 
-    def _held(self) -> list[Json]:
+    def _list_storage_contents(self) -> list[Json]:
         """List the content of the storage units after the last snapshot."""
         if self._last is None or self._last.stores is None:
             return []

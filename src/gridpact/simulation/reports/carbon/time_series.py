@@ -25,7 +25,7 @@ from gridpact.simulation.reports.page.plots import (
     title,
     two_panels,
 )
-from gridpact.simulation.reports.timeline import known
+from gridpact.simulation.reports.timeline import drop_missing
 
 if TYPE_CHECKING:
     from gridpact.core.model import RunResult
@@ -110,7 +110,7 @@ def mix_figure(result: RunResult, timeline: Timeline, use: Use) -> Figure:
         data.append(bars_of(timeline, name, [value or 0.0 for value in values], colour))
     layout = two_panels(timeline)
     layout["barmode"] = "stack"
-    highest = max([1.0, *known(outside), *known(use.g_per_kwh.ravel().tolist())])
+    highest = max([1.0, *drop_missing(outside), *drop_missing(use.g_per_kwh.ravel().tolist())])
     layout["yaxis"] |= {
         "domain": [0.46, 1],
         "title": title("g/kWh"),

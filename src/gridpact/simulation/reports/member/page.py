@@ -177,13 +177,13 @@ class MemberPages:
             parts_table(groups, due, guessed, self._currency, self._digits),
             tag("p", notes, class_="note"),
             tag("p", own_energy, class_="note") if own_energy else Html(),
-            self._undelivered(account.participant_id),
+            self._describe_curtailment(account.participant_id),
             self._estimate(account.participant_id),
             self._correction(account.participant_id),
             self._allowances(account.participant_id),
         )
 
-    def _undelivered(self, participant: str) -> Html:
+    def _describe_curtailment(self, participant: str) -> Html:
         """State the curtailed part of the member's trades; empty if there is none."""
         if not (energy_wh := self._undelivered_wh[participant]):
             return Html()

@@ -13,7 +13,7 @@ from gridpact.core.text.amounts import (
     money_fixed,
 )
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.simulation.reports.estimates import MARK_EXPLAINED, estimates_by_member, marked
+from gridpact.simulation.reports.estimates import MARK_EXPLAINED, estimates_by_member, mark_estimate
 from gridpact.simulation.reports.export.bill_columns import BILLS
 from gridpact.simulation.reports.names import labels_of
 from gridpact.simulation.reports.page.elements import member_link, saved_table
@@ -175,7 +175,7 @@ def _row(
         "tr",
         name,
         _amount(account.difference_nano, difference, change_class(account.difference_nano)),
-        _amount(account.total_nano, marked(total, estimated=estimated)),
+        _amount(account.total_nano, mark_estimate(total, estimated=estimated)),
         *(
             _amount(getattr(account, name), money_fixed(getattr(shown, name), digits))
             for name in others

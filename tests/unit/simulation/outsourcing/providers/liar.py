@@ -16,7 +16,7 @@ from gridpact.energy.carbon.masking.masks import MaskedProblem
 from gridpact.node.runtime.frames import FrameReader
 from gridpact.simulation.outsourcing.providers.protocol import (
     FRAME_BYTES_MAX,
-    Refused,
+    Rejection,
     encode_frame,
 )
 from gridpact.simulation.outsourcing.providers.worker import answer, serve
@@ -81,7 +81,7 @@ def wire(kind: str) -> None:
         if kind == "number-of-another":
             sink.write(encode_frame(msgspec.structs.replace(good, number=good.number + 1)))
         elif kind == "refuses":
-            sink.write(encode_frame(Refused(good.version, good.number, "too busy")))
+            sink.write(encode_frame(Rejection(good.version, good.number, "too busy")))
         elif kind == "noise":
             sink.write(b"\x00\x00\x00\x03\xff\x00\xff")
         elif kind == "huge":

@@ -26,7 +26,7 @@ from gridpact.simulation.outsourcing.providers.protocol import (
     FRAME_BYTES_MAX,
     DeclinedError,
     ProtocolError,
-    Refused,
+    Rejection,
     Result,
     Task,
     encode_frame,
@@ -44,7 +44,7 @@ TASK = task_of(7, MASKED, PRICED)
 REPLACE = msgspec.structs.replace
 
 
-def encode_message(message: Task | Result | Refused) -> bytes:
+def encode_message(message: Task | Result | Rejection) -> bytes:
     return encode_frame(message)[LENGTH_BYTES:]
 
 

@@ -62,7 +62,7 @@ def show_run(request: WebRequest, name: FromPath[str]) -> Response[str]:
 
 @post("/closing/{name:str}/run", sync_to_thread=True)
 def approve_run(request: WebRequest, name: FromPath[str]) -> Redirect:
-    """Approve what the page has shown."""
+    """Approve the billing run as the page has shown it."""
     path = _check_path(request, name)
     run_state.forget_proposal()  # If a market has changed the drafts, the page must show it next.
     seen = get_form(request).values.get("seen") or "none"

@@ -95,7 +95,7 @@ def read_previous(snapshot: Snapshot, period: Period, today: date) -> Period:
 def describe_steps(
     snapshot: Snapshot, finances: Finances, period: Period, run: Run | None, missed: Sequence[Due]
 ) -> Steps:
-    """Find out what is done and what is left, whether the run or a person has done it."""
+    """Determine the completed and the remaining steps, including those done by hand."""
     office, batches = snapshot.office, finances.next_files.batches
     references = {document.reference for document in period.documents}
     mail = read_step_findings(office.folder, run, "send") if run else ()

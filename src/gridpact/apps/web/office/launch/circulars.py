@@ -60,7 +60,7 @@ def write_circular(request: WebRequest) -> Response[Any]:
 
 @get("/launch/letters/{number:int}", sync_to_thread=True)
 def show_circular(request: WebRequest, number: FromPath[int]) -> Response[Any]:
-    """Show a letter, and who has received it."""
+    """Show a letter and its recipients so far."""
     return _render_circular(request, *_find(request, number), plan=None)
 
 

@@ -73,7 +73,7 @@ class _Invitation:
 
 @get("/launch/invitations", sync_to_thread=True)
 def show_invitations(request: WebRequest) -> Response[Any]:
-    """Show who is invited and who has signed in."""
+    """Show each member's invitation and sign-in status."""
     context = get_context(request)
     logins = list_logins(context)
     by_mail, on_paper = _split(context, logins)

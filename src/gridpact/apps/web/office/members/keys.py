@@ -38,7 +38,7 @@ _DEVICE_FILE = "device.toml"
 
 @get("/members/{member_id:str}/keys", sync_to_thread=True)
 def show_keys(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
-    """Show who holds a member's key, with the forms that replace keys."""
+    """Show the holder of a member's key, with the forms that replace keys."""
     return _render_keys(request, member_id, Form())
 
 

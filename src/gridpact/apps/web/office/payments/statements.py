@@ -54,7 +54,7 @@ async def upload_statements(request: WebRequest) -> Response[Any]:
 
 @get("/payments/statements/{upload:str}", sync_to_thread=True)
 def preview_statements(request: WebRequest, upload: FromPath[str]) -> Response[Any]:
-    """Show what the files would book, or ask what their reader needs to know."""
+    """Preview the files' bookings, or ask for the settings that their reader needs."""
     context, finances = get_context(request), get_finances(request)
     try:
         paths = context.community.uploads.paths(upload)

@@ -88,7 +88,7 @@ class ColumnMapper:
         return self._base.time.kind != "across" and filters <= {self._base.meter.column}
 
     def propose_values(self) -> dict[str, str]:
-        """Return the form's initial values. Whatever detection could not decide stays empty."""
+        """Return the form's initial values. Fields that detection could not decide stay empty."""
         base = self._base
         times = [*map(self._find_column, base.time.columns), ""]
         used = [rule for rule in base.columns if rule.role is not Role.UNUSED]

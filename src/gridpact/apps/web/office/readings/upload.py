@@ -109,7 +109,7 @@ async def upload_readings(request: WebRequest) -> Response[str]:
 
 @get("/readings/{key:str}", sync_to_thread=True)
 def preview_import(request: WebRequest, key: FromPath[str]) -> Response[str]:
-    """Show what an import would change, or ask how its files are to be read."""
+    """Preview an import's changes, or ask how its files are to be read."""
     upload, snapshot = _find_upload(request, key), get_context(request).community.read()
     values = {"upload": upload, "options": list_options(), "code_fields": CODE_FIELDS}
     try:

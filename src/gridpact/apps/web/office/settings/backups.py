@@ -128,7 +128,7 @@ async def check_uploaded_backup(request: WebRequest) -> Response[Any]:
 
 @post("/settings/backups/restore-checked", sync_to_thread=True)
 def review_restore(request: WebRequest) -> Response[Any]:
-    """Dismiss the reminder of what a restore has lost."""
+    """Dismiss the reminder of the records that a restore has lost."""
     _get_real_folder(request)
     return redirect(request, BACKUPS, perform(request, ReviewRestore()).summary)
 

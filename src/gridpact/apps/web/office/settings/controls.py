@@ -123,7 +123,7 @@ class Flag:
     kind: ClassVar[str] = "flag"
 
     def show(self, value: object, translator: Translator) -> str:
-        """Return what browsers submit."""
+        """Return the value as browsers submit it."""
         return "on" if value else ""
 
     def read(self, form: Form, name: str) -> bool:

@@ -1,4 +1,4 @@
-"""The claims of the rehearsal on a weak feeder, each decided by what was observed."""
+"""The claims of the rehearsal on a weak feeder, each decided by observations."""
 
 from __future__ import annotations
 

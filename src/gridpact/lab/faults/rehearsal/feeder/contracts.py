@@ -199,7 +199,7 @@ class ContractRecomputation(Recomputation):
         return result
 
     def _sum_penalties(self, day: str) -> Counter[str]:
-        """Return what each member owes for a day, less the refunds that corrections bring."""
+        """Return each member's amount due for a day, less the refunds from corrections."""
         result, owed_nano = self.rounds[day], Counter[str]()
         left_wh, loss_nano, fines_nano = Counter[str](), Counter[str](), Counter[str]()
         for hour, (member, side, *_), creditor, first_wh, loss, is_joint in result.shortfalls:
