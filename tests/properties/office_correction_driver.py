@@ -16,9 +16,9 @@ from tests.properties.office_contract_driver import MarketSequence
 from tests.properties.office_contract_model import DAY
 from tests.properties.office_driver import Sequence, run_seeds
 from tests.properties.office_trading_driver import TradingSequence
+from tests.support.accountant_books import compare_with_books
 from tests.support.document_rules import broken_rules
 
-from gridpact import Community
 from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.manual_rows import AddManualRow
@@ -185,7 +185,7 @@ class Mistakes:
         super().finish()
         for row in issued_documents(Office.open(self.folder)):
             assert broken_rules(write_xml(row.document)) == [], row.document.number
-        assert Community(self.folder).export_bookings("bmd", "2026").bookings
+        compare_with_books(self.folder, "ekr", 2026)
 
 
 class SharingMistakes(Mistakes, Sequence):

@@ -15,8 +15,9 @@ from gridpact.community.banking.statements import read_statements
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, State, save_refund
 from gridpact.community.database.connection import write_database
 from gridpact.community.findings import Finding, Level, list_stops
+from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.payments import reassignment
-from gridpact.community.payments.balances import REMAINDER_MAX_CENTS, dues
+from gridpact.community.payments.balances import dues
 from gridpact.community.payments.cash import require_at_rest
 from gridpact.community.payments.lost_batches import find_lost_batches
 from gridpact.community.payments.reconciliation import LedgerBehindError, Reconciliation

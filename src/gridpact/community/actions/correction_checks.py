@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import date
 from typing import TYPE_CHECKING
 
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.write_offs import select_write_off_vat
 from gridpact.community.findings import Finding, Level
-from gridpact.community.invoicing.write_offs import split_write_off
+from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.payments.balances import REMAINDER_MAX_CENTS, sum_write_offs
+from gridpact.community.payments.balances import sum_write_offs
 from gridpact.community.periods.differences import list_used_facts
 from gridpact.community.periods.issue_log import MemberDocument, issued_documents
 from gridpact.community.periods.series import Series
@@ -21,9 +22,7 @@ from gridpact.core.units import NANO_PER_CENT
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
-    from gridpact.community.banking import OpenItem
     from gridpact.community.database.invoices import ClosedBill
-    from gridpact.community.invoicing import Document
     from gridpact.community.office import Office
     from gridpact.community.periods.facts import BillingFacts
 
@@ -36,11 +35,11 @@ def check_correction(facts: BillingFacts, period: str, names: Collection[str]) -
             for text in _describe_write_offs(facts, series, period, written_off):
                 yield Finding("corrects_write_off", Level.CONFIRM, text)
     if "vat" in names:
-        deductions = Deductions(office.settings, _list_own_documents(office))
+        deductions = _read_deductions(office)
+        before_cents = deductions.sum_reclassified()
         is_allowed = any(charges_vat(office.settings, day) for day in facts.list_days(period))
-        if is_allowed != deductions.is_allowed(period, date.max):
-            cents = deductions.sum_by_period(date.max, [period])[period]
-            yield from _report_input_vat(office, -cents if is_allowed else cents)
+        deductions.assume_correction(period, is_allowed=is_allowed)
+        yield from _report_input_vat(office, deductions.sum_reclassified() - before_cents)
 
 
 def check_corrected_drafts(
@@ -48,9 +47,7 @@ def check_corrected_drafts(
 ) -> Iterator[Finding]:
     """Yield the findings on the corrections that the drafts of a period bill."""
     drafts = [MemberDocument(period, bill.member, d) for bill in bills for d in bill.documents]
-    issued = _list_own_documents(office)
-    own = [item for item in drafts if not item.document.organiser]
-    before, after = (Deductions(office.settings, items) for items in (issued, [*issued, *own]))
+    before, after = _read_deductions(office), _read_deductions(office, drafts)
     yield from _report_input_vat(office, after.sum_reclassified() - before.sum_reclassified())
     if not (written_off := sum_write_offs(office)):
         return
@@ -60,54 +57,15 @@ def check_corrected_drafts(
         owners = [settings.period(line.first_day or draft.first_day) for line in draft.lines]
         for earlier in sorted(set(owners) - {period}):
             lines = (x for x, owner in zip(draft.lines, owners, strict=True) if owner == earlier)
-            part = replace(draft, lines=tuple(lines))
-            vat_cents = part.total_cents - part.net_cents
-            if part.total_cents >= 0 and vat_cents >= 0 and not _corrects_vat(part):
+            if (cents := replace(draft, lines=tuple(lines)).total_cents) >= 0:
                 continue  # A further charge is a debt of its own.
             amounts = Message(
-                "The new document changes that period by {amount}, of which {vat} is VAT.",
-                amount=_to_money(office, part.total_cents),
-                vat=_to_money(office, vat_cents),
+                "The new document lowers that period by {credit}.", credit=_to_money(office, -cents)
             )
             for text in _describe_write_offs(facts, series, earlier, written_off):
                 yield Finding(
                     "corrects_write_off", Level.CONFIRM, join_messages(" ", text, amounts)
                 )
-
-
-def check_corrected_debts(office: Office, items: Sequence[OpenItem]) -> Iterator[Finding]:
-    """Yield a finding for each write-off at a VAT rate that another document has corrected."""
-    issued = issued_documents(office)
-    cancelled = {item.document.cancels for item in issued}
-    valid = [x for x in issued if not x.document.cancels and x.document.number not in cancelled]
-    open_cents = {item.reference: item.open_cents for item in items}
-    for period, member, document in valid:
-        if abs(cents := open_cents.get(document.reference, 0)) <= REMAINDER_MAX_CENTS:
-            continue
-        numbers = [
-            other.number
-            for _, owner, other in valid
-            if (owner, other.purpose) == (member, document.purpose)
-            and other.seller.id == document.seller.id
-            and other is not document
-            and _corrects_vat(other, period)
-        ]
-        if numbers:
-            text = Message(
-                "The VAT of {number} was corrected on {numbers}, but the write-off would take back "
-                "{vat} at the old rate. First cancel all these documents and close their periods "
-                "again, the earliest first. Then write off the replacement.",
-                number=document.number,
-                numbers=", ".join(numbers),
-                vat=_to_money(office, sum(t.vat_cents for t in split_write_off(document, cents))),
-            )
-            yield Finding("write_off_at_old_vat", Level.CONFIRM, text)
-
-
-def _corrects_vat(document: Document, period: str = "") -> bool:
-    """Return whether a document corrects the VAT of a period, or of any if none is given."""
-    adjustments = (line.adjustment for line in document.lines)
-    return any(item and item.kind == "vat" and period in ("", item.period) for item in adjustments)
 
 
 def _describe_write_offs(
@@ -124,9 +82,9 @@ def _describe_write_offs(
         # A member who left only a remainder has paid the amounts that a correction takes back.
         if (cents := abs(written_off.get(item.document.reference, 0))) > REMAINDER_MAX_CENTS:
             yield Message(
-                "{amount} of {number} ({name}) was written off. A correction on a later document "
-                "treats that as paid, and can take back its VAT twice. Before you close the next "
-                "period, cancel {number}, close {period} again, and write off the replacement.",
+                "{amount} of {number} ({name}) was written off. If a correction lowers it, the "
+                "next document is reduced by money that was never paid. To avoid that, first "
+                "cancel {number}, close {period} again, and write off the replacement.",
                 amount=_to_money(facts.office, cents),
                 number=number,
                 name=item.document.member.name,
@@ -139,27 +97,21 @@ def _report_input_vat(office: Office, cost_cents: int) -> Iterator[Finding]:
         return
     amount = _to_money(office, abs(cost_cents))
     change = (
-        Message(
-            "{amount} of VAT on credit notes is no longer deductible. Ask the accountant to move "
-            "it from input VAT to the cost of energy.",
-            amount=amount,
-        )
+        Message("{amount} of VAT on credit notes is no longer deductible.", amount=amount)
         if cost_cents > 0
-        else Message(
-            "{amount} of VAT on credit notes becomes deductible. Ask the accountant to move it "
-            "from the cost of energy to input VAT.",
-            amount=amount,
-        )
+        else Message("{amount} of VAT on credit notes becomes deductible.", amount=amount)
     )
     scope = Message(
-        "The books count this on the date of the correcting documents, but the files for DATEV and "
-        "BMD have no booking for it."
+        "The books and the files for DATEV and BMD have this on the date of the correcting "
+        "documents."
     )
     yield Finding("input_vat_changed", Level.WARNING, join_messages(" ", change, scope))
 
 
-def _list_own_documents(office: Office) -> list[MemberDocument]:
-    return [item for item in issued_documents(office) if not item.document.organiser]
+def _read_deductions(office: Office, drafts: Sequence[MemberDocument] = ()) -> Deductions:
+    own = (item for item in (*issued_documents(office), *drafts) if not item.document.organiser)
+    with read_database(office.folder) as db:
+        return Deductions(office.settings, own, select_write_off_vat(db))
 
 
 def _to_money(office: Office, cents: int) -> Money:

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions import bookings
 from gridpact.community.actions.bookings import Draft, Report
-from gridpact.community.actions.correction_checks import check_corrected_debts
 from gridpact.community.actions.types import (
     Action,
     ActionOutcome,
@@ -22,10 +21,10 @@ from gridpact.community.actions.types import (
 from gridpact.community.banking import OpenItem, SepaFiles
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, Entry
 from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.office import command_line
 from gridpact.community.payments.approvals import check_limit, has_limit
 from gridpact.community.payments.balances import (
-    REMAINDER_MAX_CENTS,
     describe_late_payment,
     entries_of,
     read_owners,
@@ -214,7 +213,6 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
             if abs(item.open_cents) > REMAINDER_MAX_CENTS
         )
         findings = list_findings("large_write_off", Level.CONFIRM, texts)
-        findings += check_corrected_debts(office, items)
         cents = books.sum_by_member((item.reference, item.open_cents) for item in items)
         findings += check_limit(office, plan_manual_bookings(office, cents, WRITTEN_OFF))
         return replace(_plan_items(office, self.invoices), findings=findings)

@@ -9,11 +9,10 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
 from gridpact.community.banking.items import BankRow, Payment
-from gridpact.community.database.invoices import select_valid_document
 from gridpact.community.database.journal import REVERSAL, Account, post
 from gridpact.community.database.sales import credit_sellers, select_seller
 from gridpact.community.database.versions import has_table
-from gridpact.community.invoicing.write_offs import split_write_off
+from gridpact.community.database.write_offs import register_write_off, update_write_off_vat
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -185,21 +184,12 @@ def save_entry(
     for debit, credit, cents, reference in postings:
         post(db, day, debit, credit, cents, reference=reference, source=new.id)
         if debit is Account.WRITE_OFFS and reference:
-            _pass_on_loss(db, new, reference, cents, with_vat=with_vat)
+            if select_seller(db, reference):  # The loss is the seller's.
+                post(db, day, Account.SELLERS, Account.WRITE_OFFS, cents, source=new.id)
+            elif with_vat:
+                register_write_off(db, new.id, reference)
     credit_sellers(db, dict(changed), day, new.id)
-
-
-def _pass_on_loss(
-    db: Connection, entry: Entry, reference: str, cents: int, *, with_vat: bool
-) -> None:
-    """Post the part of a write-off that is not the community's loss: a seller's, or the VAT."""
-    day = entry.row.day
-    if select_seller(db, reference):
-        post(db, day, Account.SELLERS, Account.WRITE_OFFS, cents, source=entry.id)
-    elif with_vat and (document := select_valid_document(db, reference)):
-        account = Account.OUTPUT_VAT if document.kind == "invoice" else Account.INPUT_VAT
-        vat_cents = sum(total.vat_cents for total in split_write_off(document, cents))
-        post(db, day, account, Account.WRITE_OFFS, document.sign * vat_cents, source=entry.id)
+    update_write_off_vat(db, dict(changed), day, new.id)
 
 
 def _reverse_postings(db: Connection, entry_id: int, day: date) -> None:
@@ -208,7 +198,10 @@ def _reverse_postings(db: Connection, entry_id: int, day: date) -> None:
         "SELECT min(debit, credit), max(debit, credit), reference,"
         " sum(iif(debit < credit, cents, -cents)) FROM journal WHERE entry_id = ?"
         # The seller's credit also depends on later vouchers, so `credit_sellers` corrects it.
-        " AND (reference IS NULL OR 'sellers' NOT IN (debit, credit)) GROUP BY 1, 2, 3"
+        " AND (reference IS NULL OR 'sellers' NOT IN (debit, credit))"
+        # So does the VAT of a write-off, which `update_write_off_vat` corrects.
+        " AND NOT (max(debit, credit) = 'write_offs'"
+        " AND min(debit, credit) IN ('input_vat', 'output_vat')) GROUP BY 1, 2, 3"
     )
     for debit, credit, reference, cents in db.execute(query, (entry_id,)).fetchall():
         post(db, day, credit, debit, cents, reference=reference, source=entry_id, text=REVERSAL)

@@ -9,6 +9,7 @@ import msgspec
 
 from gridpact.community.database.journal import Account, post
 from gridpact.community.database.sales import credit_sellers
+from gridpact.community.database.write_offs import update_write_off_vat
 from gridpact.community.invoicing.references import parse_serial
 from gridpact.community.invoicing.types import Document, Line
 from gridpact.core.codec import sha256
@@ -156,13 +157,6 @@ def select_documents(db: Connection) -> list[tuple[str, str, Document]]:
     return [(period, member, _decode_document(content)) for period, member, content in rows]
 
 
-def select_valid_document(db: Connection, reference: str) -> Document | None:
-    """Return the latest document of a reference; None if there is none, or it is cancelled."""
-    query = "SELECT cancels, content FROM invoices WHERE reference = ? ORDER BY sequence DESC"
-    row = db.execute(query, (reference,)).fetchone()
-    return _decode_document(row["content"]) if row and not row["cancels"] else None
-
-
 def select_owners(db: Connection) -> dict[str, str]:
     """Return the id of the member that pays or is paid, by payment reference."""
     return dict(db.execute("SELECT * FROM payment_references ORDER BY rowid").fetchall())
@@ -238,7 +232,7 @@ def replace_content(db: Connection, old: Document, new: Document) -> None:
     db.execute(query, (msgspec.json.encode(new), old.number))
     if not old.organiser and (old.lines, old.netted_cents) != (new.lines, new.netted_cents):
         _post_own_document(db, old, -1)
-        _post_own_document(db, new, 1)
+        _post_document(db, new)
 
 
 def _post_for_seller(db: Connection, document: Document) -> None:
@@ -259,6 +253,7 @@ def find_account(document: Document, line: Line) -> Account:
 def _post_document(db: Connection, document: Document) -> None:
     if not document.organiser:
         _post_own_document(db, document, 1)
+        update_write_off_vat(db, [document.reference], document.issued)
     elif not document.is_direct:
         _post_for_seller(db, document)
 

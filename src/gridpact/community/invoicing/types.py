@@ -166,6 +166,10 @@ class VatTotal:
     net_cents: int
     vat_cents: int
 
+    def multiply(self, factor: int) -> VatTotal:
+        """Return the total with both amounts multiplied, as by -1 for a reversal."""
+        return VatTotal(self.vat, factor * self.net_cents, factor * self.vat_cents)
+
 
 @dataclass(frozen=True, slots=True)
 class Day:

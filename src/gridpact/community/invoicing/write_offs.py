@@ -1,41 +1,142 @@
-"""The VAT within an amount of a document that will never be paid."""
+"""The VAT within the amounts of a member's account that will never be paid.
+
+A write-off names one document, but its VAT depends on others too: later documents correct its rows,
+and it may have brought earlier amounts forward. So the loss is divided among *supplies*, each of
+which is a document's own rows together with all corrections of them.
+"""
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from gridpact.community.invoicing.types import VatTotal
+from gridpact.community.invoicing.types import Vat, VatTotal
 from gridpact.core.units import floor_divide
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
     from gridpact.community.invoicing.types import Document
 
+REMAINDER_MAX_CENTS = 100
+"""The largest write-off that counts as a remainder, and not as a bad debt."""
 
-def split_write_off(document: Document, cents: int) -> list[VatTotal]:
-    """Divide a write-off among a document's VAT rates, in proportion to their gross amounts.
 
-    Only rates above zero are returned. An overpayment, and anything beyond the total, has no VAT.
+def split_write_offs(
+    documents: Sequence[Document], written_off: Mapping[str, int], balance_cents: int
+) -> Iterator[tuple[Document, VatTotal]]:
+    """Yield the amounts by which write-offs reduce each document's supply, at rates above zero.
 
     Args:
-        cents: the amount that is written off; positive if the member owed it.
-    Returns:
-        the amounts by which the document's totals fall.
+        documents: the valid documents between a member and the community, in order of issue.
+        written_off: the cents by payment reference; positive if the member owed them.
+        balance_cents: the balance of the account; positive if the member owes it.
     """
-    total_cents = document.total_cents
-    lost_cents = min(document.sign * cents, total_cents, key=abs)
-    if document.organiser or document.sign * cents * total_cents <= 0:
-        return []
-    parts, running_cents, assigned_cents = [], 0, 0
+    for sign in (1, -1):  # Sales and purchases have separate VAT.
+        side = {item.reference: item for item in documents if item.sign == sign}
+        losses = _list_losses(side, written_off)
+        lost_cents = sum(losses.values())
+        if lost_cents > REMAINDER_MAX_CENTS:
+            # A correction has taken back its own VAT. While its credit is unused, it covers a
+            # part of the debt, whose VAT would otherwise be taken back twice.
+            credited_cents = sum(max(0, -item.total_cents) for item in side.values())
+            lost_cents -= min(lost_cents, credited_cents, max(0, -sign * balance_cents))
+        if lost_cents > 0:
+            yield from _split_debts(side, losses, lost_cents)
+        for reference, cents in losses.items():
+            if (share_cents := max(cents, lost_cents)) < 0:  # a credit that is never paid out
+                lost_cents -= share_cents
+                yield from _split_by_rate(side[reference], _sum_gross(side[reference]), share_cents)
+
+
+def _list_losses(
+    documents: Mapping[str, Document], written_off: Mapping[str, int]
+) -> dict[str, int]:
+    """Return the cents that the seller loses, without overpayments and opening balances."""
+    billed = {reference: document.total_cents for reference, document in documents.items()}
+    losses = {}
+    for reference, document in documents.items():
+        for amount in document.brought_forward or ():
+            cents = document.sign * amount.cents
+            billed[reference] += _limit(cents, billed.get(amount.reference, 0))
+        if cents := _limit(document.sign * written_off.get(reference, 0), billed[reference]):
+            losses[reference] = cents
+    return losses
+
+
+def _split_debts(
+    documents: Mapping[str, Document], losses: Mapping[str, int], lost_cents: int
+) -> Iterator[tuple[Document, VatTotal]]:
+    """Assign a loss to the written-off supplies, and any excess to those connected with them."""
+    supplies, connected = _sum_supplies(documents)
+    near = {other for reference in losses for other in connected[reference]}
+    positions = {reference: index for index, reference in enumerate(documents)}
+    last = max(positions[reference] for reference in losses)
+    order = sorted(
+        documents,
+        key=lambda name: (name not in losses, name not in near, abs(positions[name] - last)),
+    )
+    shares = Counter[str]()
+    for reference, cents in [*losses.items(), *((name, lost_cents) for name in order)]:
+        free_cents = supplies[reference].total() - shares[reference]
+        shares[reference] += max(0, min(cents, free_cents, lost_cents - shares.total()))
+    for reference, cents in (+shares).items():
+        yield from _split_by_rate(documents[reference], supplies[reference], cents)
+
+
+def _sum_supplies(
+    documents: Mapping[str, Document],
+) -> tuple[dict[str, Counter[int]], dict[str, set[str]]]:
+    """Return each supply's gross cents by rate, and the documents that share amounts with it."""
+    supplies = {reference: _sum_gross(document) for reference, document in documents.items()}
+    connected = defaultdict[str, set[str]](set)
+    for reference, document in documents.items():
+        connected[reference] |= {amount.reference for amount in document.brought_forward or ()}
+        corrections = defaultdict(list)
+        for line in document.lines:
+            originals = (
+                other.reference
+                for other in (document, *documents.values())
+                if other.purpose == document.purpose
+                and other.first_day <= (line.first_day or document.first_day) <= other.last_day
+            )
+            if (original := next(originals, reference)) != reference:
+                corrections[original].append(line)
+        for original, lines in corrections.items():
+            gross = _sum_gross(replace(document, lines=tuple(lines)))
+            supplies[reference].subtract(gross)
+            supplies[original].update(gross)
+            connected[reference].add(original)
+            connected[original].add(reference)
+    return supplies, connected
+
+
+def _sum_gross(document: Document) -> Counter[int]:
+    """Return a document's cents with VAT, by the rate in thousandths."""
+    cents = Counter[int]()
     for total in document.vat_totals:
-        # Rounding the running sum makes the parts add up to the write-off.
-        running_cents += total.net_cents + total.vat_cents
-        gross_cents = _round(running_cents * abs(lost_cents), abs(total_cents)) - assigned_cents
-        assigned_cents += gross_cents
-        rate = total.vat.rate_permille
-        if rate and gross_cents:
-            vat_cents = _round(gross_cents * rate, 1000 + rate)
-            parts.append(VatTotal(total.vat, gross_cents - vat_cents, vat_cents))
-    return parts
+        cents[total.vat.rate_permille] += total.net_cents + total.vat_cents
+    return cents
+
+
+def _split_by_rate(
+    document: Document, gross: Counter[int], lost_cents: int
+) -> Iterator[tuple[Document, VatTotal]]:
+    """Divide a loss among the VAT rates, in proportion to their gross amounts."""
+    total_cents, running_cents, assigned_cents = gross.total(), 0, 0
+    for rate, cents in gross.items() if total_cents * lost_cents > 0 else ():
+        # Rounding the running sum makes the parts add up to the loss.
+        running_cents += cents
+        part_cents = _round(running_cents * abs(lost_cents), abs(total_cents)) - assigned_cents
+        assigned_cents += part_cents
+        if vat_cents := _round(part_cents * rate, 1000 + rate):
+            yield document, VatTotal(Vat("S", rate), part_cents - vat_cents, vat_cents)
+
+
+def _limit(cents: int, limit_cents: int) -> int:
+    """Return the part of an amount that lies between zero and a limit of either sign."""
+    return sorted((0, cents, limit_cents))[1]
 
 
 def _round(numerator: int, denominator: int) -> int:

@@ -44,8 +44,6 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 FOLDER = "payments"
-REMAINDER_MAX_CENTS = 100
-"""The largest write-off that counts as a remainder, and not as a bad debt."""
 _read_entries, _read_owners = cache_query(select_entries), cache_query(select_owners)
 _read_batches, _read_postings = cache_query(select_all_batches), cache_query(select_latest_postings)
 

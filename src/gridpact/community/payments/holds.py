@@ -12,9 +12,9 @@ from gridpact.community.banking.sepa_rules import Order, locate
 from gridpact.community.database.bank import PENDING, select_refunds
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.opening_balances import make_opening_reference
+from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.office import command_line
 from gridpact.community.payments.balances import (
-    REMAINDER_MAX_CENTS,
     account_items,
     dues,
     entries_of,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, NamedTuple, get_args
 
-from gridpact.community.payments.balances import REMAINDER_MAX_CENTS
+from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.payments.holds import PAYOUT_HELD
 from gridpact.community.views.reminders import LEVEL_MAX
 

@@ -1,8 +1,10 @@
 """Corrections of written-off invoices, and of the status that decides on input VAT."""
 
 from datetime import date
+from random import Random
 
 import pytest
+from tests.support.accountant_books import compare_with_books
 from tests.support.community_folder import day_file, new_office, take
 from tests.support.tariff_settings import edit_settings
 from tests.unit.community.actions.test_past_periods import (
@@ -14,8 +16,10 @@ from tests.unit.community.actions.test_past_periods import (
 )
 
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod, LockYear
-from gridpact.community.actions.payments import WriteOff
+from gridpact.community.actions.payments import RecordCashPayment, UndoBookings, WriteOff
+from gridpact.community.payments.balances import account_items
 from gridpact.community.views.books.accountant.bookings import list_bookings
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
@@ -78,6 +82,7 @@ def test_input_vat_follows_a_corrected_status_in_the_open_year(start, old, new, 
     assert (before.rows, before.vat_payable_cents) == (locked.rows, locked.vat_payable_cents)
     assert list_bookings(read_records(books.office), *days) == bookings
     assert (after.vat_payable_cents, after.result_cents) == (sign * (138 + 100 - 32), sign * 32)
+    compare_with_books(books.folder, "ekr", 2027)
 
 
 def test_the_announced_input_vat_includes_earlier_corrections_of_the_period(start):
@@ -96,53 +101,113 @@ def test_a_later_credit_note_follows_the_status_of_the_days_that_it_corrects(sta
     take(books.office, day_file(books.folder.parent, DAYS[0], sun=0.5))
     assert books.close(DECEMBER)["Sun", "self_billed"] == -48
     assert sum(result.vat_payable_cents for result in list_results(books)) == 0
+    compare_with_books(books.folder, "ekr", 2027)
 
 
-@pytest.mark.parametrize(
-    ("fact", "setting", "twice_cents", "paid_cents"),
+def write_off_all(books):
+    items = [item for item in account_items(books.office) if item.member.name == "Ada"]
+    return books.apply(WriteOff([item.reference for item in items]))
+
+
+def correct(books, fact, setting):
+    if setting:
+        edit_settings(books.office, **setting)
+        return books.apply(CorrectPeriod(NOVEMBER, [fact]))
+    return take(books.office, day_file(books.folder.parent, DAYS[0], sun=0.5))
+
+
+corrections = pytest.mark.parametrize(
+    ("fact", "setting", "credit_cents", "others_cents"),
     [
-        ("vat", {"vat": SMALL}, -138, 0),
-        ("fees", {"fee_per_month": 3}, -40, 60),
-        ("prices", {"shared": 10}, -6, 100),
-        ("readings", {}, -10, 100),
+        ("vat", {"vat": SMALL}, 138, 0),
+        ("fees", {"fee_per_month": 3}, 240, 60),
+        ("prices", {"shared": 10}, 38, 100),
+        ("readings", {}, 58, 100),
     ],
 )
+"""A correction, its credit for Ada, and the VAT that remains on Sun's fee."""
+
+
+@corrections
 def test_a_written_off_invoice_is_corrected_by_its_replacement(
-    start, fact, setting, twice_cents, paid_cents
+    start, fact, setting, credit_cents, others_cents
 ):
     books = start(STANDARD)
     books.apply(WriteOff([ADA]))
+    receipt = correct(books, fact, setting)
     if setting:
-        edit_settings(books.office, **setting)
-        receipt = books.apply(CorrectPeriod(NOVEMBER, [fact]))
         assert list_cents(receipt, "corrects_write_off", "amount") == [830]
-    else:
-        take(books.office, day_file(books.folder.parent, DAYS[0], sun=0.5))
     plan = books.plan(ClosePeriod(DECEMBER))
-    assert list_cents(plan, "corrects_write_off", "vat") == [twice_cents]
+    assert list_cents(plan, "corrects_write_off", "credit") == [credit_cents]
     books.apply(CancelDocument(ADA))
     books.close(NOVEMBER)
-    books.apply(WriteOff([books.new[0].number]))
+    write_off_all(books)
     assert ("Ada", "invoice") not in books.close(DECEMBER)
     assert "corrects_write_off" not in books.codes
-    assert sum_output_vat(books) == paid_cents  # only Sun's fee
+    assert sum_output_vat(books) == others_cents
 
 
+@corrections
 @pytest.mark.parametrize("is_written_off_first", [False, True])
-def test_replacing_both_documents_takes_the_vat_back_once(start, is_written_off_first):
+def test_a_correction_and_a_write_off_take_the_vat_back_once(
+    start, fact, setting, credit_cents, others_cents, is_written_off_first
+):
     books = start(STANDARD)
     if is_written_off_first:
         books.apply(WriteOff([ADA]))
-    edit_settings(books.office, vat=SMALL)
-    books.apply(CorrectPeriod(NOVEMBER, ["vat"]))
+    correct(books, fact, setting)
+    assert books.close(DECEMBER)["Ada", "invoice"] == -credit_cents
+    if is_written_off_first:
+        assert sum_output_vat(books) == pytest.approx(others_cents, abs=1)
+    write_off_all(books)
+    assert sum_output_vat(books) == pytest.approx(others_cents, abs=1)
+    compare_with_books(books.folder, "ekr", 2027)
+
+
+def test_a_correction_leaves_the_write_off_of_a_locked_year(start, monkeypatch):
+    books = start(STANDARD)
+    with monkeypatch.context() as patch:
+        patch.setattr("gridpact.community.clock.today", lambda *_: date(2026, 12, 30))
+        books.apply(WriteOff([ADA]))
+    books.apply(LockYear(2026))
+    rows = compare_with_books(books.folder, "ekr", 2026).rows
+    correct(books, "fees", {"fee_per_month": 3})
     books.close(DECEMBER)
-    if not is_written_off_first:
-        assert list_cents(books.plan(WriteOff([ADA])), "write_off_at_old_vat", "vat") == [115]
-    for number in (books.new[0].number, ADA):
-        books.apply(CancelDocument(number))
-    books.close(NOVEMBER)
-    replacement = books.new[0].number
-    books.close(DECEMBER)
-    receipt = books.apply(WriteOff([replacement]))
-    assert [item.code for item in receipt.findings] == ["large_write_off"]
-    assert sum_output_vat(books) == 0
+    assert compare_with_books(books.folder, "ekr", 2026).rows == rows
+    compare_with_books(books.folder, "ekr", 2027)
+    assert sum_output_vat(books) == 60
+    books.apply(UndoBookings(["E1"]))
+    compare_with_books(books.folder, "ekr", 2027)
+    assert sum_output_vat(books) == 60 + 98
+
+
+def test_unpaid_vat_that_was_billed_late_is_still_due_on_the_paid_part(start):
+    books = start(SMALL)
+    books.apply(RecordCashPayment(ADA, 692, date(2027, 2, 3)))
+    correct(books, "vat", {"vat": STANDARD})
+    assert books.close(DECEMBER)["Ada", "invoice"] == 138
+    write_off_all(books)
+    assert sum_output_vat(books) == 100 + 115
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_the_remaining_vat_is_that_within_the_members_payments(start, monkeypatch, seed):
+    books, rng, paid_cents = start(STANDARD), Random(seed), 0
+    today = date(2027, 6, 3)
+    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: today)
+    fees = rng.sample([1, 2, 3, 7, 9], 4)
+    for period, fee in zip([DECEMBER, "2027-01", "2027-02", "2027-03"], fees, strict=True):
+        for item in account_items(books.office):
+            if item.member.name != "Ada" or rng.random() < 0.3:
+                continue
+            if item.open_cents > 0 and rng.random() < 0.4:
+                paid_cents += (cents := rng.randint(1, min(item.open_cents, 70)))
+                books.apply(RecordCashPayment(item.reference, cents, today))
+            books.apply(WriteOff([item.reference]))
+        if rng.random() < 0.5:
+            books.apply(AddManualRow("Ada", rng.randrange(1, 600), "Service"))
+        correct(books, "fees", {"fee_per_month": fee})
+        books.close(period)
+    write_off_all(books)
+    assert sum_output_vat(books) == pytest.approx(20 * fees[-1] + paid_cents / 6, abs=2)
+    compare_with_books(books.folder, "ekr", 2027)

@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gridpact.community.invoicing import Document, Line, Party, Vat, round_to_cents
-from gridpact.community.invoicing.types import Adjustment, SetOff
-from gridpact.community.invoicing.write_offs import split_write_off
+from gridpact.community.invoicing.types import Adjustment, CarriedAmount, SetOff
+from gridpact.community.invoicing.write_offs import split_write_offs
 
 CENT = 10_000_000
 STANDARD, REDUCED = Vat("S", 200), Vat("S", 100)
@@ -139,14 +139,13 @@ MIXED = document(line(1000, STANDARD), line(700, Vat("E")), line(1000, REDUCED))
     [
         (MIXED, 1500, [(200, 500, 100), (100, 500, 50)]),
         (MIXED, 3001, [(200, 1000, 200), (100, 1000, 100)]),
-        (MIXED, 10, [(200, 3, 1), (100, 4, 0)]),
+        (MIXED, 10, [(200, 3, 1)]),
         (MIXED, 1, []),  # The cent falls on the exempt line.
         (MIXED, -1500, []),
         (replace(MIXED, kind="self_billed"), -1500, [(200, 500, 100), (100, 500, 50)]),
         (replace(MIXED, kind="self_billed"), 1500, []),
-        (replace(MIXED, organiser=ORGANISER), 1500, []),
         (document(line(0, STANDARD)), 5, []),
-        (document(line(1, STANDARD)), 1, [(200, 1, 0)]),
+        (document(line(1, STANDARD)), 1, []),
         (document(line(100, STANDARD)), 3, [(200, 2, 1)]),
         (document(line(-100, STANDARD)), -3, [(200, -2, -1)]),
         (document(line(-100, STANDARD)), -500, [(200, -100, -20)]),
@@ -154,5 +153,13 @@ MIXED = document(line(1000, STANDARD), line(700, Vat("E")), line(1000, REDUCED))
     ],
 )
 def test_a_write_off_takes_back_vat_in_proportion_to_the_gross_amounts(bill, cents, parts) -> None:
-    totals = split_write_off(bill, cents)
+    totals = [total for _, total in split_write_offs([bill], {bill.reference: cents}, 0)]
     assert [(item.vat.rate_permille, item.net_cents, item.vat_cents) for item in totals] == parts
+
+
+@pytest.mark.parametrize(("source", "vat_cents"), [("small", 220), ("opening-m1", 200)])
+def test_an_amount_that_was_brought_forward_has_the_vat_of_its_source(source, vat_cents) -> None:
+    small = replace(document(line(100, STANDARD)), reference="small")
+    later = replace(document(line(1000, STANDARD)), brought_forward=(CarriedAmount(source, 120),))
+    parts = split_write_offs([small, later], {later.reference: 1320}, 0)
+    assert sum(total.vat_cents for _, total in parts) == vat_cents

@@ -6,16 +6,27 @@ from collections import Counter, defaultdict
 from dataclasses import replace
 from datetime import date
 from itertools import groupby
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.views.books.records import charges_vat, sign_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
 
-    from gridpact.community.invoicing.types import Document, Line
+    from gridpact.community.database.write_offs import WriteOffVat
+    from gridpact.community.invoicing.types import Document, Line, VatTotal
     from gridpact.community.periods.issue_log import MemberDocument
     from gridpact.community.settings import Settings
+
+
+class LostDeduction(NamedTuple):
+    """A purchase whose VAT becomes a cost on a day; negative if it becomes input VAT again."""
+
+    day: date
+    document: Document
+    total: VatTotal
+    is_reclassified: bool
+    """False if the voucher itself is booked without a deduction."""
 
 
 class Deductions:
@@ -25,10 +36,17 @@ class Deductions:
     invoices that bill it, so it never reaches a locked year.
     """
 
-    def __init__(self, settings: Settings, documents: Iterable[MemberDocument]) -> None:
+    def __init__(
+        self,
+        settings: Settings,
+        documents: Iterable[MemberDocument],
+        write_offs: Iterable[WriteOffVat],
+    ) -> None:
         self._settings = settings
         ordered = sorted(documents, key=lambda item: item.document.issued)
         self._credit_notes = [item for item in ordered if item.document.kind == "self_billed"]
+        notes = {item.document.number: item for item in self._credit_notes}
+        self._write_offs = [(notes[row.number], row) for row in write_offs if row.number in notes]
         self._history: dict[str, dict[date, bool]] = defaultdict(dict)
         self._trace([item for item in ordered if item.document.purpose == "invoice"])
 
@@ -38,44 +56,59 @@ class Deductions:
             return charges_vat(self._settings, self._settings.days_of(period)[1])
         return history[max((start for start in history if start <= day), default=min(history))]
 
-    def sum_by_period(self, day: date, planned: Iterable[str] = ()) -> Counter[str]:
-        """Return the cents of VAT on credit notes up to a day, by the period that decides on it.
+    def assume_correction(self, period: str, *, is_allowed: bool) -> None:
+        """Add a correction of a period's status that no invoice has billed yet."""
+        self._history[period][date.max] = is_allowed
 
-        That is the document's period, except for rows on the days of a corrected period.
-
-        Args:
-            planned: the periods that are about to be corrected.
-        """
-        corrected = set(planned) | {
-            period
-            for period, history in self._history.items()
-            if len({value for start, value in history.items() if start <= day}) > 1
-        }
-        cents: Counter[str] = Counter()
+    def list_lost(self) -> Iterator[LostDeduction]:
+        """Yield all VAT on credit notes and their write-offs that is a cost, and its changes."""
         for period, _, document in self._credit_notes:
-            if document.issued > day:
-                break
-            rest_cents = _sum_vat(document)
-            for other in corrected - {period}:
-                lines = (x for x in document.lines if self._find_period(document, x) == other)
-                part_cents = _sum_vat(replace(document, lines=tuple(lines)))
-                cents[other] += part_cents
-                rest_cents -= part_cents
-            cents[period] += rest_cents
-        return cents
-
-    def sum_non_deductible(self, day: date) -> int:
-        """Return the cents of VAT on all credit notes up to a day that are a cost on that day."""
-        amounts = self.sum_by_period(day).items()
-        return sum(cents for period, cents in amounts if not self.is_allowed(period, day))
+            if not (totals := _list_taxed(document)):
+                continue
+            lines = defaultdict(list)
+            for line in document.lines:
+                lines[self._find_period(document, line)].append(line)
+            parts = {
+                other: _list_taxed(replace(document, lines=tuple(own)))
+                for other, own in lines.items()
+                if other != period
+            }
+            yield from self._follow(document, document.issued, period, totals, parts)
+        for (period, _, document), (day, _, _, total) in self._write_offs:
+            yield from self._follow(document, day, period, [total.multiply(-1)], {})
 
     def sum_reclassified(self) -> int:
         """Return the cents that corrections have turned into a cost; negative if into input VAT."""
-        return self.sum_non_deductible(date.max) - sum(
-            _sum_vat(document)
-            for period, _, document in self._credit_notes
-            if not self.is_allowed(period, document.issued)
-        )
+        return sum(item.total.vat_cents for item in self.list_lost() if item.is_reclassified)
+
+    def _follow(
+        self,
+        document: Document,
+        start: date,
+        period: str,
+        totals: list[VatTotal],
+        parts: dict[str, list[VatTotal]],
+    ) -> Iterator[LostDeduction]:
+        """Yield the changes of a purchase, whose `parts` are its rows on other periods' days."""
+        lost: Counter[VatTotal] = Counter(() if self.is_allowed(period, start) else totals)
+        yield from (LostDeduction(start, document, total, False) for total in lost.elements())
+        days = {day for name in (period, *parts) for day in self._history.get(name, ())}
+        for day in sorted({start} | {day for day in days if day > start}):
+            is_allowed = self.is_allowed(period, day)
+            before, lost = lost, Counter(() if is_allowed else totals)
+            for other, part in parts.items():
+                # The document's period decides, unless it has no invoices or the other's status
+                # was corrected.
+                if not self._history.get(period) or self._is_corrected(other, day):
+                    lost.update(dict.fromkeys(part, is_allowed - self.is_allowed(other, day)))
+            for total in {**before, **lost}:
+                change = lost[total] - before[total]
+                for _ in range(abs(change)):
+                    yield LostDeduction(day, document, total.multiply(change // abs(change)), True)
+
+    def _is_corrected(self, period: str, day: date) -> bool:
+        history = self._history.get(period, {})
+        return len({value for start, value in history.items() if start <= day}) > 1
 
     def _find_period(self, document: Document, line: Line) -> str:
         return self._settings.period(line.first_day or document.first_day)
@@ -111,5 +144,6 @@ class Deductions:
                 was_taxed |= taxed
 
 
-def _sum_vat(document: Document) -> int:
-    return sign_of(document) * (document.total_cents - document.net_cents)
+def _list_taxed(document: Document) -> list[VatTotal]:
+    totals = (total for total in document.vat_totals if total.vat.category in ("S", "AE"))
+    return [total.multiply(sign_of(document)) for total in totals]

@@ -11,6 +11,7 @@ from gridpact.community.database.cache import cache_query
 from gridpact.community.database.invoices import select_documents, select_owners
 from gridpact.community.database.journal import select_journal
 from gridpact.community.database.other_entries import select_vouchers
+from gridpact.community.database.write_offs import WriteOffVat, select_write_off_vat
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import Vat
 from gridpact.community.membership.directory import read_people
@@ -52,6 +53,8 @@ class Records:
     """Number of the ledger's entries that the books lack."""
     unknown_rows: list[str]
     """The documents that were recovered without all their rows."""
+    write_offs: list[WriteOffVat]
+    """The journal's VAT of write-offs, by document and rate."""
 
     @property
     def own_documents(self) -> list[MemberDocument]:
@@ -90,14 +93,22 @@ class Records:
 @cache_query
 def _read_vouchers(
     db: Connection,
-) -> tuple[list[MemberDocument], list[JournalRow], dict[str, Entry], dict[str, str]]:
+) -> tuple[
+    list[MemberDocument], list[JournalRow], dict[str, Entry], dict[str, str], list[WriteOffVat]
+]:
     issued = [MemberDocument(*item) for item in select_documents(db)]
-    return issued, select_journal(db), select_vouchers(db), select_owners(db)
+    return (
+        issued,
+        select_journal(db),
+        select_vouchers(db),
+        select_owners(db),
+        select_write_off_vat(db),
+    )
 
 
 def read_records(office: Office) -> Records:
     """Read the snapshot. Its members may be newer than its other records."""
-    issued, journal, entries, owners = _read_vouchers(office.folder)
+    issued, journal, entries, owners, write_offs = _read_vouchers(office.folder)
     people = read_people(office.folder)
     documents = {item.document.number: item for item in issued if not item.document.is_direct}
     parties = {member: document.member for _, member, document in list_opening_documents(office)}
@@ -114,6 +125,7 @@ def read_records(office: Office) -> Records:
         read_transfers(office),
         len(list_unrecorded(office)),
         list_incomplete(office),
+        list(write_offs),
     )
 
 

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
-from datetime import date
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.database.journal import REVERSAL, Account
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import separate_untaxed, sign_of
-from gridpact.community.views.books.write_offs import list_taxed_write_offs
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -107,7 +105,8 @@ def compute_result(records: Records, year: int) -> YearResult:
         for key in sorted(amounts, key=lambda key: (RESULT_ACCOUNTS.index(key[0]), key[1]))
         if amounts[key]
     ]
-    if lost_cents := _sum_non_deductible_vat(records, year):
+    lost = Deductions(records.settings, records.own_documents, records.write_offs).list_lost()
+    if lost_cents := sum(item.total.vat_cents for item in lost if item.day.year == year):
         rows.append(ResultRow(Account.INPUT_VAT, "", -lost_cents))
     vat = _sum_vat(records, year)
     payable_cents = sum(row.vat_cents * (1 if row.side == "sales" else -1) for row in vat)
@@ -153,9 +152,9 @@ def _sum_vat(records: Records, year: int) -> list[VatRow]:
             sums = totals[side, total.vat.category, total.vat.rate_permille]
             sums[0] += sign_of(document) * total.net_cents
             sums[1] += sign_of(document) * total.vat_cents
-    for document, lost in list_taxed_write_offs(records, year).values():
-        side = "sales" if document.kind == "invoice" else "purchases"
-        for total in lost:
+    for day, _, number, total in records.write_offs:
+        if day.year == year:
+            side = "sales" if records.documents[number].document.kind == "invoice" else "purchases"
             sums = totals[side, total.vat.category, total.vat.rate_permille]
             sums[0] -= total.net_cents
             sums[1] -= total.vat_cents
@@ -174,44 +173,6 @@ _OTHER_ACCOUNTS: tuple[tuple[Side, int, Account, Account], ...] = (
     ("sales", -1, Account.OTHER_INCOME, Account.OUTPUT_VAT),
     ("purchases", 1, Account.OTHER_COSTS, Account.INPUT_VAT),
 )
-
-
-def list_non_deductible(records: Records, year: int) -> list[Document]:
-    """Return the year's credit notes whose VAT was not deductible on their own date."""
-    deductions = Deductions(records.settings, records.own_documents)
-    return [
-        document
-        for period, _, document in records.documents_of_year(year)
-        if document.kind == "self_billed" and not deductions.is_allowed(period, document.issued)
-    ]
-
-
-def is_deductible(records: Records, document: Document) -> bool:
-    """Return False for a credit note whose VAT the community could not deduct."""
-    year = document.issued.year
-    return document.kind == "invoice" or document not in list_non_deductible(records, year)
-
-
-def _sum_non_deductible_vat(records: Records, year: int) -> int:
-    """Return the year's change of all input VAT that is a cost, so also that of corrections."""
-    deductions = Deductions(records.settings, records.own_documents)
-    years = {row.day.year for row in records.journal if row.change_of(Account.WRITE_OFFS)}
-    written_off = [
-        (day, records.documents[document.number].period, total.vat_cents)
-        for taxed in (list_taxed_write_offs(records, item) for item in years)
-        for (day, _), (document, totals) in taxed.items()
-        if document.kind == "self_billed"
-        for total in totals
-    ]
-
-    def sum_until(end: date) -> int:
-        return deductions.sum_non_deductible(end) - sum(
-            cents
-            for day, period, cents in written_off
-            if day <= end and not deductions.is_allowed(period, end)
-        )
-
-    return sum_until(date(year, 12, 31)) - sum_until(date(year - 1, 12, 31))
 
 
 def _compute_balances(records: Records, year: int) -> list[AccountBalance]:

@@ -14,9 +14,8 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from gridpact.community.database.invoices import find_account
 from gridpact.community.database.journal import Account
 from gridpact.community.findings import build_stop
+from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import separate_untaxed, sign_of
-from gridpact.community.views.books.result import is_deductible, list_non_deductible
-from gridpact.community.views.books.write_offs import TaxedWriteOff, list_taxed_write_offs
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
 from gridpact.core.units import floor_divide
@@ -26,7 +25,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.database.journal import JournalRow
     from gridpact.community.database.other_entries import Entry
-    from gridpact.community.invoicing.types import Document, Vat
+    from gridpact.community.invoicing.types import Document, Vat, VatTotal
     from gridpact.community.views.books.records import Records
 
 VAT_ACCOUNTS = (Account.OUTPUT_VAT, Account.INPUT_VAT)
@@ -92,7 +91,13 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
     for row in records.journal:
         if first_day <= row.day <= last_day:
             vouchers[row.day, row.voucher].append(row)
-    not_deducted = {item.number for item in list_non_deductible(records, first_day.year)}
+    deductions = Deductions(records.settings, records.own_documents, records.write_offs)
+    write_offs = defaultdict(list)
+    for day, voucher, number, total in records.write_offs:
+        period, _, supply = records.documents[number]
+        amount = _build_amount(supply, total, may_deduct=deductions.is_allowed(period, day))
+        pair = Pair(Account.WRITE_OFFS, Account.MEMBERS, supply.reference)
+        write_offs[day, voucher].append((pair, amount.times(supply.sign)))
     # Later documents and changes of name must not change the file of a finished period.
     versions: dict[str, list[Document]] = defaultdict(list)
     names = {member: party.name for member, party in records.parties.items()}
@@ -101,14 +106,15 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
             versions[item.document.reference].append(item.document)
         if item.document.issued <= last_day:
             names[item.member] = item.document.member.name
-    bookings, write_offs = [], list_taxed_write_offs(records, first_day.year)
+    bookings = []
     for (day, voucher), rows in vouchers.items():
         pairs, taxed = _sum_pairs(rows), list[tuple[Pair, Amount]]()
         issued, entry = records.documents.get(voucher), records.entries.get(voucher)
         if issued and not issued.document.organiser:
-            taxed += _take_document(pairs, issued.document, may_deduct=voucher not in not_deducted)
+            may_deduct = deductions.is_allowed(issued.period, day)
+            taxed += _take_document(pairs, issued.document, may_deduct=may_deduct)
         elif lost := write_offs.get((day, voucher)):
-            taxed += _take_write_off(pairs, lost, may_deduct=is_deductible(records, lost.document))
+            taxed += _take_write_off(pairs, lost)
         elif entry:
             taxed += _take_entry(pairs, entry)
         if any(cents for pair, cents in pairs.items() if set(pair) & set(VAT_ACCOUNTS)):
@@ -141,7 +147,9 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
                     text=" ".join(filter(None, [voucher, *details])),
                 )
             )
-    return bookings
+    moves = _list_reclassifications(records, deductions, names)
+    bookings += (item for item in moves if first_day <= item.day <= last_day)
+    return sorted(bookings, key=lambda item: item.day)
 
 
 def name_rate_case(side: str, rate_permille: int) -> str:
@@ -198,18 +206,47 @@ def _take_document(
 
 
 def _take_write_off(
-    pairs: dict[Pair, int], write_off: TaxedWriteOff, *, may_deduct: bool
+    pairs: dict[Pair, int], parts: Sequence[tuple[Pair, Amount]]
 ) -> Iterator[tuple[Pair, Amount]]:
-    """Take the taxed parts of a write-off out of `pairs`, and yield them by VAT rate."""
-    document, totals = write_off
-    pair = Pair(Account.WRITE_OFFS, Account.MEMBERS, document.reference)
+    """Take the taxed parts of a write-off out of `pairs`, and yield them.
+
+    If only the VAT changes, this leaves their opposite without VAT, so the member's balance stays.
+    """
     for vat_account in VAT_ACCOUNTS:
         pairs.pop(Pair(Account.WRITE_OFFS, vat_account), None)
-    for total in totals:
-        case = _name_case(total.vat, is_sale=document.kind == "invoice", may_deduct=may_deduct)
-        amount = Amount(total.net_cents, total.vat_cents, case, total.vat.rate_permille)
-        pairs[pair] -= document.sign * amount.gross_cents
-        yield pair, (amount if case else Amount(amount.gross_cents)).times(document.sign)
+    # The open item that is cleared may be another document than the one that had the VAT.
+    pair = next((pair for pair in pairs if pair.counter is Account.MEMBERS), parts[0][0])
+    for _, amount in parts:
+        pairs[pair] -= amount.gross_cents
+        yield pair, amount
+
+
+def _list_reclassifications(
+    records: Records, deductions: Deductions, names: dict[str, str]
+) -> Iterator[Booking]:
+    """Reverse each purchase whose right to deduct has changed, and book it with its new key."""
+    for day, document, total, is_reclassified in deductions.list_lost():
+        member = records.owners[document.reference]
+        for sign in (-1, 1) if is_reclassified and total.net_cents else ():
+            yield Booking(
+                day=day,
+                voucher=document.number,
+                kind="credit_note",
+                account=Account.ENERGY_PURCHASES,
+                counter=Account.MEMBERS,
+                amount=_build_amount(document, total, may_deduct=sign < 0).times(sign),
+                member=member,
+                invoice="",
+                category="",
+                text=f"{document.number} {names[member]}",
+            )
+
+
+def _build_amount(document: Document, total: VatTotal, *, may_deduct: bool) -> Amount:
+    """Return a total with its tax case. VAT that cannot be deducted is a part of the cost."""
+    case = _name_case(total.vat, is_sale=document.kind == "invoice", may_deduct=may_deduct)
+    amount = Amount(total.net_cents, total.vat_cents, case, total.vat.rate_permille)
+    return amount if case else Amount(amount.gross_cents)
 
 
 def _name_case(vat: Vat, *, is_sale: bool, may_deduct: bool) -> str:
