@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import ast
 import asyncio
 import re
 import runpy
+from collections.abc import Iterator
 from datetime import date
 from pathlib import Path
 from textwrap import dedent
@@ -94,6 +96,28 @@ def test_billing_a_month_from_python(tmp_path, monkeypatch, capsys):
         exec(code, {})  # noqa: S102
         printed = capsys.readouterr().out.splitlines()
         assert printed[-2:] == ["2026-0001 Ada Moser 2880", "2026-0002 Sun GmbH -2400"]
+
+
+def list_finding_codes(source: str) -> Iterator[str]:
+    """Yield the codes that a module gives as literals or constants; computed ones are missed."""
+    positions = {"Finding": 0, "list_findings": 0, "build_stop": 0, "_build_stop": 1, "Problem": 2}
+    constants = dict(re.findall(r'(?m)^(\w+) = "(\w+)"$', source))
+    for call_node in ast.walk(ast.parse(source)):
+        match call_node:
+            case ast.Call(ast.Name(function), arguments) if function in positions:
+                match arguments[positions[function] :]:
+                    case [ast.Constant(str(code)), *_] if code:
+                        yield code
+                    case [ast.Name(name), *_] if name in constants:
+                        yield constants[name]
+
+
+def test_every_finding_code_is_documented() -> None:
+    modules = (ROOT / "src/gridpact/community").rglob("*.py")
+    codes = {code for path in modules for code in list_finding_codes(path.read_text("utf-8"))}
+    page = (ROOT / "docs/reference/python-community.md").read_text("utf-8")
+    assert {"files_wait", "negative_balance", "period_billed", "copy_locked", "key_busy"} <= codes
+    assert sorted(code for code in codes if f"`{code}`" not in page) == []
 
 
 def test_sending_a_transaction(
