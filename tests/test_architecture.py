@@ -38,33 +38,6 @@ LAYERS = (
     "compat",
 )
 """Package layers, lowest first. Each package imports only those before it."""
-NODE_LAYERS = (
-    "runtime",
-    "protobuf",
-    "storage",
-    "transactions",
-    "engine",
-    "verification",
-    "privacy",
-    "rpc",
-    "signer",
-    "p2p",
-    "membership",
-    "client",
-    "duty_key",
-    "guard",
-    "office_copy",
-    "health",
-    "validator",
-    "replica",
-    "cometbft",
-    "candidacy",
-    "devnet",
-    "launcher",
-    "__main__",
-    "__init__",
-)
-"""The folders and modules of `node`, lowest first. Each imports only those before it."""
 
 # In these patterns the last match decides, and "!" excludes.
 DETERMINISTIC = (
@@ -199,22 +172,6 @@ def check_layers(module, source, modules):
     return problems
 
 
-def check_node_layers(module, source, modules):
-    def find_part(name):
-        return [*name.split("."), "__init__"][2]
-
-    if not matches(module, ("node",)):
-        return []
-    if (part := find_part(module)) not in NODE_LAYERS:
-        return [f"{module}: give {part} a place in NODE_LAYERS"]
-    higher = NODE_LAYERS[NODE_LAYERS.index(part) + 1 :]
-    return [
-        f"{module}:{line}: {target} lies in a higher layer of node"
-        for line, target in list_internal_imports(source, modules)
-        if matches(target, ("node",)) and find_part(target) in higher
-    ]
-
-
 def find_mutual_folders(sources):
     """Return the pairs of folders directly inside one package that import each other."""
     folders = {tuple(module.split(".")[:3]) for module in sources if module.count(".") > 2}
@@ -346,11 +303,6 @@ def test_no_import_points_upwards():
     assert [text for item in sources.items() for text in check_layers(*item, sources)] == []
 
 
-def test_no_import_inside_node_points_upwards():
-    sources = read_sources()
-    assert [text for item in sources.items() for text in check_node_layers(*item, sources)] == []
-
-
 def test_no_two_folders_of_a_package_import_each_other():
     assert find_mutual_folders(read_sources()) == []
 
@@ -426,22 +378,6 @@ def test_trading_and_auditing_need_nothing_that_only_unix_has():
 def test_an_import_against_the_layers_is_found(module, source, message):
     [problem] = check_layers(f"gridpact.{module}", source, read_sources())
     assert message in problem
-
-
-@pytest.mark.parametrize(
-    ("module", "source", "message"),
-    [
-        ("storage.store", "import gridpact.node.engine.local", "higher layer"),
-        ("signer.folder", "def f():\n    from gridpact.node import guard", "higher layer"),
-        ("guard", "if TYPE_CHECKING:\n    from gridpact.node.replica import host", "higher layer"),
-        ("engine.batch", "from gridpact.node import Wallet", "higher layer"),
-        ("helpers", "", "a place in NODE_LAYERS"),
-    ],
-)
-def test_an_import_against_the_layers_of_node_is_found(module, source, message):
-    [problem] = check_node_layers(f"gridpact.node.{module}", source, read_sources())
-    assert message in problem
-    assert check_node_layers("gridpact.node", source, read_sources()) == []
 
 
 def test_folders_that_import_each_other_are_found_without_a_cycle_of_modules():

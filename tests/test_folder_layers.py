@@ -1,9 +1,9 @@
-"""The layers of the package `ledger`, which `docs/architecture.md` explains."""
+"""The layers inside the packages `ledger` and `node`, which `docs/architecture.md` explains."""
 
 import pytest
 from tests.test_architecture import list_internal_imports, read_sources
 
-LAYERS = (
+LEDGER_LAYERS = (
     # the foundation, which every market uses
     "kernel",
     "settlement",
@@ -29,39 +29,72 @@ LAYERS = (
     # the state machine
     "execution",
     "app",
+    "__init__",
 )
-"""The folders of `ledger`, lowest first. Each imports only those before it."""
-PREFIX = "gridpact.ledger."
+NODE_LAYERS = (
+    "runtime",
+    "protobuf",
+    "storage",
+    "transactions",
+    "engine",
+    "verification",
+    "privacy",
+    "rpc",
+    "signer",
+    "p2p",
+    "membership",
+    "client",
+    "duty_key",
+    "guard",
+    "office_copy",
+    "health",
+    "validator",
+    "replica",
+    "cometbft",
+    "candidacy",
+    "devnet",
+    "launcher",
+    "__main__",
+    "__init__",
+)
+LAYERS = {"ledger": LEDGER_LAYERS, "node": NODE_LAYERS}
+"""Each package's folders and modules, lowest first. Each imports only those before it."""
 
 
-def get_folder(module):
-    return module.removeprefix(PREFIX).partition(".")[0]
+def locate(module: str) -> tuple[str, str]:
+    """Return a module's package, and the folder or module directly inside that package."""
+    _, package, part, *_ = *module.split("."), "__init__", "__init__"
+    return package, part
 
 
-def find_upward_imports(module, source):
-    higher = LAYERS[LAYERS.index(get_folder(module)) + 1 :]
+def find_upward_imports(module: str, source: str) -> list[str]:
+    package, part = locate(module)
+    layers = LAYERS[package]
+    higher = {(package, layer) for layer in layers[layers.index(part) + 1 :]}
     return [
         f"{module}:{line} imports {target}"
         for line, target in list_internal_imports(source, read_sources())
-        if target.startswith(PREFIX) and get_folder(target) in higher
+        if locate(target) in higher
     ]
 
 
-def test_the_folders_of_ledger_form_layers():
-    sources = {name: source for name, source in read_sources().items() if name.startswith(PREFIX)}
-    assert {get_folder(module) for module in sources} == set(LAYERS)
+@pytest.mark.parametrize("package", LAYERS)
+def test_the_folders_of_a_package_form_layers(package):
+    sources = {name: text for name, text in read_sources().items() if locate(name)[0] == package}
+    assert {locate(module)[1] for module in sources} == set(LAYERS[package])
     assert [text for item in sources.items() for text in find_upward_imports(*item)] == []
 
 
 @pytest.mark.parametrize(
-    "source",
+    ("lower", "higher", "source"),
     [
-        "import gridpact.ledger.billing.invoices",
-        "from gridpact.ledger import billing",
-        "def f():\n    from gridpact.ledger.billing import invoices",
-        "if TYPE_CHECKING:\n    from gridpact.ledger.billing.invoices import issue_documents",
+        ("ledger.days.records", "ledger.app", "import gridpact.ledger.billing.invoices"),
+        ("ledger.days.records", "ledger.app", "from gridpact.ledger import billing"),
+        ("node.signer.folder", "node.health", "def f():\n    from gridpact.node import guard"),
+        ("node.guard", "node.launcher", "if TYPE_CHECKING:\n    import gridpact.node.replica.host"),
+        ("node.engine.batch", "node", "from gridpact.node import Wallet"),
     ],
 )
-def test_an_import_from_a_higher_layer_is_found(source):
-    assert len(find_upward_imports("gridpact.ledger.days.records", source)) == 1
-    assert find_upward_imports("gridpact.ledger.app.executor", source) == []
+def test_an_import_from_a_higher_layer_is_found(lower, higher, source):
+    assert len(find_upward_imports(f"gridpact.{lower}", source)) == 1
+    assert find_upward_imports(f"gridpact.{higher}", source) == []
