@@ -114,8 +114,8 @@ def test_a_buyer_gains_by_understating_its_loss() -> None:
     gains = []
     for percent in (30, 80, 100, 130, 0):
         loss = truth.shortage_micro_per_kwh * percent // 100
-        lie = [changed(truth, shortage_micro_per_kwh=loss), *bids[1:]]
-        gains.append(gain_of(lie, 0, truth))
+        misreport = [changed(truth, shortage_micro_per_kwh=loss), *bids[1:]]
+        gains.append(gain_of(misreport, 0, truth))
     assert gains[:-1] == pytest.approx([3012, 2486, 2275.53, 1274], abs=0.6)
     assert gains[-1] == pytest.approx(3120, abs=5)
 
@@ -123,9 +123,9 @@ def test_a_buyer_gains_by_understating_its_loss() -> None:
 def test_a_seller_loses_by_understating_its_loss() -> None:
     _, bids = standin()
     for seller in SELLERS:
-        lie = list(bids)
-        lie[seller] = changed(bids[seller], shortage_micro_per_kwh=12_000)
-        assert gain_of(lie, seller, bids[seller]) < 2000
+        misreport = list(bids)
+        misreport[seller] = changed(bids[seller], shortage_micro_per_kwh=12_000)
+        assert gain_of(misreport, seller, bids[seller]) < 2000
 
 
 def test_a_null_player_takes_a_share() -> None:

@@ -91,11 +91,11 @@ def test_a_leader_that_moves_money_from_its_rival_is_refused(
     market: Market, right: Result, profile: str
 ) -> None:
     """It lowers the price of the other seller and raises its own. Source: section 3.3, case 2."""
-    lie = with_moved_money(right, "mg2", "mg3", 10)
-    before, after = sale_prices(market, right), sale_prices(market, lie)
+    forged = with_moved_money(right, "mg2", "mg3", 10)
+    before, after = sale_prices(market, right), sale_prices(market, forged)
     assert after["mg2"] > before["mg2"]
     assert after["mg3"] == pytest.approx(0.9 * before["mg3"])
-    played = simulate_round(market, profile, Case("moves money", lie=lie))
+    played = simulate_round(market, profile, Case("moves money", forged=forged))
     assert played.verdicts == {"mg3": "transfers wrong", "mg4": "transfers wrong"}
     assert (played.leaders, played.decided) == (("mg2", "mg3"), encode(right))
 
@@ -108,17 +108,17 @@ def test_mutant_without_validation_commits_a_tampered_result(
         return ACCEPTED
 
     monkeypatch.setattr(Market, "validate", trusting)
-    lie = with_moved_money(right, "mg2", "mg3", 10)
-    played = simulate_round(market, profile, Case("moves money", lie=lie))
-    assert (played.leaders, played.decided) == (("mg2",), encode(lie))
+    forged = with_moved_money(right, "mg2", "mg3", 10)
+    played = simulate_round(market, profile, Case("moves money", forged=forged))
+    assert (played.leaders, played.decided) == (("mg2",), encode(forged))
 
 
 def test_a_worse_plan_for_the_rival_alone_is_refused(market: Market, right: Result) -> None:
     """Costs and transfers match the plan and the others would gain 309 USD; the bound fails."""
-    lie = with_wasted_surplus(market, right, "mg3")
-    change = {name: gain - gains(right, right)[name] for name, gain in gains(right, lie).items()}
+    forged = with_wasted_surplus(market, right, "mg3")
+    change = {name: gain - gains(right, right)[name] for name, gain in gains(right, forged).items()}
     assert change == pytest.approx({"mg1": 309, "mg2": 309, "mg3": -927, "mg4": 309}, abs=1)
-    assert market.validate(encode(lie), ["mg2"]) == "alone gap too wide"
+    assert market.validate(encode(forged), ["mg2"]) == "alone gap too wide"
 
 
 def test_delegates_reject_duplicate_and_forged_bids(market: Market, right: Result) -> None:
@@ -146,15 +146,17 @@ def test_bids_that_only_the_leader_knows_can_be_left_out(
     missing, and only microgrid 3 notices its own. Its rejection changes the leader in the paper's
     profile and is outvoted in the hardened one.
     """
-    lie = market.solve(left_out)
+    forged = market.solve(left_out)
     for profile in PROFILES:
-        played = simulate_round(market, profile, Case("left out", lie=lie, bids_with_leader=True))
-        assert (played.decided == encode(lie)) == (profile in profiles)
+        played = simulate_round(
+            market, profile, Case("left out", forged=forged, bids_with_leader=True)
+        )
+        assert (played.decided == encode(forged)) == (profile in profiles)
 
 
 @both_profiles
 def test_bids_that_all_know_cannot_be_left_out(market: Market, right: Result, profile: str) -> None:
-    played = simulate_round(market, profile, Case("left out", lie=market.solve("mg1")))
+    played = simulate_round(market, profile, Case("left out", forged=market.solve("mg1")))
     assert played.verdicts == {"mg3": MISSING, "mg4": MISSING}
     assert (played.leaders, played.decided) == (("mg2", "mg3"), encode(right))
 
@@ -178,7 +180,7 @@ def test_a_leader_can_choose_among_plans_of_the_same_cost(
     better price than its rival's, the daily cost is unchanged, and every delegate signs.
     """
     chosen = with_chosen_plans(market, right, "mg2")
-    played = simulate_round(market, profile, Case("chooses", lie=chosen))
+    played = simulate_round(market, profile, Case("chooses", forged=chosen))
     assert (played.leaders, played.decided) == (("mg2",), encode(chosen))
     before, after = sale_prices(market, right), sale_prices(market, chosen)
     assert after["mg2"] > before["mg2"]

@@ -25,7 +25,7 @@ from gridpact.lab.studies.papers.claims import (
     Finding,
     Verdict,
     by_construction,
-    controlled,
+    compare_with_control,
     from_claim,
     from_numbers,
     not_simulated,
@@ -62,9 +62,9 @@ def test_a_claim_is_reproduced_only_if_its_control_fails_the_same_test(
     ours: int, control: int, chosen: str, verdict: Verdict, result: str
 ) -> None:
     switched_off = Control("no market", lambda _: control)
-    finding = controlled(lambda _: ours, lambda gain: gain > 0, str, switched_off, chosen=chosen)(
-        {}
-    )
+    finding = compare_with_control(
+        lambda _: ours, lambda gain: gain > 0, str, switched_off, chosen=chosen
+    )({})
     assert (finding.verdict, finding.ours) == (verdict, str(ours))
     assert (finding.control, finding.control_result) == ("no market", result)
 
@@ -92,7 +92,9 @@ def test_a_restated_rule_is_never_reproduced_but_can_fail(
     ours: int, verdict: Verdict, gap: str
 ) -> None:
     control = Control("no rule", lambda _: -1)
-    check = controlled(lambda _: ours, lambda gain: gain > 0, str, control, otherwise="less")
+    check = compare_with_control(
+        lambda _: ours, lambda gain: gain > 0, str, control, otherwise="less"
+    )
     finding = by_construction("a rule", check)({})
     assert (finding.verdict, finding.gap) == (verdict, gap)
 
@@ -149,7 +151,7 @@ def test_the_report_on_weighted_raft(report):
     assert (len(study["claims"]) > 20, plots) == (True, 11)
     printed = {"146 / 24 / 30", "about equal", "about 9 %"}
     assert {claim["theirs"] for claim in study["claims"]} == {*printed, "not given"}
-    assert [lie["harm"] for lie in study["lies"]].count(False) == 3
+    assert [attack["harm"] for attack in study["lies"]].count(False) == 3
 
 
 def test_the_report_on_sdbft(report):

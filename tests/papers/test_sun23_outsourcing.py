@@ -41,8 +41,8 @@ from gridpact.energy.carbon.masking.masks import Mask, MaskedProblem, uniform
 from gridpact.energy.carbon.masking.problem import Problem
 from gridpact.energy.carbon.masking.provider import solve_clear
 from gridpact.lab.studies.tracing.attacks import (
+    Attack,
     CheckResults,
-    Lie,
     bits,
     check_both,
     exchanged_shares,
@@ -85,8 +85,8 @@ MISSED_BY_BOTH = CheckResults(double=True, residual=False, conserved=True)
         (zeros, zeros, CAUGHT),
     ],
 )
-def test_lies_without_collusion(
-    name: str, family: Callable[..., Mask], first: Lie, second: Lie, expected: CheckResults
+def test_wrong_results_without_collusion(
+    name: str, family: Callable[..., Mask], first: Attack, second: Attack, expected: CheckResults
 ) -> None:
     """With an offset, all checks detect every independent attack, even if both use the same."""
     problem = case(name)
@@ -115,15 +115,15 @@ def test_single_precision_solvers_are_detected(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", CASES)
-@pytest.mark.parametrize("lie", [tenth_more, zeros])
-def test_without_an_offset_lazy_providers_agree(name: str, lie: Lie) -> None:
+@pytest.mark.parametrize("attack", [tenth_more, zeros])
+def test_without_an_offset_lazy_providers_agree(name: str, attack: Attack) -> None:
     """The "random vector" of section 4.1.2 is needed, because masks and these attacks are linear.
 
     Two providers that never communicate give the same wrong answer, and the double check accepts
     it. Our masks therefore require an offset.
     """
     problem = case(name)
-    answers = [without_offset(problem, seed, lie) for seed in (1, 2)]
+    answers = [without_offset(problem, seed, attack) for seed in (1, 2)]
     assert check_both(problem, *answers) == MISSED_BY_DOUBLE
 
 

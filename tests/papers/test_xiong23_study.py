@@ -273,17 +273,17 @@ def test_few_members_with_fast_links_may_still_elect() -> None:
 # One Byzantine member
 
 
-@pytest.mark.parametrize("lie", TWO_SIDES)
-def test_one_equivocating_member_forks_weighted_raft(lie: str) -> None:
+@pytest.mark.parametrize("attack", TWO_SIDES)
+def test_one_equivocating_member_forks_weighted_raft(attack: str) -> None:
     """Section 6 leaves this to later work. Among five, one equivocating leader or voter suffices.
 
     Among four equal members it cannot form a second majority, but with twice the weight it can.
     """
-    if "4 equal" in lie:
-        assert two_sides(WEIGHTED_RAFT, *TWO_SIDES[lie])[0] == 1
+    if "4 equal" in attack:
+        assert two_sides(WEIGHTED_RAFT, *TWO_SIDES[attack])[0] == 1
     else:
         with pytest.raises(Violation, match="state machine agreement"):
-            two_sides(WEIGHTED_RAFT, *TWO_SIDES[lie])
+            two_sides(WEIGHTED_RAFT, *TWO_SIDES[attack])
 
 
 def test_a_voter_that_forgets_lets_a_decision_be_contradicted() -> None:

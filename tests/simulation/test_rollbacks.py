@@ -1,4 +1,4 @@
-"""The signing guard under faults: a rollback, a lying peer, and a power cut of all validators."""
+"""The signing guard under faults: a rollback, a Byzantine peer, and a power cut of all nodes."""
 
 from __future__ import annotations
 

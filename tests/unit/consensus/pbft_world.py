@@ -31,7 +31,7 @@ def world_of(
     seed: int = 1,
     *,
     weights: Mapping[str, int] | None = None,
-    liars: Mapping[str, Make] | None = None,
+    byzantine: Mapping[str, Make] | None = None,
     delay_us: int = 1_000,
     protocol: PbftProtocol = PBFT,
 ) -> tuple[World, DecisionChecker]:
@@ -41,7 +41,7 @@ def world_of(
         names: Host names. A repeated name runs two instances with one key, which equivocate.
         seed: Seed of all randomness.
         weights: Voting weights by name; equal if None.
-        liars: Wrappers that turn the named correct replicas into Byzantine ones.
+        byzantine: Wrappers that turn the named correct replicas into Byzantine ones.
         delay_us: Message delay.
         protocol: PBFT or a derived protocol.
     """
@@ -51,7 +51,7 @@ def world_of(
         stored, _ = protocol.recover(members, host.disk.records)
         origin = Origin(protocol.name, CHAIN, host.name, 1, list(names), 0, stored)
         honest = protocol.replica(origin, KeyedHash(host.name), KeyedHash())
-        return (liars or {}).get(host.name, lambda same: same)(honest)
+        return (byzantine or {}).get(host.name, lambda same: same)(honest)
 
     world = connect_hosts(names, make, seed, delay_us)
     world.checker = checker = DecisionChecker()

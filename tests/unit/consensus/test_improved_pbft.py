@@ -159,13 +159,13 @@ def test_byzantine_leaders_cannot_expel_a_live_member(count: int, data: st.DataO
     faulty = (size - 1) // 3
     group = names[:size]
     victim = data.draw(st.sampled_from(group), label="victim")
-    liars = set(
-        data.draw(st.permutations([n for n in group if n != victim]), label="liars")[:faulty]
+    byzantine = set(
+        data.draw(st.permutations([n for n in group if n != victim]), label="byzantine")[:faulty]
     )
     points: Mapping[str, int] = {name: size if name in group else 0 for name in names}
     for turn in range(5 * size):
         leader = group[turn % size]
-        present = set(names) - ({victim} if leader in liars else set())
+        present = set(names) - ({victim} if leader in byzantine else set())
         points = next_points(points, present, [])
         group = next_group(group, points)
         assert victim in group

@@ -131,7 +131,7 @@ def run_under_faults(
     seed: int,
     kinds: tuple[str, ...],
     names: str = "abcd",
-    liars: Mapping[str, Make] | None = None,
+    byzantine: Mapping[str, Make] | None = None,
 ) -> int:
     """Run clients under crashes and network faults, then heal and check progress.
 
@@ -139,7 +139,7 @@ def run_under_faults(
         seed: Seed of all randomness.
         kinds: The kinds of fault to inject.
         names: Host names. A repeated name runs two instances with one key.
-        liars: See `world_of`.
+        byzantine: See `world_of`.
 
     Returns:
         The number of acknowledged requests.
@@ -147,7 +147,7 @@ def run_under_faults(
     Raises:
         Violation: Hosts or clients observed different orders.
     """
-    world, checker = world_of(names, seed, liars=liars)
+    world, checker = world_of(names, seed, byzantine=byzantine)
     world.compact_every = 7
     clients = ClosedClients(
         world,
@@ -243,7 +243,9 @@ def test_mutant_with_majority_quorums_forks(monkeypatch: pytest.MonkeyPatch) -> 
         run_seeds(40, "abcdea")
 
 
-def lying(name: str, peers: str, change: Callable[[PbftMessage], PbftMessage | None]) -> Make:
+def make_byzantine(
+    name: str, peers: str, change: Callable[[PbftMessage], PbftMessage | None]
+) -> Make:
     """Return a wrapper that makes a replica alter its messages to some peers."""
     return lambda honest: ByzantineReplica(
         honest, equivocate(framing(name), PbftMessage, peers, change)
@@ -257,8 +259,8 @@ def commit_on_leader_only() -> list[bytes]:
     def withhold(message: PbftMessage) -> PbftMessage | None:
         return None if lost and isinstance(message, Commit) else message
 
-    liars = {name: lying(name, "bcd", withhold) for name in "abcd"}
-    world, checker = world_of("abcd", liars=liars)
+    byzantine = {name: make_byzantine(name, "bcd", withhold) for name in "abcd"}
+    world, checker = world_of("abcd", byzantine=byzantine)
     first = world.hosts[0]
     world.step(first, Propose(1, b"decided"))
     world.run(world.now_us + SECOND_US // 10)
@@ -292,7 +294,7 @@ def test_at_most_one_block_of_an_equivocating_leader_commits() -> None:
             return PrePrepare(message.view, message.height, b"other")
         return message
 
-    world, checker = world_of("abcd", liars={"a": lying("a", "cd", other)})
+    world, checker = world_of("abcd", byzantine={"a": make_byzantine("a", "cd", other)})
     propose(world, b"one")
     assert checker.payloads == []
     world.run(world.now_us + 20 * SECOND_US)

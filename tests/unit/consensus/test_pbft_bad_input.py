@@ -400,7 +400,7 @@ def test_equivocation_does_not_block_earlier_heights() -> None:
     """Leaders rotate within a view, and `b` equivocates about its next height in each view."""
     world, checker = world_of("abcd", protocol=HARDENED)
 
-    def lie(_: object) -> None:
+    def send_forgery(_: object) -> None:
         for host in world.hosts:
             state = host.replica.state
             coming = range(state.height + 2, state.height + 6)
@@ -408,9 +408,9 @@ def test_equivocation_does_not_block_earlier_heights() -> None:
             if host.name != "b" and state.entered:
                 for block in (b"1", b"2"):
                     deliver(world, host, "b", Prepare(state.view, turn, block * 32, block))
-        world.at(world.now_us + SECOND_US // 100, lie)
+        world.at(world.now_us + SECOND_US // 100, send_forgery)
 
-    lie(None)
+    send_forgery(None)
     for number in range(20):
         if world.leader():
             propose(world, b"block %d" % number)

@@ -156,10 +156,10 @@ def test_an_equivocating_delegate_is_banned_permanently(hides: bool) -> None:
             return Prepare(message.view, message.height, digest, digest)
         return None if hides and isinstance(message, Commit) and message.height == 1 else message
 
-    def lying(honest: PbftReplica) -> ByzantineReplica:
+    def make_byzantine(honest: PbftReplica) -> ByzantineReplica:
         return ByzantineReplica(honest, equivocate(framing("a"), PbftMessage, "d", tamper))
 
-    world, checker = world_of("abcd", protocol=SCORE, liars={"a": lying})
+    world, checker = world_of("abcd", protocol=SCORE, byzantine={"a": make_byzantine})
     propose_all(world, 1)
     world.run(world.now_us + 10 * SECOND_US)
     propose_all(world, 4 * BLOCKS - 1, first=1)

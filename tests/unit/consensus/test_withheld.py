@@ -93,7 +93,7 @@ def test_the_hardened_profile_commits_a_withheld_block_under_the_next_leader() -
         return () if type(message).__name__ in keeps else (send,)
 
     world, checker = world_of(
-        "abc", liars={"a": lambda honest: ByzantineReplica(honest, withhold)}, protocol=HARDENED
+        "abc", byzantine={"a": lambda honest: ByzantineReplica(honest, withhold)}, protocol=HARDENED
     )
     world.step(world.hosts[0], Propose(1, b"one"))
     while world.hosts[0].replica.state.locked is None:

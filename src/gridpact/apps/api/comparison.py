@@ -187,16 +187,16 @@ def _has_own_settings(scenario: Scenario) -> bool:
 
 Key = tuple[str, str]
 """A market name and a run variant: empty, `honest`, or `shaded` if a seller misstates its price."""
-Outcome = MarketDay | tuple[str, ...]
+DayOrProblems = MarketDay | tuple[str, ...]
 """The simulated day, or the reasons why the market was skipped."""
 
 
-def _run_all(jobs: Mapping[Key, Scenario], progress: Progress | None) -> dict[Key, Outcome]:
+def _run_all(jobs: Mapping[Key, Scenario], progress: Progress | None) -> dict[Key, DayOrProblems]:
     """Run scenarios in parallel worker processes."""
     outcomes = {}
     workers = min(os.cpu_count() or 1, len(jobs))
     pending = list(jobs.items())[::-1]
-    running: dict[Future[Outcome], Key] = {}
+    running: dict[Future[DayOrProblems], Key] = {}
     # Forked processes would inherit the locks of threads that polars has started.
     with worker_pool(workers, get_context("spawn")) as pool:
         while pending or running:
@@ -211,7 +211,7 @@ def _run_all(jobs: Mapping[Key, Scenario], progress: Progress | None) -> dict[Ke
     return outcomes
 
 
-def _run_one(name: str, scenario: Scenario) -> Outcome:
+def _run_one(name: str, scenario: Scenario) -> DayOrProblems:
     """Run one scenario; problems are returned because these errors cannot cross processes."""
     try:
         return market_day(study_scenario(scenario), name)

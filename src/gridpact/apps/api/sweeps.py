@@ -34,7 +34,7 @@ from gridpact.simulation.study.physics import PhysicsCache
 
 CONNECT_S = 10
 """Timeout for connecting to a Dask scheduler."""
-Outcome = FinishedRun | list[Problem]
+RunOrProblems = FinishedRun | list[Problem]
 """The results of a run, or the problems that prevented it."""
 
 _PHYSICS: PhysicsCache = {}
@@ -154,7 +154,7 @@ def _distinct(values: Iterable[object]) -> list[object]:
 
 def _run_here(
     file: Path, content: Mapping[str, Any], variants: Sequence[Variant], jobs: int
-) -> Iterator[Outcome]:
+) -> Iterator[RunOrProblems]:
     """Run the variants in local processes and yield each outcome as it finishes.
 
     Raises:
@@ -178,7 +178,7 @@ def _run_here(
 
 def _run_on_cluster(
     file: Path, content: Mapping[str, Any], variants: Sequence[Variant], address: str
-) -> Iterator[Outcome]:
+) -> Iterator[RunOrProblems]:
     """Run the variants on a Dask cluster and yield each outcome as it finishes.
 
     joblib's Dask backend is not used because it hangs on a run that kills its workers.
@@ -211,7 +211,7 @@ def _run_on_cluster(
                 raise GridpactError(message) from error
 
 
-def _run_one(file: Path, content: Mapping[str, Any], variant: Variant) -> Outcome:
+def _run_one(file: Path, content: Mapping[str, Any], variant: Variant) -> RunOrProblems:
     """Run one variant; problems are returned because these errors cannot cross processes."""
     try:
         scenario = read_variant(file, content, variant.changes)

@@ -125,7 +125,7 @@ class History:
         """Number of transactions for which a client received a receipt."""
         return sum(write.receipt is not None for write in self.writes)
 
-    def lost(self, chain: Chain, whole: Chain) -> list[Write]:
+    def list_lost_writes(self, chain: Chain, whole: Chain) -> list[Write]:
         """Return acknowledged writes that a ledger lacks or holds with a different receipt.
 
         Args:
@@ -159,7 +159,8 @@ class History:
         problems, first = list_divergences(chains), whole_chain(chains)
         for name, chain in chains.items():
             problems += _format_violations(
-                f"lost: {name} lacks an acknowledged transaction", self.lost(chain, first)
+                f"lost: {name} lacks an acknowledged transaction",
+                self.list_lost_writes(chain, first),
             )
             problems += _format_violations(
                 f"rejected, but in a block of {name}", self.rejected_but_committed(chain)

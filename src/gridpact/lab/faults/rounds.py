@@ -290,7 +290,7 @@ class _Trial:
             except GridpactError as error:
                 return [f"{name}: {error}"]
         whole = whole_chain(chains)
-        lost = max(len(self._history.lost(chain, whole)) for chain in chains.values())
+        lost = max(len(self._history.list_lost_writes(chain, whole)) for chain in chains.values())
         tally.lost += lost
         self._report.lost += lost
         return await asyncio.to_thread(self._history.violations, chains)

@@ -20,18 +20,18 @@ from gridpact.lab.simulator.faults import Action
 from gridpact.lab.simulator.schedule import KEYS_NAME, SEATS_NAME, TOLERATES_BYZANTINE, Plan
 
 Message = TypeVar("Message")
-Lie = Callable[[Send], Iterable[Send]]
+MessageFilter = Callable[[Send], Iterable[Send]]
 """Maps one outgoing message to the messages that are sent instead."""
 
 
 class ByzantineReplica:
-    """A Byzantine replica: an honest one whose outgoing messages pass through a `Lie`.
+    """A Byzantine replica: an honest one whose outgoing messages pass through a `MessageFilter`.
 
     All other attributes are delegated to the honest replica.
     """
 
-    def __init__(self, honest: Replica, lie: Lie) -> None:
-        self._honest, self._lie = honest, lie
+    def __init__(self, honest: Replica, alter: MessageFilter) -> None:
+        self._honest, self._filter = honest, alter
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._honest, name)
@@ -48,13 +48,13 @@ class ByzantineReplica:
         altered: list[Effect] = []
         for effect in effects:
             if isinstance(effect, Send):
-                altered.extend(self._lie(effect))
+                altered.extend(self._filter(effect))
             else:
                 altered.append(effect)
         return altered
 
 
-def only_to(peers: Collection[str]) -> Lie:
+def only_to(peers: Collection[str]) -> MessageFilter:
     """Send messages to some peers only."""
     return lambda send: (send,) if send.peer in peers else ()
 
@@ -64,7 +64,7 @@ def equivocate(
     grammar: object,
     peers: Collection[str],
     change: Callable[[Message], Message | None],
-) -> Lie:
+) -> MessageFilter:
     """Send different, validly signed messages to some peers.
 
     Args:
@@ -74,13 +74,13 @@ def equivocate(
     """
     read = msgspec.msgpack.Decoder(grammar).decode
 
-    def lie(send: Send) -> Iterable[Send]:
+    def alter(send: Send) -> Iterable[Send]:
         if send.peer not in peers:
             return (send,)
         changed = change(read(msgspec.msgpack.decode(send.data, type=Frame).body))
         return () if changed is None else (Send(send.peer, framing.seal(changed, send.peer)),)
 
-    return lie
+    return alter
 
 
 def other_payloads(message: RaftMessage) -> RaftMessage:

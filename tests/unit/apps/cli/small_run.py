@@ -49,7 +49,7 @@ shade_max_percent = 60
 
 
 @dataclass(frozen=True)
-class Outcome:
+class CommandResult:
     """The exit code and output of a command."""
 
     code: int
@@ -62,7 +62,7 @@ class Outcome:
         return json.loads(self.out)
 
 
-def call(*arguments: object, cwd: Path | None = None) -> Outcome:
+def call(*arguments: object, cwd: Path | None = None) -> CommandResult:
     """Run `gridpact` in this process: another one would load and set up everything again."""
     out, err = io.TextIOWrapper(io.BytesIO(), "utf-8"), io.TextIOWrapper(io.BytesIO(), "utf-8")
     before, code = sys.argv, 0
@@ -82,10 +82,10 @@ def call(*arguments: object, cwd: Path | None = None) -> Outcome:
     for stream in (out, err):
         stream.flush()
         texts.append(stream.buffer.getvalue().decode())  # type: ignore[attr-defined]
-    return Outcome(code, *texts)
+    return CommandResult(code, *texts)
 
 
-def call_apart(*arguments: object, cwd: Path | None = None) -> Outcome:
+def call_apart(*arguments: object, cwd: Path | None = None) -> CommandResult:
     """Run `gridpact` in a process of its own, as a user does."""
     done = subprocess.run(
         [sys.executable, "-c", "from gridpact.apps.cli import main; main()", *map(str, arguments)],
@@ -94,7 +94,7 @@ def call_apart(*arguments: object, cwd: Path | None = None) -> Outcome:
         cwd=cwd,
         check=False,
     )
-    return Outcome(done.returncode, done.stdout, done.stderr)
+    return CommandResult(done.returncode, done.stdout, done.stderr)
 
 
 def write_scenario(folder: Path, text: str = SCENARIO, homes: int = 4) -> Path:

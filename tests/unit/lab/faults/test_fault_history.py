@@ -79,7 +79,9 @@ def test_an_acknowledged_transaction_that_one_ledger_lacks_is_lost() -> None:
     (records, lost) = violations(good(), chain(1, 2, 3), chain(1, 3))
     assert records == "blocks: validator-1 diverges from the other validators"
     assert lost.startswith("lost: validator-1 lacks an acknowledged transaction: member-0000")
-    assert [missing.nonce for missing in good().lost(chain(1, 3), chain(1, 2, 3))] == [2]
+    assert [missing.nonce for missing in good().list_lost_writes(chain(1, 3), chain(1, 2, 3))] == [
+        2
+    ]
 
 
 def test_a_ledger_from_a_snapshot_may_lack_only_earlier_transactions() -> None:

@@ -73,15 +73,15 @@ def test_equivalent_replicas_have_the_same_fingerprint() -> None:
     members = Members(PBFT, "abcd", "")
 
     def after(*heard: str) -> bytes:
-        hosted = ReplicaHost("a", members, ())
-        hosted.start()
-        hosted.step(Propose(1, b"block"))
-        hosted.step(hosted.judged[0])
-        digest = hosted.replica.state.accepted.digest
+        host = ReplicaHost("a", members, ())
+        host.start()
+        host.step(Propose(1, b"block"))
+        host.step(host.judged[0])
+        digest = host.replica.state.accepted.digest
         for name in heard:
             vote = Commit(view=0, height=1, digest=digest, subject=digest)
-            hosted.step(Received(name, members.frame(name, "a", vote)))
-        return hosted.memory()
+            host.step(Received(name, members.frame(name, "a", vote)))
+        return host.memory()
 
     assert after("b", "c") == after("c", "b")
     assert len({after(), after("b"), after("c"), after("b", "c")}) == 4

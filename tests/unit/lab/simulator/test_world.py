@@ -17,7 +17,7 @@ from gridpact.consensus.state_machine import Reason, Send, Suspect
 from gridpact.lab.simulator import Trial, Violation, plan_of, run_plan
 from gridpact.lab.simulator.byzantine import (
     ByzantineReplica,
-    Lie,
+    MessageFilter,
     equivocate,
     only_to,
     other_payloads,
@@ -208,20 +208,20 @@ def test_a_leader_that_joined_meanwhile_is_heard() -> None:
 # Byzantine replicas, which are outside Raft's fault model
 
 
-def withhold(random: Random, share: float) -> Lie:
+def withhold(random: Random, share: float) -> MessageFilter:
     """Drop a share of all messages."""
     return lambda send: () if random.random() < share else (send,)
 
 
-def tamper(random: Random) -> Lie:
+def tamper(random: Random) -> MessageFilter:
     """Change one byte of each frame without signing it again."""
 
-    def lie(send: Send) -> tuple[Send]:
+    def alter(send: Send) -> tuple[Send]:
         data = bytearray(send.data)
         data[random.randrange(len(data))] ^= random.randint(1, 255)
         return (Send(send.peer, bytes(data)),)
 
-    return lie
+    return alter
 
 
 def every_vote(message: RaftMessage) -> RaftMessage:
@@ -287,13 +287,16 @@ def test_twins_with_one_key_break_raft() -> None:
 
 
 @pytest.mark.parametrize(
-    ("protocol", "liars", "members"), [("pbft", 1, 4), ("sdbft", 1, 3), ("sdbft", 2, 5)]
+    ("protocol", "byzantine_count", "members"), [("pbft", 1, 4), ("sdbft", 1, 3), ("sdbft", 2, 5)]
 )
 def test_equivocation_below_the_threshold_causes_no_fork(
-    protocol: str, liars: int, members: int
+    protocol: str, byzantine_count: int, members: int
 ) -> None:
     """Each twin talks to half of the other replicas, and there are no other faults."""
-    plans = [two_faced(plan_of(protocol, HARDENED, seed, ()), liars, members) for seed in range(6)]
+    plans = [
+        two_faced(plan_of(protocol, HARDENED, seed, ()), byzantine_count, members)
+        for seed in range(6)
+    ]
     assert {run_plan(plan).rule for plan in plans} == {""}
 
 

@@ -1,4 +1,4 @@
-"""Catching up on a Byzantine engine, where the first peer that is asked lies."""
+"""Catching up on a Byzantine engine, where the first peer that is asked forges its responses."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ from gridpact.node.replica.blocks import (
 from gridpact.node.signer import Ed25519Verifier
 from gridpact.node.verification.commit_proofs import TrustAnchor
 
-Lie = Callable[[Wire], Wire]
+Forgery = Callable[[Wire], Wire]
 
 
 @pytest.fixture(scope="module")
@@ -77,7 +77,7 @@ def catch_up(world: World, point, *committed: Block) -> list[tuple[str, str]]:
     return [(log["peer"], log["reason"]) for log in logs if log["event"] == "peer's data rejected"]
 
 
-def lie(world: World, kind: type[Wire], change: Lie) -> None:
+def forge_responses(world: World, kind: type[Wire], change: Forgery) -> None:
     """Let `NEAR` change its messages of one kind."""
     server = world.syncs[NEAR].server
     honest = server._send
@@ -92,7 +92,7 @@ def fork(world: World, blocks: list[Block]) -> None:
         assert ledger.execute(block_of(ledger, *items, time_s=block.time_s)) is not None
 
 
-def with_payloads(payload: bytes) -> Lie:
+def with_payloads(payload: bytes) -> Forgery:
     return lambda sent: BlocksResponse(
         [replace(block, items=[(raw, payload) for raw, _ in block.items]) for block in sent.blocks]
     )
@@ -118,7 +118,7 @@ def with_payloads(payload: bytes) -> Lie:
 )
 def test_forged_blocks_are_not_executed(world, blocks, kind, change, reason):
     point = world.decide(blocks, NEAR, FAR)
-    lie(world, kind, change)
+    forge_responses(world, kind, change)
     ((peer, logged),) = catch_up(world, point)
     assert (peer, logged[: len(reason)]) == (NEAR, reason)
     assert on_disk(world.here) == on_disk(world.ledgers[FAR])
@@ -128,7 +128,9 @@ def test_forged_blocks_are_not_executed(world, blocks, kind, change, reason):
 def test_an_invalid_commit_proof_is_not_stored(world, blocks, view):
     point = world.decide(blocks, NEAR)
     certificate = Certificate(view, 1, bytes(32), bytes(32), NEAR, [(NEAR, bytes(64))])
-    lie(world, ProofsResponse, lambda _: ProofsResponse([proof_bytes(Proof(certificate, []))]))
+    forge_responses(
+        world, ProofsResponse, lambda _: ProofsResponse([proof_bytes(Proof(certificate, []))])
+    )
     assert catch_up(world, point) == [(NEAR, "a commit proof is invalid")]
     assert on_disk(world.here) == on_disk(world.ledgers[NEAR])
 
@@ -163,7 +165,7 @@ def test_blocks_are_authenticated_in_batches_and_end_at_the_point(world, blocks,
 
 def test_a_peer_that_sends_one_block_at_a_time_is_asked_once(world, blocks):
     point = world.decide(blocks, NEAR, FAR)
-    lie(world, BlocksResponse, lambda sent: BlocksResponse(sent.blocks[:1]))
+    forge_responses(world, BlocksResponse, lambda sent: BlocksResponse(sent.blocks[:1]))
     catch_up(world, point)
     assert world.asked() == [NEAR, FAR]
 
@@ -211,7 +213,7 @@ def with_other_rules(sent: SnapshotChunk) -> SnapshotChunk:
 def test_a_bad_snapshot_does_not_stop_the_validator(world, blocks, monkeypatch, change, reason):
     large_gap(monkeypatch, 2**20)
     point = world.decide(blocks, NEAR, FAR)
-    lie(world, SnapshotChunk, change)
+    forge_responses(world, SnapshotChunk, change)
     ((peer, logged),) = catch_up(world, point)
     assert (peer, reason in logged, world.here.point) == (NEAR, True, point)
 
@@ -221,7 +223,7 @@ def test_a_large_snapshot_is_fetched_only_when_a_correct_peer_offers_it(world, b
     monkeypatch.setattr(sync, "PARTS_BELIEVED", 1)
     world.syncs[HERE]._peers.append(FAR)  # with three peers, one may be Byzantine
     point = world.decide(blocks, NEAR, FAR)
-    lie(world, SnapshotChunk, lambda sent: replace(sent, parts=8000))
+    forge_responses(world, SnapshotChunk, lambda sent: replace(sent, parts=8000))
     catch_up(world, point)
     assert {to for _, to, message in world.said if isinstance(message, SnapshotChunkRequest)} == {
         FAR

@@ -34,7 +34,7 @@ from gridpact.simulation.outsourcing.packages import part_of_flow
 FLOW = random_flow(4, 12, 8, acyclic=True)
 FACTORS = [0.1 + 0.1 * i for i in range(len(FLOW.network.source_ids))]
 SEED = 3
-LIAR = Path(__file__).with_name("providers") / "liar.py"
+FAULTY_PROVIDER = Path(__file__).with_name("providers") / "faulty_provider.py"
 PATIENCE_S = 600.0
 """No honest provider takes this long, however busy the machine is."""
 
@@ -45,7 +45,7 @@ def run(folder: Path, *behaviours: str, mode: TraceMode = TraceMode.DOUBLE) -> O
     done = outsource_on_ledger(
         part_of_flow(FLOW, FACTORS),
         [
-            (sys.executable, str(LIAR), behaviour)
+            (sys.executable, str(FAULTY_PROVIDER), behaviour)
             if behaviour in ("refuses", "crash")
             else command_of(behaviour)
             for behaviour in behaviours
@@ -117,7 +117,7 @@ def test_silent_provider_is_replaced_after_the_deadline(tmp_path: Path) -> None:
     assert_carbon(done)
 
 
-def test_the_data_centre_decides_between_liars(tmp_path: Path) -> None:
+def test_the_data_centre_decides_between_faulty_providers(tmp_path: Path) -> None:
     done = run(tmp_path, "zeros", "scaled", "single")
     assert done.gained_nano == {
         "grid-company": 501,

@@ -8,7 +8,7 @@ from datetime import date
 from pathlib import Path
 
 import pytest
-from tests.unit.apps.cli.small_run import Outcome, call
+from tests.unit.apps.cli.small_run import CommandResult, call
 from tests.unit.simulation.runner.small_day import Village, run, traced
 
 from gridpact.core.model import AllowancePolicy, AllowanceRule, LaterAllocation
@@ -82,7 +82,7 @@ def test_debt_carried_to_the_next_cycle_is_counted_once(tmp_path: Path) -> None:
 
 
 def test_a_statement_is_proved_and_verified_offline(village: Village, tmp_path: Path) -> None:
-    def verify_file(file: Path) -> Outcome:
+    def verify_file(file: Path) -> CommandResult:
         return call("verify", file, "--root", village.result.ledger.record_hash, "--json")
 
     file = tmp_path / "ada.proof"

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from tests.unit.apps.cli.small_run import Outcome, call, write_scenario
+from tests.unit.apps.cli.small_run import CommandResult, call, write_scenario
 from tests.unit.simulation.runner.small_day import (
     FEEDER,
     GENERATION,
@@ -395,7 +395,7 @@ def test_time_varying_import_intensity_applies_per_slot(files: Path) -> None:
 def test_invalid_proof_requests_are_rejected(
     files: Path, arguments: tuple[str, ...], said: str
 ) -> None:
-    done: Outcome = call("prove", files / "out", *arguments, "-o", files / "none.proof")
+    done: CommandResult = call("prove", files / "out", *arguments, "-o", files / "none.proof")
     assert done.code == 2
     assert said in done.err
     assert not (files / "none.proof").exists()

@@ -8,7 +8,7 @@ from datetime import datetime
 from pathlib import Path
 
 import pytest
-from tests.unit.apps.cli.small_run import Outcome, call
+from tests.unit.apps.cli.small_run import CommandResult, call
 
 from gridpact.simulation.scenario import check_scenario
 
@@ -57,7 +57,7 @@ def write(folder: Path, participants: str) -> Path:
     return path
 
 
-def run(folder: Path, participants: str) -> Outcome:
+def run(folder: Path, participants: str) -> CommandResult:
     outcome = call(
         "run", write(folder, participants), "--out", folder / "run", "--replace", "--json"
     )
@@ -73,7 +73,7 @@ def billed_nano(folder: Path) -> int:
         return sum(-int(row["total_nano"]) for row in csv.DictReader(file) if "ada" in row.values())
 
 
-def technologies(ran: Outcome) -> Mapping[str, int]:
+def technologies(ran: CommandResult) -> Mapping[str, int]:
     """Return the number of issued certificates by technology."""
     by_technology = ran.json["certificates"]["by_technology"]
     return {name: sums["issued"] for name, sums in by_technology.items()}

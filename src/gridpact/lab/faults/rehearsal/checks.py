@@ -27,7 +27,7 @@ def check_ledgers(chains: Mapping[str, Chain], receipts: Sequence[Receipt]) -> l
     history.writes = [Write(0, "", 0, item.transaction, 0, receipt=item) for item in receipts]
     problems = list_divergences(chains)
     for name, chain in chains.items():
-        if lost := history.lost(chain, whole):
+        if lost := history.list_lost_writes(chain, whole):
             problems.append(
                 f"lost: {name} lacks {len(lost)} of the acknowledged transactions, such as "
                 f"{lost[0].transaction.hex()}"

@@ -90,9 +90,9 @@ class Steps:
 
     def start(self, index: int, records: tuple[bytes, ...] = ()) -> Step:
         """Start a replica from its durable records."""
-        hosted = ReplicaHost(self.names[index], self.members, records)
-        hosted.start()
-        return self._record_step(hosted, index, records, ())
+        host = ReplicaHost(self.names[index], self.members, records)
+        host.start()
+        return self._record_step(host, index, records, ())
 
     def stop(self, number: int) -> int:
         """Return the id of the state that a replica in state `number` has after a crash."""
@@ -116,16 +116,16 @@ class Steps:
 
     def _compute_step(self, number: int, events: tuple[int, ...]) -> Step:
         state = self.states[number]
-        hosted = self._live.pop(number, None) or self._rebuild(state)
+        host = self._live.pop(number, None) or self._rebuild(state)
         happened = []
         for event in (self.events[event_number][1] for event_number in events):
             if isinstance(event, TimerFired):
-                if any(event.timer == changed.timer for changed in hosted.timers):
+                if any(event.timer == changed.timer for changed in host.timers):
                     continue  # An earlier event has cancelled or reset the timer.
-                hosted.timers.append(CancelTimer(event.timer))
-            hosted.step(event)
+                host.timers.append(CancelTimer(event.timer))
+            host.step(event)
             happened.append(event)
-        return self._record_step(hosted, state.index, state.begun, (*state.events, *happened))
+        return self._record_step(host, state.index, state.begun, (*state.events, *happened))
 
     def _rebuild(self, state: State) -> ReplicaHost:
         """Rebuild a replica in a state for which no live replica is cached.
@@ -133,48 +133,48 @@ class Steps:
         Replaying its events takes 0.4 ms for 20 events on PBFT. A deep copy takes half as long, but
         would share any state that a protocol keeps in closures.
         """
-        hosted = ReplicaHost(self.names[state.index], self.members, state.begun)
-        hosted.start()
+        host = ReplicaHost(self.names[state.index], self.members, state.begun)
+        host.start()
         for event in state.events:
-            hosted.step(event)
-        hosted.clear_outputs()
-        return hosted
+            host.step(event)
+        host.clear_outputs()
+        return host
 
     def _record_step(
-        self, hosted: ReplicaHost, index: int, begun: tuple[bytes, ...], events: tuple[Event, ...]
+        self, host: ReplicaHost, index: int, begun: tuple[bytes, ...], events: tuple[Event, ...]
     ) -> Step:
         """Record a replica's new state and outputs as a step."""
-        key = (index, hosted.memory())
+        key = (index, host.memory())
         if key not in self._known:
             self._known[key] = len(self.states)
-            leadership = self.members.protocol.view(hosted.replica).leadership()
+            leadership = self.members.protocol.view(host.replica).leadership()
             state = State(
                 index,
                 begun,
                 events,
-                tuple(hosted.records),
-                tuple(hosted.decided),
+                tuple(host.records),
+                tuple(host.decided),
                 leadership.term,
                 leadership.ready,
             )
             self.states.append(state)
         number = self._known[key]
         caused = [
-            self.number(other, Received(hosted.name, send.data))
-            for send in hosted.sent
+            self.number(other, Received(host.name, send.data))
+            for send in host.sent
             for other, name in enumerate(self.names)
             if name == send.peer and (index, other) not in self._cut
         ]
-        caused += [self.number(index, answer) for answer in hosted.judged]
+        caused += [self.number(index, answer) for answer in host.judged]
         timers = [
             (
                 change.timer,
                 -(-change.delay_ms // self._unit_ms) if isinstance(change, SetTimer) else STOPPED,
             )
-            for change in hosted.timers
+            for change in host.timers
         ]
-        hosted.clear_outputs()
-        self._live[number] = hosted
+        host.clear_outputs()
+        self._live[number] = host
         if len(self._live) > LIVE_MAX:
             del self._live[next(iter(self._live))]
         return Step(number, tuple(caused), tuple(timers))

@@ -1,4 +1,4 @@
-"""A guard that lies about the other validators' signatures."""
+"""A Byzantine guard that misreports the other validators' signatures."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A run in which one validator is rolled back, one lies, and finally all are killed."""
+"""A run in which one validator is rolled back, one is Byzantine, and finally all are killed."""
 
 from __future__ import annotations
 
@@ -130,7 +130,7 @@ class RollbackTrial(Trial):
         self._reader = cast(FrameReader, make_reader(plan.chain, self._protocol.promises))
         self._random = random = Random(f"rollbacks/{plan.seed}")
         self._victim, self._byzantine_host, self._absent = random.choices(world.hosts, k=3)
-        # Raft tolerates no lie, and an acknowledgement has only one witness: the leader.
+        # Raft tolerates only crashes, and the leader alone witnesses an acknowledgement.
         self._is_raft = self._protocol.finality is Finality.CRASH
         self._files = dict.fromkeys(plan.names, GuardFiles())
         self._instances: dict[str, bytes] = {}

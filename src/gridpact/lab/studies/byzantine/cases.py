@@ -51,8 +51,8 @@ def simulate_rounds(market: Market, correct: Result) -> list[Round]:
         Case(SILENT_FOLLOWER, silent=RIVAL),
         Case(CALLING_FOLLOWER, refusing=RIVAL),
         Case(DEAD_LEADER, dead=LEADER),
-        Case(MOVED_MONEY, lie=with_moved_money(correct, LEADER, RIVAL, PERCENT)),
-        Case(CHOSEN_PLANS, lie=with_chosen_plans(market, correct, LEADER)),
+        Case(MOVED_MONEY, forged=with_moved_money(correct, LEADER, RIVAL, PERCENT)),
+        Case(CHOSEN_PLANS, forged=with_chosen_plans(market, correct, LEADER)),
     )
     return [simulate_round(market, profile, case) for case in cases for profile in PROFILES]
 
@@ -63,7 +63,7 @@ def simulate_controls(market: Market, correct: Result) -> list[Round]:
     cases = (
         Case(DEAD_FOLLOWER, dead=RIVAL, silent=BUYER),
         Case(DEAD_LEADER, dead=LEADER, no_timeouts=True),
-        Case(MOVED_MONEY, lie=moved, unverified=True),
+        Case(MOVED_MONEY, forged=moved, unverified=True),
     )
     return [simulate_round(market, profile, case) for case in cases for profile in PROFILES]
 
@@ -95,7 +95,7 @@ def propose_altered(market: Market, correct: Result) -> list[Alteration]:
         altered[f"omits the bid of {name}"] = market.solve(name)
     honest, alterations = gains(correct, correct), []
     for description, result in altered.items():
-        case, data = Case(description, lie=result, bids_with_leader=True), encode(result)
+        case, data = Case(description, forged=result, bids_with_leader=True), encode(result)
         alterations.append(
             Alteration(
                 what=description,

@@ -47,7 +47,7 @@ class Case:
     """Delegate that receives messages and sends none."""
     refusing: str = ""
     """Delegate that rejects every result from the others and proposes none itself."""
-    lie: Result | None = None
+    forged: Result | None = None
     """Tampered result that `LEADER` proposes instead of the correct one."""
     bids_with_leader: bool = False
     """Whether bids go only to the leader, as in the paper. Otherwise every delegate knows all
@@ -110,7 +110,7 @@ class _RoundSimulation:
 
     def __init__(self, market: Market, profile: str, case: Case) -> None:
         self._market, self._profile, self._case = market, profile, case
-        self._lie = b"" if case.lie is None else encode(case.lie)
+        self._forged = b"" if case.forged is None else encode(case.forged)
         self._proposed: dict[str, bytes] = {}
         """The result that each leader proposed."""
         self._verdicts: dict[str, str] = {}
@@ -138,8 +138,8 @@ class _RoundSimulation:
         if self._clients.decisions or host.name == self._case.refusing:
             return b""
         if host.name not in self._proposed:
-            lie = self._lie if host.name == LEADER else b""
-            self._proposed[host.name] = lie or encode(self._market.solve())
+            forged = self._forged if host.name == LEADER else b""
+            self._proposed[host.name] = forged or encode(self._market.solve())
         return self._proposed[host.name]
 
     def _waiting_at(self) -> Sequence[Host]:

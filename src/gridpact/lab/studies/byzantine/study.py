@@ -105,7 +105,9 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
                 for sent, hour in ledgers
             ],
             "blocks": blocks,
-            "lies": [{"lie": lie, "raft": raft[lie], "pbft": pbft[lie]} for lie in raft],
+            "lies": [
+                {"lie": attack, "raft": raft[attack], "pbft": pbft[attack]} for attack in raft
+            ],
         },
         case_claims(rounds, decided, choice) + cost_claims(blocks),
     )

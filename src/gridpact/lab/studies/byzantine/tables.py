@@ -164,7 +164,7 @@ def attack_table(raft: Mapping[str, AttackOutcome], pbft: Mapping[str, AttackOut
     return Table(
         "Attacks on weighted Raft and on PBFT",
         ("attack", "weighted Raft", "PBFT"),
-        [(lie, raft[lie].outcome, pbft[lie].outcome) for lie in raft],
+        [(attack, raft[attack].outcome, pbft[attack].outcome) for attack in raft],
         f"Both protocols have the same members and weights. Of {len(raft)} attacks, {harm[0]} "
         f"harm weighted Raft and {harm[1]} harm PBFT. A member with a third of the weight can "
         "halt PBFT by staying silent; a ledger never activates such weights. PBFT's certificates "

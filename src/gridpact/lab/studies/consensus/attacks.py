@@ -313,7 +313,7 @@ def run_attacks(
         favouring: the result of `favouring_leader`.
         weight: outcome of the attack in which a voter overstates its weight.
     """
-    outcomes = {lie: _two_sides(kind, *group) for lie, group in TWO_SIDES.items()}
+    outcomes = {attack: _two_sides(kind, *group) for attack, group in TWO_SIDES.items()}
     outcomes["voter acknowledges an entry and then discards it"] = _forgetful_voter(kind)
     decided, changes = silent_leader(kind)
     outcomes["leader sends heartbeats and ignores clients"] = AttackOutcome(
@@ -322,8 +322,8 @@ def run_attacks(
     )
     profiles = ("paper", "hardened", "hardened, faking a leadership transfer")
     for profile, (called, call) in zip(profiles, calls, strict=True):
-        lie = f"voter constantly starts elections ({profile})"
-        outcomes[lie] = _restless_voter(called, call)
+        attack = f"voter constantly starts elections ({profile})"
+        outcomes[attack] = _restless_voter(called, call)
     honest, favoured = favouring
     outcomes["leader reports its accomplices' acknowledgements as the first"] = AttackOutcome(
         f"participation score of the {SLOW} slowest followers after {ROUNDS} rounds: "

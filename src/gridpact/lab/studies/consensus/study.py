@@ -91,7 +91,7 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
     three, one_crash = scenarios(SEED), crash(SEED)
     claims = score_claims() + election_claims(won, plain) + saving_claims(saved)
     claims += failure_claims(points[-1], crashed) + timeout_claims(sweep[0], wan[-1])
-    lies = attack_raft(draw_rtts_us(SEED, NEAR_US)[LEADER], LEADER)
+    attacks = attack_raft(draw_rtts_us(SEED, NEAR_US)[LEADER], LEADER)
     progress(next(done), steps)
     numbers: dict[str, object] = {
         "seeds": seeds,
@@ -120,10 +120,10 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
             crash_plot(one_crash),
             timeout_plot(sweep),
             *credit_plots(complying, defaulting, season_of(SEED)),
-            _attack_table(lies),
+            _attack_table(attacks),
         ],
         {
-            "lies": [{"lie": lie} | asdict(answer) for lie, answer in lies.items()],
+            "lies": [{"lie": attack} | asdict(answer) for attack, answer in attacks.items()],
             "numbers": numbers,
         },
         claims,
@@ -149,10 +149,13 @@ def _time_table(results: Sequence[Scenario]) -> Table:
     )
 
 
-def _attack_table(lies: Mapping[str, AttackOutcome]) -> Table:
+def _attack_table(attacks: Mapping[str, AttackOutcome]) -> Table:
     return Table(
         "One Byzantine member",
         ("attack", "outcome", "harm"),
-        [(lie, result.outcome, "yes" if result.harm else "no") for lie, result in lies.items()],
+        [
+            (attack, result.outcome, "yes" if result.harm else "no")
+            for attack, result in attacks.items()
+        ],
         "Raft trusts its members. These attacks by a single member were run with real replicas:",
     )

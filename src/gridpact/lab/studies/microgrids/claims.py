@@ -95,7 +95,8 @@ def penalty_claims(
                     f"penalty of {name}, from unified to rolling clearing; forecast error "
                     f"{comparison.error}",
                     known,
-                    f"{comparison.unified(number):.1f} to {comparison.rolling(number):.1f} USD, "
+                    f"{comparison.mean_unified(number):.1f} to "
+                    f"{comparison.mean_rolling(number):.1f} USD, "
                     f"{percent(-ours)}",
                     "rolling clearing saves nothing if errors do not grow with the lead time"
                     if comparison.error == CONSTANT

@@ -45,18 +45,18 @@ class Comparison:
     error: str
     played: list[SeedResult]
 
-    def rolling(self, number: int) -> float:
+    def mean_rolling(self, number: int) -> float:
         """Return a microgrid's mean penalty under rolling clearing."""
         return _mean([sample.rolling[number] for sample in self.played])
 
-    def unified(self, number: int) -> float:
+    def mean_unified(self, number: int) -> float:
         """Return a microgrid's mean penalty under unified clearing."""
         return _mean([sample.unified[number] for sample in self.played])
 
     def cut(self, number: int) -> float:
         """Return the fraction of a microgrid's mean penalty that rolling clearing saves."""
-        unified = self.unified(number)
-        return 1 - self.rolling(number) / unified if unified else 0.0
+        unified = self.mean_unified(number)
+        return 1 - self.mean_rolling(number) / unified if unified else 0.0
 
     @property
     def better(self) -> int:

@@ -220,7 +220,7 @@ def _numbers_of(compared: Comparison) -> dict[str, object]:
 
 
 def _manipulation_table(
-    window: MicrogridWindow, green: Bargain, lies: list[Misreport], choice: Choice
+    window: MicrogridWindow, green: Bargain, misreports: list[Misreport], choice: Choice
 ) -> Table:
     """Tabulate the manipulations that pay off without benefiting anybody else."""
     honest, last = green.gains[0], len(window.ids) - 1
@@ -229,7 +229,10 @@ def _manipulation_table(
         (f"{name} bids as two halves", honest, split_in_two(window, number))
         for number, name in enumerate(window.ids)
     ]
-    gains += [(f"{lie.who} reports {lie.reported}", lie.honest, lie.gain) for lie in lies]
+    gains += [
+        (f"{report.who} reports {report.reported}", report.honest, report.gain)
+        for report in misreports
+    ]
     picks = (
         f"The proposer of hour {choice.period} chooses {choice.who}'s no-trade cost in that hour "
         "among the optimal plans"

@@ -28,7 +28,7 @@ from gridpact.lab.studies.papers.claims import (
     PaperClaim,
     Studies,
     Verdict,
-    controlled,
+    compare_with_control,
     from_claim,
     from_numbers,
     numbers,
@@ -112,7 +112,7 @@ def _commits_correct_result(
             for outcome, count in outcomes.items()
         )
 
-    return controlled(
+    return compare_with_control(
         select_rounds,
         lambda rounds: all(result["right"] for result in rounds),
         describe,
@@ -291,7 +291,7 @@ CLAIMS = (
         "3.2",
         "hourly rolling clearing lowers the penalties",
         "yes, on one day",
-        controlled(
+        compare_with_control(
             lambda studies: _better_days(studies, GROWING_ERROR),
             lambda days: days[0] > days[1] / 2,
             lambda days: f"on {days[0]} of {days[1]} days",

@@ -36,7 +36,7 @@ from gridpact.lab.studies.papers.claims import (
     Paper,
     PaperClaim,
     Studies,
-    controlled,
+    compare_with_control,
     from_claim,
     from_numbers,
     numbers,
@@ -94,7 +94,7 @@ def _group(studies: Studies, group: str, kind: str = WITH) -> list[float]:
 
 def _falling_import(energies: str, hours: range) -> Answer:
     """Return a claim check that households import less as more of them generate."""
-    return controlled(
+    return compare_with_control(
         lambda studies: _by_share(studies, energies, hours),
         _falls,
         lambda kwh: f"{_ends(kwh, 2)} kWh per home from {hours[0]}:00 to {hours[-1] + 1}:00",
@@ -135,7 +135,7 @@ CLAIMS = (
         "4.1",
         "random settlement intervals relieve the network",
         "yes",
-        controlled(
+        compare_with_control(
             lambda _: requests_by_minute(MINUTE_HOMES),
             lambda by_minute: max(by_minute) < MINUTE_HOMES / 2,
             describe_requests,
@@ -150,7 +150,7 @@ CLAIMS = (
         "4.2, figure 5",
         "neighbours supply part of the demand",
         "yes",
-        controlled(
+        compare_with_control(
             lambda studies: local_supply_share(_days(studies, HALF)),
             lambda served: served > 0,
             lambda served: f"{percent(served)} of the daily demand, if half of the homes generate",
@@ -240,7 +240,7 @@ CLAIMS = (
         "4.2, figure 10",
         "consumers' cost falls as more homes generate",
         "yes",
-        controlled(
+        compare_with_control(
             lambda studies: _group(studies, CONSUMERS),
             _falls,
             lambda paid: f"{_ends(paid, 0)} %",

@@ -1,9 +1,9 @@
 """Claims of a paper, each answered by a study's result or by the reason why there is none.
 
 An answer is a function that reads the studies' results and gives a verdict on the claim. None of
-our results is hard-coded here. Only `controlled` can give the verdict "reproduced": it applies one
-test to our result and to a control, and the control must fail it. Whether a passed test is evidence
-is our judgement, which each claim states through `chosen` or `by_construction`.
+our results is hard-coded here. Only `compare_with_control` can give the verdict "reproduced": it
+applies one test to our result and to a control, and the control must fail it. Whether a passed test
+is evidence is our judgement, which each claim states through `chosen` or `by_construction`.
 """
 
 from __future__ import annotations
@@ -171,7 +171,7 @@ def not_simulated(reason: str) -> Answer:
     return lambda _: Finding("none", reason, Verdict.UNTRIED)
 
 
-def controlled(
+def compare_with_control(
     measure: Callable[[Studies], T],
     holds: Callable[[T], bool],
     describe: Callable[[T], str],

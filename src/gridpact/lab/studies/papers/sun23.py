@@ -13,7 +13,7 @@ from gridpact.lab.studies.papers.claims import (
     PaperClaim,
     Studies,
     by_construction,
-    controlled,
+    compare_with_control,
     from_claim,
     from_numbers,
     not_simulated,
@@ -61,7 +61,7 @@ def _describe_messages(messages: Messages) -> str:
     )
 
 
-def _unaccounted(studies: Studies) -> float:
+def _compute_unaccounted_share(studies: Studies) -> float:
     """Return the fraction of the emitted carbon that arrives at neither loads nor losses."""
     arrived = sum(numbers(studies, "tracing", key) for key in ("loads_t_per_h", "losses_t_per_h"))
     return float(abs(1 - arrived / numbers(studies, "tracing", "emitted_t_per_h")))
@@ -101,7 +101,7 @@ CLAIMS = (
         "yes",
         by_construction(
             "our three kinds of masks are invertible, so the test measures only rounding errors",
-            controlled(
+            compare_with_control(
                 lambda studies: max(numbers(studies, "tracing", "apart").values()),
                 lambda apart: apart < DIFFERENCE_MAX,
                 lambda apart: f"relative difference {apart:.0e}",
@@ -121,8 +121,10 @@ CLAIMS = (
         by_construction(
             "proportional sharing conserves carbon at every bus",
             from_numbers(
-                lambda studies: f"{_unaccounted(studies):.0e} of it is unaccounted for",
-                lambda studies: _unaccounted(studies) < RESIDUAL_MAX,
+                lambda studies: (
+                    f"{_compute_unaccounted_share(studies):.0e} of it is unaccounted for"
+                ),
+                lambda studies: _compute_unaccounted_share(studies) < RESIDUAL_MAX,
             ),
         ),
     ),
@@ -130,7 +132,7 @@ CLAIMS = (
         "4.3",
         "comparing the answers of two providers ensures correct results",
         "yes",
-        controlled(
+        compare_with_control(
             lambda studies: _list_judgements(studies, excluded=(NO_OFFSET, COLLUSION)),
             all,
             lambda right: f"{sum(right)} of {len(right)} kinds of answers are judged correctly",
@@ -146,7 +148,7 @@ CLAIMS = (
         "4.1.2",
         "masks hide the data from the provider",
         "yes",
-        controlled(
+        compare_with_control(
             lambda studies: numbers(studies, "tracing", "degrees_shown", "dense"),
             lambda is_shown: not is_shown,
             lambda is_shown: f"the numbers of neighbours are {'shown' if is_shown else 'hidden'}",
@@ -161,7 +163,7 @@ CLAIMS = (
         "3.1",
         "on a shared chain, a node's load grows with the number of nodes",
         "yes",
-        controlled(
+        compare_with_control(
             _on_one_chain,
             _grows,
             _describe_messages,
@@ -174,7 +176,7 @@ CLAIMS = (
         "3.1",
         "on slave chains, a node's load stays constant",
         "yes",
-        controlled(
+        compare_with_control(
             _on_slave_chains,
             lambda messages: not _grows(messages),
             _describe_messages,
@@ -227,7 +229,7 @@ CLAIMS = (
         "3.2",
         "parent chain: a node with inaccurate carbon results is ranked lower",
         "yes",
-        controlled(
+        compare_with_control(
             lambda studies: numbers(studies, "chains", "standings")[0],
             lambda standing: not standing.is_elected,
             describe_standing,

@@ -13,7 +13,7 @@ from gridpact.lab.studies.papers.claims import (
     PaperClaim,
     Studies,
     by_construction,
-    controlled,
+    compare_with_control,
     from_claim,
     from_numbers,
     not_simulated,
@@ -90,7 +90,7 @@ CLAIMS = (
         "4.2, figure 3",
         "with elections by score, malicious delegates stay below half for 24 rounds",
         "never above 50 %",
-        controlled(
+        compare_with_control(
             lambda studies: numbers(studies, "delegates", "highest", SOON),
             lambda highest: highest <= 0.5,
             lambda highest: f"at most {percent(highest)} in any sample",

@@ -23,7 +23,7 @@ from gridpact.lab.studies.papers.claims import (
     PaperClaim,
     Studies,
     by_construction,
-    controlled,
+    compare_with_control,
     from_claim,
     from_numbers,
     not_simulated,
@@ -191,7 +191,7 @@ CLAIMS = (
         "yes",
         by_construction(
             "the limits are constraints of the model, which the ledger enforces",
-            controlled(
+            compare_with_control(
                 lambda studies: numbers(studies, "contracts", "limit_errors", "ours"),
                 lambda errors: errors == 0,
                 lambda errors: (
@@ -263,7 +263,7 @@ CLAIMS = (
         "5.2.1, table 3",
         "plain Raft elects each of 30 participants about equally often",
         "yes",
-        controlled(
+        compare_with_control(
             lambda studies: _list_winners(studies, "plain", "plain_hardened"),
             lambda samples: all(map(_is_even, samples)),
             lambda samples: "; ".join(map(_describe_wins, samples)),
@@ -290,7 +290,7 @@ CLAIMS = (
         "5.2.2, figures 1 to 3",
         "rounds of weighted Raft get shorter",
         "yes, with three leaders",
-        controlled(
+        compare_with_control(
             _totals,
             lambda totals: all(last < first for first, last in _weighted_ms(totals)),
             lambda totals: "; ".join(
@@ -304,7 +304,7 @@ CLAIMS = (
         "5.2.3, figures 4 to 6",
         "the time that weighted Raft saves grows with the rounds",
         "yes, with three leaders",
-        controlled(
+        compare_with_control(
             _totals,
             lambda totals: all(
                 earlier[3] < later[3] for rows in totals for earlier, later in pairwise(rows)
@@ -360,7 +360,7 @@ CLAIMS = (
         by_construction(
             "the curve plots equations (14), (15) and (24), with 100 points in place of the "
             "printed limit of 0",
-            controlled(
+            compare_with_control(
                 lambda studies: numbers(studies, "consensus", "numbers", "credit", "complying"),
                 _rises_with_dips,
                 lambda credit: (
@@ -380,7 +380,7 @@ CLAIMS = (
         "a curve without numbers",
         by_construction(
             "equations (16) and (17) multiply credit by the delivered share, here 70 %",
-            controlled(
+            compare_with_control(
                 lambda studies: numbers(studies, "consensus", "numbers", "credit", "defaulting"),
                 lambda credit: credit[-1] < 1,
                 lambda credit: (
@@ -402,7 +402,7 @@ CLAIMS = (
         by_construction(
             "equation (20) scores the share of certificates held, and we script the sales; the "
             "test reads only this part of the weight",
-            controlled(
+            compare_with_control(
                 lambda studies: _count_moves(
                     numbers(studies, "consensus", "numbers", "certificates")
                 ),

@@ -46,7 +46,7 @@ class FaultTolerance:
     """Maximum number of crashed members, including the leader, with which the rest stay live."""
     liars: int
     """Maximum number of members, fewer than half, that can equivocate between two halves of the
-    others without causing a fork or a permanent halt.
+    others without causing a fork or a permanent halt. The name is a released JSON key.
     """
     late: str
     """One of `OUTCOMES`, for `liars` equivocators and late messages between honest members."""
@@ -58,30 +58,30 @@ class HonestCommitChecker(DecisionChecker):
     """Safety checker that compares only the commits of honest members.
 
     Args:
-        liars: names of the Byzantine members, whose commits are ignored.
+        byzantine: names of the Byzantine members, whose commits are ignored.
     """
 
-    def __init__(self, liars: Collection[str]) -> None:
+    def __init__(self, byzantine: Collection[str]) -> None:
         super().__init__()
-        self._liars = liars
+        self._byzantine = byzantine
 
     def on_decide(self, host: Host, effect: Decide) -> None:
         """Check a commit unless it comes from a Byzantine member."""
-        if host.name not in self._liars:
+        if host.name not in self._byzantine:
             super().on_decide(host, effect)
 
 
 def measure_fault_tolerance(protocol: str) -> FaultTolerance:
     """Simulate each kind of fault."""
-    liars = _max_tolerated(
+    equivocators = _max_tolerated(
         lambda count, seed: _run_equivocation(protocol, count, seed) in {GOES_ON, WAITS},
         MEMBERS // 2,
     )
     return FaultTolerance(
         protocol,
         _max_tolerated(lambda count, seed: _run_crash(protocol, count, seed) == GOES_ON),
-        liars,
-        _worst(lambda seed: _run_equivocation(protocol, liars, seed, LATE_TIMES)),
+        equivocators,
+        _worst(lambda seed: _run_equivocation(protocol, equivocators, seed, LATE_TIMES)),
         _worst(lambda seed: _run_partition(protocol, seed)),
     )
 
@@ -171,17 +171,17 @@ def _leader_first(trial: Trial) -> list[Host]:
 def _outcome(
     plan: Plan,
     begin: Callable[[Trial, int], None],
-    liars: int = 0,
+    equivocators: int = 0,
     replica: MakeReplica | None = None,
 ) -> str:
     """Simulate a fault-free phase, a faulty phase and a recovery phase.
 
     Args:
         begin: injects the fault, given its end time in microseconds.
-        liars: number of Byzantine members, counted from the first.
+        equivocators: number of Byzantine members, counted from the first.
     """
     trial = Trial(replace(plan, think_us=plan.unit_us // 4), replica=replica)
-    world, checker = trial.world, HonestCommitChecker(plan.names[:liars])
+    world, checker = trial.world, HonestCommitChecker(plan.names[:equivocators])
     world.checker, heights = checker, checker.heights
     healed_us = (CALM_UNITS + FAULTY_UNITS) * plan.unit_us
     known = 0

@@ -36,7 +36,7 @@ HONEST = "both are honest"
 NO_OFFSET = "both give a tenth too much, and masks have no offset"
 COLLUSION = "both know the masks and exchange shares"
 
-Lie = Callable[["FloatArray"], "FloatArray"]
+Attack = Callable[["FloatArray"], "FloatArray"]
 """Maps the correct answer to a masked problem to the answer that the provider returns."""
 
 
@@ -94,16 +94,16 @@ def zeros(masked: FloatArray) -> FloatArray:
     return np.zeros_like(masked)
 
 
-def unmask_answer(problem: Problem, mask: Mask, lie: Lie) -> FloatArray:
+def unmask_answer(problem: Problem, mask: Mask, attack: Attack) -> FloatArray:
     """Return a provider's answer after unmasking."""
-    return unmask_solution(lie(solve_masked(mask_problem(problem, mask))), mask)
+    return unmask_solution(attack(solve_masked(mask_problem(problem, mask))), mask)
 
 
-def without_offset(problem: Problem, seed: int, lie: Lie) -> FloatArray:
+def without_offset(problem: Problem, seed: int, attack: Attack) -> FloatArray:
     """Return the unmasked answer for a mask without an offset, which our masks forbid."""
     mask = sparse_mask(problem, bits(seed))
     right = np.asarray(mask.left @ (problem.right * mask.scale))
-    solved = lie(solve_masked(MaskedProblem(mask_problem(problem, mask).matrix, right)))
+    solved = attack(solve_masked(MaskedProblem(mask_problem(problem, mask).matrix, right)))
     unmasked: FloatArray = (mask.right @ solved) / mask.scale
     return unmasked
 
@@ -132,10 +132,10 @@ def run_attacks(problem: Problem) -> dict[str, CheckResults]:
     """Check each kind of answer from two providers that have different masks."""
     masks = [sparse_mask(problem, bits(seed)) for seed in (1, 2)]
 
-    def both(first: Lie, second: Lie) -> CheckResults:
+    def both(first: Attack, second: Attack) -> CheckResults:
         answers = [
-            unmask_answer(problem, mask, lie)
-            for mask, lie in zip(masks, (first, second), strict=True)
+            unmask_answer(problem, mask, attack)
+            for mask, attack in zip(masks, (first, second), strict=True)
         ]
         return check_both(problem, *answers)
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from tests.support.bilateral_harness import DealBench, contract_offer, genesis_of_deals
 from tests.support.ledger_harness import Bench
-from tests.unit.apps.cli.small_run import SCENARIO, Outcome, call, write_scenario
+from tests.unit.apps.cli.small_run import SCENARIO, CommandResult, call, write_scenario
 
 from gridpact.core.model import Side
 from gridpact.ledger.app.application import BlockResult, Candidate, UndecodableTransaction
@@ -34,7 +34,7 @@ PAPER = ("--retail", 0.75, "--feed-in", 0.4, "--network-fee", 0.04)
 
 def settle_files(
     folder: Path, *options: object, contracts: str = CONTRACTS, meters: str = METERS
-) -> Outcome:
+) -> CommandResult:
     """Settle two files."""
     paths = folder / "contracts.csv", folder / "meters.csv"
     for path, text in zip(paths, (contracts, meters), strict=True):
@@ -42,7 +42,7 @@ def settle_files(
     return call("clear", "bilateral", paths[0], "--readings", paths[1], *PAPER, *options)
 
 
-def totals(done: Outcome) -> dict[str, int]:
+def totals(done: CommandResult) -> dict[str, int]:
     """Return each member's net total in nano."""
     assert done.code == 0, done.err
     return {name: sums["total_nano"] for name, sums in done.json["members"].items()}
@@ -246,7 +246,7 @@ def test_a_table_may_come_from_a_spreadsheet(tmp_path: Path) -> None:
 
 
 def test_only_the_doubled_and_the_missing_hour_need_an_offset(tmp_path: Path) -> None:
-    def on(day: str, time: str) -> Outcome:
+    def on(day: str, time: str) -> CommandResult:
         texts = [text.replace("2024-06-01 12:00", f"{day} {time}") for text in (CONTRACTS, METERS)]
         zone = ("--time-zone", "Europe/Vienna", "--json")
         return settle_files(tmp_path, *zone, contracts=texts[0], meters=texts[1])

@@ -35,7 +35,7 @@ def test_weights_that_would_not_tolerate_the_faults_leave_the_old_ones() -> None
     assert epoch_weights(EQUAL, UNEVEN, 15, Faults.CRASH) == EQUAL
 
 
-def test_four_members_among_whom_one_may_lie_differ_little() -> None:
+def test_four_members_with_one_byzantine_fault_differ_little() -> None:
     scores = dict(zip("abcd", (SCORE_MAX_MICRO, 50 * POINT_MICRO, 0, 0), strict=True))
     weights = epoch_weights(dict.fromkeys("abcd", 1), scores, 1, Faults.BYZANTINE)
     assert weights == {"a": 29, "b": 24, "c": 20, "d": 20}

@@ -21,15 +21,15 @@ from gridpact.ledger.settlement.arbitration import CENTRE, GRID, Mode, Stage
 from gridpact.ledger.settlement.provider_reputation import Standings
 from gridpact.simulation.outsourcing.providers import JobOutcome, Provider, Terms, outsource
 
-LIAR = str(Path(__file__).with_name("liar.py"))
+FAULTY_PROVIDER = str(Path(__file__).with_name("faulty_provider.py"))
 PATIENCE_S = 600.0
 """No provider that answers takes this long, however busy the machine is."""
 
 
-def liar(name: str, *arguments: str) -> Provider:
+def make_faulty(name: str, *arguments: str) -> Provider:
     """Return a misbehaving provider; a silent one times out after half a second."""
     timeout_s = 0.5 if "silent" in arguments else None
-    return Provider(name, (sys.executable, LIAR, *arguments), timeout_s=timeout_s)
+    return Provider(name, (sys.executable, FAULTY_PROVIDER, *arguments), timeout_s=timeout_s)
 
 
 def problem() -> Problem:
@@ -78,7 +78,7 @@ def test_two_honest_providers_are_paid() -> None:
 )
 def test_wrong_provider_is_detected_and_pays_for_the_third(kind: str) -> None:
     """Wrong answers under fresh masks disagree even with each other, giving two wrong results."""
-    outcome, gained = run(Provider("I"), liar("II", kind), Provider("III"))
+    outcome, gained = run(Provider("I"), make_faulty("II", kind), Provider("III"))
     assert_right(outcome)
     assert gained == {GRID: -2000, "I": 2000, "II": -1000, "III": 1000}
     assert outcome.strikes == ("II", "II")
@@ -88,7 +88,7 @@ def test_wrong_provider_is_detected_and_pays_for_the_third(kind: str) -> None:
 
 @cases("kind", ["silent", "huge", "half"], ["crash", "refuses"])
 def test_unresponsive_provider_is_replaced(kind: str) -> None:
-    outcome, gained = run(Provider("I"), liar("II", kind), Provider("III"))
+    outcome, gained = run(Provider("I"), make_faulty("II", kind), Provider("III"))
     assert_right(outcome)
     assert gained == {GRID: -2000, "I": 1000, "III": 1000}
     assert outcome.strikes == ()
@@ -96,21 +96,25 @@ def test_unresponsive_provider_is_replaced(kind: str) -> None:
 
 
 def test_provider_that_is_wrong_once_stays_eligible(tmp_path: Path) -> None:
-    outcome, gained = run(Provider("I"), liar("II", "once", str(tmp_path / "mark")))
+    outcome, gained = run(Provider("I"), make_faulty("II", "once", str(tmp_path / "mark")))
     assert_right(outcome)
     assert gained == {GRID: -3000, "I": 2000, "II": 1000}
     assert outcome.strikes == ("II",)
     assert outcome.standings.may_hire("II", 0)
 
 
-def test_the_data_centre_decides_between_liars() -> None:
-    outcome, gained = run(liar("I", "zeros"), liar("II", "scaled"), liar("III", "number"))
+def test_the_data_centre_decides_between_faulty_providers() -> None:
+    outcome, gained = run(
+        make_faulty("I", "zeros"), make_faulty("II", "scaled"), make_faulty("III", "number")
+    )
     assert_right(outcome)
     assert gained == {"I": -1667, "II": -1667, "III": -1666, CENTRE: 5000}
 
 
 def test_residual_mode_needs_only_one_correct_provider() -> None:
-    outcome, gained = run(liar("I", "single"), Provider("II"), terms=Terms(mode=Mode.RESIDUAL))
+    outcome, gained = run(
+        make_faulty("I", "single"), Provider("II"), terms=Terms(mode=Mode.RESIDUAL)
+    )
     assert_right(outcome)
     assert gained == {GRID: -1000, "II": 1000}
     assert outcome.strikes == ("I",)
@@ -118,7 +122,7 @@ def test_residual_mode_needs_only_one_correct_provider() -> None:
 
 def test_blacklisted_provider_is_not_hired() -> None:
     standings = Standings().struck("I", 0).struck("I", 0)
-    outcome, gained = run(liar("I", "zeros"), Provider("II"), standings=standings)
+    outcome, gained = run(make_faulty("I", "zeros"), Provider("II"), standings=standings)
     assert_right(outcome)
     assert gained == {GRID: -5000, CENTRE: 5000}
     assert "I" not in outcome.job.results

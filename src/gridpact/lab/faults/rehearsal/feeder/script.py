@@ -87,7 +87,7 @@ class Script:
         await consortium.run(PARENT, "parent", "init", PARENT)
         async with AsyncExitStack() as servers:
             await servers.enter_async_context(consortium.serve(PARENT, self._parent_port))
-            await self._found()
+            await self._create_community()
             await servers.enter_async_context(consortium.serve(OPERATOR, self._web_port))
             for member in HOMES:
                 await self._vote(member)
@@ -102,7 +102,7 @@ class Script:
             await asyncio.gather(*map(consortium.stop, list(consortium.nodes)))
             await self._verify()
 
-    async def _found(self) -> None:
+    async def _create_community(self) -> None:
         consortium, folder, first = self._consortium, self._consortium.folder, self._days[0]
         homes.write_grid(folder / "feeder")
         options: list[object] = ["--name", "Rehearsal", "--unsealed", "--language", "en"]

@@ -1,4 +1,4 @@
-"""A provider that misbehaves: `liar.py KIND`, on standard input and output."""
+"""A provider that misbehaves: `faulty_provider.py KIND`, on standard input and output."""
 
 from __future__ import annotations
 

@@ -42,12 +42,12 @@ from gridpact.lab.studies.consensus.savings import LEADER
 LEADING = next(iter(TWO_SIDES.values()))
 
 
-@pytest.mark.parametrize(("weights", "liar", "left"), TWO_SIDES.values())
+@pytest.mark.parametrize(("weights", "byzantine", "left"), TWO_SIDES.values())
 def test_equivocation_across_a_partition_causes_no_fork(
-    weights: dict[str, int], liar: str, left: str
+    weights: dict[str, int], byzantine: str, left: str
 ) -> None:
     """At most one side commits, and soon after healing all have both payments in one order."""
-    decided, after_s = two_sides(PBFT, weights, liar, left)
+    decided, after_s = two_sides(PBFT, weights, byzantine, left)
     assert decided <= 1
     assert after_s < 10
 
@@ -69,9 +69,11 @@ def test_mutant_with_majority_quorums_forks(monkeypatch: pytest.MonkeyPatch) -> 
 
 def test_a_silent_member_with_a_third_of_the_weight_halts_consensus() -> None:
     """A ledger never activates such weights; with equal weights any one member may be silent."""
-    for weights, liar, _ in TWO_SIDES.values():
-        assert decides_without(PBFT, weights, liar) == (3 * weights[liar] < sum(weights.values()))
-        assert decides_without(PBFT, weights, liar) == tolerates(weights, 1, Faults.BYZANTINE)
+    for weights, byzantine, _ in TWO_SIDES.values():
+        assert decides_without(PBFT, weights, byzantine) == (
+            3 * weights[byzantine] < sum(weights.values())
+        )
+        assert decides_without(PBFT, weights, byzantine) == tolerates(weights, 1, Faults.BYZANTINE)
 
 
 def test_a_voter_that_forgets_loses_no_decision() -> None:
@@ -116,7 +118,7 @@ def test_every_attack_on_weighted_raft_also_runs_against_pbft() -> None:
     raft, pbft = attack_raft(rtts_us[LEADER], LEADER), attack_pbft(rtts_us, LEADER)
     assert list(raft) == list(pbft)
     assert sum(answer.harm for answer in raft.values()) == 8
-    assert [lie for lie, answer in pbft.items() if answer.harm] == [
+    assert [attack for attack, answer in pbft.items() if answer.harm] == [
         "leader equivocates within one term, 5 members",
         "voter with double weight votes twice, 4 members",
         "leader reports its accomplices' acknowledgements as the first",
