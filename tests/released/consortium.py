@@ -1,7 +1,8 @@
 """Recorder of a trading community on four PBFT validators and the real clock.
 
 September 2024 is invoiced by a sharing key, and trading starts on 30 October. Enacted proposals
-have changed the network fee and replaced a validator; one was rejected, and one is still open.
+have changed the network fee, replaced a validator and named a deputy; one was rejected, and one is
+still open. The partners hold the encrypted copy of the office's records.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ from gridpact.operations.view import read_ledger
 
 OFFICE = "sonnfeld"
 SECOND, THIRD, REMOVED, NEWCOMER = (f"sonnfeld-validators/validator-{n}" for n in (2, 3, 4, 5))
-OPEN_PROPOSAL = 4
+OPEN_PROPOSAL, DEPUTY_PROPOSAL = 4, 5
 TRADED_DAYS = [date(2024, 10, 30), date(2024, 10, 31)]
 LAST_SLOT_S = int(datetime(2024, 10, 31, 23, tzinfo=VIENNA).timestamp())
 
@@ -102,6 +103,24 @@ def is_october_delivered(folder: Path) -> bool:
         return slot is not None and slot.phase == Phase.DELIVERED
 
 
+def has_deputy_current_copy(folder: Path) -> bool:
+    status = json.loads(run(folder, "community", "copy", SECOND, "--json"))
+    return status["state"] == "current" and status["open_to_deputy"]
+
+
+def extract_copy(folder: Path) -> list[str]:
+    """Decrypt the deputy's copy, and return the documents in it that equal the office's."""
+    with TemporaryDirectory() as scratch:
+        target = Path(scratch) / "records"
+        run(folder, "community", "copy", SECOND, "--extract", target)
+        assert (target / "office.sqlite").is_file()
+        return sorted(
+            path.name
+            for path in target.glob("documents/*/*.pdf")
+            if path.read_bytes() == (folder / OFFICE / path.relative_to(target)).read_bytes()
+        )
+
+
 def record(folder: Path) -> None:
     market = ("--market", "auction", "--start", "2024-10-30", "--slot-minutes", 60)
     market += ("--term", "wait=3d")  # `resume` needs days that become final without their files.
@@ -125,12 +144,16 @@ def record(folder: Path) -> None:
         vote(folder, nodes, "approve", 3)
         nodes.wait_until(lambda: has_newcomer_joined(folder))
         run(folder, *propose, "--grant", "office=auditor")
+        nomination = run(folder, "community", "deputy", SECOND).split()[-1]
+        run(folder, *propose, "--deputy", nomination)
+        vote(folder, nodes, "approve", DEPUTY_PROPOSAL)
     shutil.rmtree(folder / REMOVED)
     # A day becomes final only some time after its delivery was recorded.
     with run_nodes(folder, "2024-11-01 10:05", OFFICE, SECOND, THIRD, NEWCOMER) as nodes:
         nodes.wait_until(lambda: is_october_delivered(folder))
+        nodes.wait_until(lambda: has_deputy_current_copy(folder))
     write_readings(folder / "october.csv", date(2024, 10, 4), 28)
-    write_expected(folder, resume)
+    write_expected(folder, resume, copied_files=extract_copy(folder))
 
 
 def resume(folder: Path) -> dict[str, list[object]]:

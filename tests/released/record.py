@@ -12,6 +12,7 @@ from unittest.mock import patch
 
 from nacl.pwhash import argon2id
 from tests.released import (
+    books,
     community,
     consortium,
     live_market,
@@ -34,6 +35,7 @@ IN_RELEASE_FOLDER = {
 }
 IN_OWN_FOLDER = {
     "community": community.record,
+    "books": books.record,
     "trading": offices.record_trading,
     "contracts": offices.record_contracts,
     "consortium": consortium.record,

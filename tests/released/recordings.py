@@ -21,10 +21,10 @@ def list_releases() -> list[Release]:
     return [Release(commit, version, int(rules)) for commit, version, rules in rows]
 
 
-def list_recordings(part: str) -> list[Path]:
-    """Return the folder `part` of every release that has one."""
-    folders = sorted(Path(__file__).parent.glob(f"*/{part}"))
-    assert folders, f"No release has a folder {part}."
+def list_recordings(*parts: str) -> list[Path]:
+    """Return the folders with these names, of every release that has them."""
+    folders = sorted(path for part in parts for path in Path(__file__).parent.glob(f"*/{part}"))
+    assert folders, f"No release has one of the folders {parts}."
     return folders
 
 

@@ -5,9 +5,11 @@ from __future__ import annotations
 import json
 
 import pytest
-from tests.released import consortium, offices
+from tests.released import books, consortium, offices
 from tests.released.community import run
 from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, name_recording
+
+RESUME = {"contracts": offices.resume_contracts, "books": books.resume}
 
 
 @pytest.fixture
@@ -43,18 +45,22 @@ def test_trading_community_bills_its_next_month(folder, expected):
     assert len(audit(folder, expected)["predecessors"]) == 1
 
 
-@pytest.mark.parametrize("released", list_recordings("contracts"), ids=name_recording)
-def test_organisers_market_bills_its_next_month(folder, expected):
+@pytest.mark.parametrize("released", list_recordings(*RESUME), ids=name_recording)
+def test_office_bills_its_next_month(released, folder, expected):
     check_september(folder, expected)
-    assert offices.resume_contracts(folder) == expected["october"]
+    assert RESUME[released.name](folder) == expected["october"]
     audit(folder, expected)
 
 
 @pytest.mark.parametrize("released", list_recordings("consortium"), ids=name_recording)
 def test_consortium_restarts_votes_and_bills_its_next_month(folder, expected):
     check_september(folder, expected)
+    later_proposals = {}
+    if "copied_files" in expected:  # Releases before 0.3.0 have neither a copy nor a deputy.
+        assert consortium.extract_copy(folder) == expected["copied_files"]
+        later_proposals[consortium.DEPUTY_PROPOSAL] = "enacted"
     assert consortium.resume(folder) == expected["october"]
     states = consortium.read_states(folder)
-    assert states == {1: "enacted", 2: "rejected", 3: "enacted", 4: "enacted"}
+    assert states == {1: "enacted", 2: "rejected", 3: "enacted", 4: "enacted"} | later_proposals
     for home in (consortium.OFFICE, consortium.NEWCOMER):
         audit(folder, expected, home)

@@ -1,0 +1,80 @@
+"""Recorder of a sharing community's bookkeeping, up to a locked year.
+
+September 2024 is invoiced, and its prices and fees are corrected afterwards. The corrections wait
+for October's documents, which are issued in 2025.
+"""
+
+from __future__ import annotations
+
+import json
+from datetime import date
+from pathlib import Path
+
+from tests.released.community import (
+    admit_members,
+    at_time,
+    bill_september,
+    create_community,
+    import_readings,
+    read_october,
+    run_office,
+    write_expected,
+)
+from tests.unit.apps.cli.small_run import call
+
+STATEMENT = """\
+Buchungsdatum;Text;Betrag;Saldo
+02.12.2024;2024-0002;5,00;107,00
+03.12.2024;Spende;20,00;127,00
+"""
+
+
+def edit_settings(folder: Path, old: str, new: str) -> None:
+    path = folder / "sonnfeld/community.toml"
+    settings = path.read_text("utf-8")
+    assert old in settings
+    path.write_text(settings.replace(old, new), "utf-8")
+
+
+def correct_september(folder: Path) -> None:
+    edit_settings(folder, "shared = 12", "shared = 13")
+    edit_settings(folder, "fee_per_month = 0", "fee_per_month = 2")
+    for subject in ("prices", "fees"):
+        run_office(folder, "correct", "2024-09", subject)
+
+
+def record(folder: Path) -> None:
+    with at_time("2024-09-20 10:00"):
+        create_community(folder)
+        edit_settings(folder, 'vat = "small_business"', 'vat = "standard"')
+        edit_settings(folder, 'tax_number = "12 345/6789"', 'vat_id = "ATU12345675"')
+        admit_members(folder)
+        (folder / "balances.csv").write_text("Ada Moser;12.50\nBen Kern;-30.00\n", "utf-8")
+        run_office(folder, "opening", "balances.csv", "--date", "2024-09-19")
+    bill_september(folder)
+    with at_time("2024-11-04 10:00"):
+        run_office(folder, "remind")
+        correct_september(folder)
+        import_readings(folder, date(2024, 10, 4), 28)
+    with at_time("2024-12-20 10:00"):
+        (folder / "december.csv").write_text(STATEMENT, "utf-8")
+        run_office(folder, "bank import", "december.csv")
+        run_office(folder, "bank write-off", "2024-0006")
+    with at_time("2025-01-10 10:00"):
+        table = run_office(folder, "accountant table", "bmd")
+        (folder / "accounts.toml").write_text(table, "utf-8")
+        run_office(folder, "accountant table", "bmd", "--save", "accounts.toml")
+        run_office(folder, "lock", 2024)
+    write_expected(folder, resume)
+
+
+def resume(folder: Path) -> dict[str, object]:
+    """Close October in the open year; return its documents and the locked year's balances."""
+    with at_time("2025-01-12 10:00"):
+        backdated = ("close", "sonnfeld", "2024-10", "--date", "2024-12-30")
+        assert "year_locked" in call("community", *backdated, cwd=folder).err
+        run_office(folder, "close", "2024-10")
+        run_office(folder, "accountant export", "bmd", 2024)
+        rows = json.loads(run_office(folder, "books", 2024, "--json"))["balances"]
+    balances = {row["account"]: row["closing_cents"] for row in rows if row["closing_cents"]}
+    return {"documents": read_october(folder), "balances": balances}
