@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, closest, install, shown
 from gridpact.core.files import read_text
-from gridpact.energy.grid.csv_folder import load_csv_folder
+from gridpact.energy.grid.csv_folder import COLUMNS, load_csv_folder
 from gridpact.energy.grid.pandapower_json import load_pandapower_json, rows_of_frame
 from gridpact.energy.grid.pandapower_tables import network_of_frames
 from gridpact.energy.grid.pgm_json import load_pgm_json
@@ -59,6 +59,15 @@ def load_network(reference: str, base: Path) -> Network:
     if form == "pandapower":
         return load_pandapower_json(text, reference)
     return load_pgm_json(text, reference)
+
+
+def list_network_files(reference: str, base: Path) -> list[Path]:
+    """Return the user's files that `load_network` reads, including absent optional tables."""
+    form, _, rest = reference.partition(":")
+    if form == "simbench":
+        return []
+    path = base / rest.strip()
+    return [path / f"{name}.csv" for name in COLUMNS] if form == "csv" else [path]
 
 
 @cache

@@ -117,7 +117,7 @@ def read_series(
         problems += [Problem(_name_files(source.files), fault)] if fault else []
     wh = {name: energy.wh[window.lead :] for name, energy in merged.items()}
     quality = {name: _QUALITY_OF_FLAG[e.flags[window.lead :]] for name, e in merged.items()}
-    sources = tuple(map(_describe_source, source.files))
+    sources = tuple(map(describe_source, source.files))
     return Series(*span, max(intervals_s), wh, quality, sources, tuple(notes)), problems
 
 
@@ -289,7 +289,8 @@ def _find_only_column(table: Table, source: ProfileSource) -> str:
     return values[0]
 
 
-def _describe_source(path: Path) -> str:
+def describe_source(path: Path) -> str:
+    """Return a file's name and its SHA-256, separated by a space."""
     with path.open("rb") as stream:
         return f"{path.name} {hashlib.file_digest(stream, 'sha256').hexdigest()}"
 

@@ -125,11 +125,7 @@ class ResultBuilder:
             receipts=dict(sorted(trader.outbox.verdicts.items())),
             sizes=self.store.sizes(),
             timings_s=dict(outcome.timings_s),
-            sources=(
-                *self.profiles.sources,
-                *self.scenario.tariff.sources,
-                *_list_weather_sources(self.scenario, self.profiles),
-            ),
+            sources=trader.sources,
             remarks=(*ineffective, *outcome.remarks, *self.profiles.remarks, *self._list_skipped()),
             estimated=self._estimates.of_bills,
             certificates=self._certificates(),
@@ -358,9 +354,3 @@ class ResultBuilder:
     def _row(self) -> dict[str, int]:
         """Row of each member."""
         return {m.participant_id: row for row, m in enumerate(self.scenario.members)}
-
-
-def _list_weather_sources(scenario: Scenario, profiles: Profiles) -> list[str]:
-    """Return the temperature file with its hash, unless it is one of the profile files."""
-    source = scenario.weather.source if scenario.weather else ""
-    return [source] if source and source not in profiles.sources else []

@@ -56,6 +56,7 @@ from gridpact.simulation.runner.outbox import Outbox
 from gridpact.simulation.runner.participation import report_participation
 from gridpact.simulation.runner.scores import read_delegates, read_scores
 from gridpact.simulation.scenario import prices_of
+from gridpact.simulation.scenario.sources import list_sources
 
 if TYPE_CHECKING:
     from gridpact.core.model import Slot, TradeCut
@@ -98,6 +99,8 @@ class DayTrader:
         players: Callable[..., MarketAgents] | None = None,
     ) -> None:
         self.scenario, self.profiles, self.clock = scenario, profiles, clock
+        self.sources = list_sources(scenario, profiles.sources)
+        """The input files, hashed at the start because they may be edited during a long run."""
         self.outbox = Outbox(engine, wallet, scenario.market_id)
         self.prices = prices_of(scenario, profiles)
         members = players or load(MARKETS[scenario.mechanism].playing)

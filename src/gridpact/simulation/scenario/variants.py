@@ -17,6 +17,7 @@ from gridpact.simulation.scenario.fields import with_changes
 from gridpact.simulation.scenario.loader import DATA_ROOTS, load_scenario
 from gridpact.simulation.scenario.market_settings import OWN_RULE, in_market
 from gridpact.simulation.scenario.profiles import load_profiles
+from gridpact.simulation.scenario.sources import list_sources
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -106,9 +107,7 @@ def read_variants(
             continue
         market, others = _split(changes)
         inputs = {"file": with_changes(content, others), "market": market}
-        files = [*sources[cache_key], *scenario.tariff.sources]
-        if scenario.weather is not None:
-            files.append(scenario.weather.source)
+        files = list_sources(scenario, sources[cache_key])
         variants.append(Variant(changes, _hash(inputs, files)))
     if failures:
         swept = {field for field, values in grid.items() if len(values) > 1}

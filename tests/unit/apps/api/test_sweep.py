@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import date
+from hashlib import sha256
 
 import polars as pl
 import pytest
@@ -14,6 +15,26 @@ from gridpact.apps.api.sweep_table import FILE, lock_folder
 from gridpact.core.errors import InputError
 
 GRID = {"tariff.retail": [0.32, 0.3], "market.mechanism": ["auction", "uniform"]}
+FEEDER = {
+    "scenario.toml": """\
+version = 1
+name = "feeder"
+currency = "EUR"
+time_zone = "UTC"
+first_day = 2016-06-09
+slot_length_s = 3600
+tariff = { retail = 0.30, feed_in = 0.08, network_fee = 0.04 }
+profiles = { source = "simbench" }
+population = { homes = 2 }
+network = { reference = "csv:grid" }
+carbon = { imports = "carbon.csv", supplier_mg_per_kwh = 400_000 }
+""",
+    "carbon.csv": "start,mg_per_kwh\n2016-06-09T00:00Z,450000\n2016-06-10T00:00Z,450000\n",
+    "grid/buses.csv": "bus,vn_kv\nstation,0.4\nhome,0.4\n",
+    "grid/external_grids.csv": "external_grid,bus,vm_pu\ngrid,station,1.0\n",
+    "grid/lines.csv": "line,from_bus,to_bus,length_km,r_ohm_per_km,x_ohm_per_km,max_i_ka\n"
+    "cable,station,home,0.45,0.2,0.1,0.2\n",
+}
 
 
 @pytest.fixture(scope="module")
@@ -88,6 +109,24 @@ def test_a_folder_takes_more_values_and_nothing_else(scenario, tmp_path, monkeyp
         (busy,) = sweep_problems(scenario, {"seed": [1]}, out=out)
     assert "another sweep is writing to this folder" in busy
     assert (out / FILE).read_bytes() == kept
+
+
+@pytest.mark.parametrize("file", ["grid/lines.csv", "carbon.csv"])
+def test_network_and_carbon_files_identify_a_run(tmp_path, file):
+    (tmp_path / "grid").mkdir()
+    for name, text in FEEDER.items():
+        (tmp_path / name).write_text(text)
+    options = {"out": tmp_path / "out", "jobs": 1}
+    gridpact.sweep(tmp_path, {"seed": [1]}, **options)
+    assert len(gridpact.sweep(tmp_path, {"seed": [1, 2]}, **options)) == 2
+    kept = (tmp_path / "out" / FILE).read_bytes()
+    changed = tmp_path / file
+    changed.write_text(FEEDER[file].replace("45", "90"))
+    with pytest.raises(InputError):
+        gridpact.sweep(tmp_path, {"seed": [1, 3]}, **options)
+    assert (tmp_path / "out" / FILE).read_bytes() == kept
+    sources = dict(gridpact.run(tmp_path, engine="memory").manifest.sources)
+    assert sources[changed.name] == sha256(changed.read_bytes()).hexdigest()
 
 
 def test_wrong_values_are_refused_with_what_they_come_with(scenario, tmp_path):
