@@ -35,8 +35,8 @@ def list_setting_warnings(runs: pl.DataFrame, fields: Sequence[str], currency: s
     if amounts_nano := list(filter(None, runs.get_column("netting_nano", default=()))):
         notes.append(
             f"In {len(amounts_nano):,} of {len(runs):,} runs, up to "
-            f"{money_with_code(max(amounts_nano), currency)} of all members' gain needs no trade: "
-            f"{NETTING}. See netting_nano in the table of runs."
+            f"{money_with_code(max(amounts_nano), currency)} of all members' gain needs no "
+            f"neighbour: {NETTING}. See netting_nano in the table of runs."
         )
     return notes
 

@@ -510,7 +510,7 @@ class RunResult:
     homes_without_market: tuple[HomeResult, ...] = ()
     """`homes` in the run without a market."""
     netting_nano: int = 0
-    """Part of the gain that firm settlement gives by netting each slot's import and export."""
+    """Part of the gain from covering a member's import with its own export."""
     frames: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
     """Cache of the run's tables as polars data frames, by name, which reports fill."""
 

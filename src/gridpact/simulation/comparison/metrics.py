@@ -88,7 +88,7 @@ class MarketDay:
     charges_saved_nano: int = 0
     """Grid charges in the paired run minus those with the market."""
     netting_nano: int = 0
-    """Part of the gain that arises because firm bills net a slot's two registers."""
+    """Part of the gain from covering a member's import with its own export."""
     net_import_wh: int = 0
     """Net import of all members together, by their meters and not by their bills."""
     violations: int | None = None

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 NETTING = (
-    "firm settlement nets a member's import and export within a slot, while the run without a "
+    "a member's export can cover its own import in the same slot, while the run without a "
     "market bills both"
 )
 """Explanation of `Baseline.netting_nano`."""
@@ -64,7 +64,7 @@ class Baseline:
     changed_members: tuple[str, ...]
     """Ids of the members whose net energy differs between the runs in any slot."""
     netting_nano: int
-    """Part of all members' gain that arises because firm bills net a slot's two registers."""
+    """Part of all members' gain from covering a member's import with its own export."""
 
     def stack_figures(self) -> IntArray:
         """Return the four figures that a bill is compared by, in the order of `BillResult`."""
@@ -144,21 +144,30 @@ def describe_netting(netting_nano: int, currency: str) -> str:
     """Return the warning about the gain from netting; empty if there is none."""
     if not netting_nano:
         return ""
-    return f"{money_with_code(netting_nano, currency)} of the gain needs no trade: {NETTING}"
+    amount = money_with_code(netting_nano, currency)
+    return f"up to {amount} of the gain needs no neighbour: {NETTING}"
 
 
 def _value_netting(
     scenario: Scenario, profiles: Profiles, tariffs: Sequence[SlotTariff], net_wh: IntArray
 ) -> int:
-    """Price the energy that a meter counted both ways in a slot at retail minus feed-in."""
-    is_firm = scenario.settlement is Settlement.FIRM and MARKETS[scenario.mechanism].match
-    if not is_firm or not any(member.registers for member in scenario.members):
+    """Return the gain on the energy that members' meters counted both ways within a slot.
+
+    Firm settlement nets that energy for free. Metered settlement and sharing allocate it for the
+    network fee, where that pays. A sharing key may allocate less, so this is then an upper bound.
+    """
+    has_book = bool(MARKETS[scenario.mechanism].match)
+    can_net = has_book or scenario.mechanism == "sharing"
+    if not can_net or not any(member.registers for member in scenario.members):
         return 0
+    is_firm = has_book and scenario.settlement is Settlement.FIRM
     netted_wh: list[int] = np.minimum(*split_registers(scenario, profiles, net_wh)).sum(0).tolist()
-    return sum(
-        energy_wh * (tariff.retail_micro_per_kwh - tariff.feed_in_micro_per_kwh)
-        for energy_wh, tariff in zip(netted_wh, tariffs, strict=True)
-    )
+    gain_nano = 0
+    for energy_wh, tariff in zip(netted_wh, tariffs, strict=True):
+        spread = tariff.retail_micro_per_kwh - tariff.feed_in_micro_per_kwh
+        saving = spread if is_firm else max(0, spread - tariff.network_fee_micro_per_kwh)
+        gain_nano += energy_wh * saving
+    return gain_nano
 
 
 def bill_at_tariffs(

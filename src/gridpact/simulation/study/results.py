@@ -84,7 +84,7 @@ class Study:
     """`buyer_cost_nano` in the paired run."""
     seller_baseline_nano: int = 0
     netting_nano: int = 0
-    """Part of all members' gain that arises because firm bills net a slot's two registers."""
+    """Part of all members' gain from covering a member's import with its own export."""
 
     @property
     def net_import_wh(self) -> int:

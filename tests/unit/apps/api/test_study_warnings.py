@@ -59,22 +59,32 @@ def test_a_run_warns_with_the_gain_from_netting(home):
     assert run.members["difference_nano"].sum() == NETTING_NANO
 
 
+@pytest.mark.parametrize("market", ["auction", "sharing"])
+def test_a_run_warns_of_the_gain_from_sharing_with_oneself(home, market):
+    # In two of the twelve hours, the network fee exceeds the saving and nothing is shared.
+    window = 'window = [{ days = "all", from = "06:00", to = "08:00", retail = 0.10 }]\n'
+    (home / "scenario.toml").write_text(HOME.replace("firm", "metered") + window)
+    with pytest.warns(SettingWarning, match=r"0\.54\sEUR"):
+        run = gridpact.run(home, engine="memory", market=market)
+    assert run.result.netting_nano == run.members["difference_nano"].sum() == 10 * 300 * 180_000
+
+
 def test_a_study_on_the_engine_memory_has_the_gain_from_netting(home):
     scenario = choose_scenario(home, days=None, seed=None)
     study = run_study(replace(scenario, sealed_deposit_micro=1000))
     assert (study.engine, study.netting_nano) == ("memory", NETTING_NANO)
 
 
-@pytest.mark.parametrize("market", ["requests", "bilateral"])
+@pytest.mark.parametrize("market", ["requests", "bilateral", "blocks"])
 def test_other_markets_do_not_net(home, market):
     study = run_study(choose_scenario(home, days=None, seed=None, market=market))
     assert study.netting_nano == sum(account.difference_nano for account in study.accounts) == 0
 
 
 def test_a_sweep_has_the_gain_from_netting_and_the_physical_import(home):
-    with pytest.warns(SettingWarning, match=r"1 of 2 .*0\.79\sEUR"):
+    with pytest.warns(SettingWarning, match=r"2 of 2 .*0\.79\sEUR"):
         runs = gridpact.sweep(home, {"market.settlement": ["firm", "metered"]}, jobs=1)
-    assert list(runs["netting_nano"]) == [NETTING_NANO, 0]
+    assert list(runs["netting_nano"]) == list(runs["difference_nano"])
     # Metered settlement shares the same energy with its own producer, who pays the network fee.
     assert list(runs["difference_nano"]) == [NETTING_NANO, NETTING_NANO - 3600 * 40_000]
     assert list(runs["net_import_wh"]) == [3600, 3600]

@@ -82,7 +82,8 @@ def technologies(ran: CommandResult) -> Mapping[str, int]:
 def test_wind_is_certified_as_wind(tmp_path: Path) -> None:
     ran = run(tmp_path, f'{ADA}{MILL}technology = "wind-onshore"\ncommissioned = 2011-09-30\n')
     assert technologies(ran) == {"wind-onshore": sum(range(500, 524))}
-    assert ["ada" in remark for remark in ran.json["remarks"]] == [True]
+    _netting, remark = ran.json["remarks"]
+    assert "ada" in remark
     file = tmp_path / "mill.csv"
     assert call("certificates", "export", "ada", tmp_path / "run", "-o", file).code == 0
     rows = list(csv.DictReader(file.read_text().splitlines()))
@@ -95,7 +96,7 @@ def test_wind_is_certified_as_wind(tmp_path: Path) -> None:
 def test_plant_of_unknown_technology_gets_no_certificates(tmp_path: Path) -> None:
     ran = run(tmp_path, MILL + ADA + 'technology = "other"\n')
     assert technologies(ran) == {}
-    (remark,) = ran.json["remarks"]
+    _netting, remark = ran.json["remarks"]
     assert remark.startswith("1 plant gets no certificates")
     assert "mill. Set it in each [[participant]], as in technology" in remark
     assert remark in " ".join(call("validate", tmp_path / "green.toml").out.split("\n"))
