@@ -222,7 +222,7 @@ def list_cases(ours: Path, earlier: Path, earlier_cometbft: Path | None) -> dict
     timers = {"run": time_run, "study": time_study, "close": time_close, "pbft": time_network}
     cases = {name: Case(partial(f, ours), partial(f, earlier)) for name, f in timers.items()}
     # Version 0.1 has no learning environments, and its sweeps run on a ledger.
-    if (earlier / "gridpact/apps/api/learning.py").exists():
+    if any((earlier / "gridpact/apps" / name).exists() for name in ("learning", "api/training")):
         for name, timer in {
             "sweep": time_sweep,
             "learning": partial(time_learning, members=99),

@@ -31,6 +31,7 @@ MOVED = {
     "application.kinds": "ledger.app.transaction_types",
     "application.statements": "ledger.app.proof_values",
     "application.transactions": "ledger.app.decoder",
+    "apps.api.learning": "apps.api.training.factories",
     "apps.cli.office.group": "apps.cli.office.preview",
     "apps.learning": "apps.api.training",
     "apps.web.demo.scenario_site": "apps.sites.scenario",

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from gridpact.apps.api.audits import audit
     from gridpact.apps.api.clearing import Clearing, clear_auction
-    from gridpact.apps.api.learning import member_env, parallel_env
     from gridpact.apps.api.microgrids import clear_microgrids, load_microgrids
     from gridpact.apps.api.results import Manifest, Result
     from gridpact.apps.api.runs import choose_scenario, run
     from gridpact.apps.api.sweep_results import SweepGains
     from gridpact.apps.api.sweeps import sweep, sweep_gains
     from gridpact.apps.api.tracing import CarbonTrace, trace
+    from gridpact.apps.api.training.factories import member_env, parallel_env
     from gridpact.apps.api.verification import ProvedBill, ProvedCarbon, verify_bill, verify_carbon
     from gridpact.markets.order_book.agents.strategies import LastResult, Quote, QuoteContext
     from gridpact.markets.plugin.book import OrderBook
@@ -64,8 +64,8 @@ _MODULES = {
     "clear_auction": "apps.api.clearing",
     "clear_microgrids": "apps.api.microgrids",
     "load_microgrids": "apps.api.microgrids",
-    "member_env": "apps.api.learning",
-    "parallel_env": "apps.api.learning",
+    "member_env": "apps.api.training.factories",
+    "parallel_env": "apps.api.training.factories",
     "run": "apps.api.runs",
     "sweep": "apps.api.sweeps",
     "sweep_gains": "apps.api.sweeps",
