@@ -181,9 +181,9 @@ def test_recovered_documents_are_sent_only_on_request_and_the_rest_is_explained(
     do(folder, ClosePeriod("2026-06"))
     restored = restore(backup, folder)
     outcome = do(restored, RecoverDocuments())
-    assert "entries_unmatched" in {finding.code for finding in outcome.findings}
+    assert "entries_not_recovered" in {finding.code for finding in outcome.findings}
     outcome = do(restored, RecoverDocuments(accepted=["all"]))
-    assert "entries_unmatched" not in {finding.code for finding in outcome.findings}
+    assert "entries_not_recovered" not in {finding.code for finding in outcome.findings}
     office = Office.open(restored)
     letters = letters_of(office, "2026-06")
     assert [(letter.numbers, bool(letter.unanswered)) for letter in letters] == [("", True)] * 3

@@ -144,7 +144,7 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
                 "reading, a manual row or the date has changed. Attach the PDFs that were sent, "
                 "state the documents' date, or accept the entries that you have issued."
             )
-            yield Finding("entries_unmatched", Level.WARNING, text)
+            yield Finding("entries_not_recovered", Level.WARNING, text)
         for key in lost:
             if key in accepted:
                 text = Message(

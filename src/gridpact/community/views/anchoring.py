@@ -206,7 +206,9 @@ def describe_anchors(folder: Path, status: AnchorStatus) -> list[Finding]:
         )
         findings.append(Finding("parent_unreachable", Level.WARNING, text))
     if reason := _describe_obstacle(folder, status.state):
-        findings.append(Finding(f"anchors_{status.state}", Level.WARNING, reason))
+        # A missing key needs a new admission, whatever the parent last answered.
+        state = status.state if status.state in ("diverged", "catching_up") else "not_admitted"
+        findings.append(Finding(f"anchors_{state}", Level.WARNING, reason))
     return findings
 
 

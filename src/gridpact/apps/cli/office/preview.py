@@ -50,10 +50,10 @@ def try_(
         typer.Option(metavar="AMOUNT", help="Price per kWh that producers get. Default: --price."),
     ] = "",
     retail: Annotated[
-        str, typer.Option(metavar="AMOUNT", help="Suppliers' price per kWh.")
+        str, typer.Option(metavar="AMOUNT", help="Suppliers' price per kWh, as 0.32 or 32ct.")
     ] = "0.32",
     feed_in: Annotated[
-        str, typer.Option(metavar="AMOUNT", help="Feed-in tariff per kWh.")
+        str, typer.Option(metavar="AMOUNT", help="Feed-in tariff per kWh, as 0.08 or 8ct.")
     ] = "0.08",
     network_fee: Annotated[
         str,

@@ -157,7 +157,7 @@ def test_verify_rejects_an_invoice_of_another_community(parent, folder):
 def test_a_folder_that_never_asked_the_parent_does_not_deny_its_anchors(folder):
     run("community", "close", folder, PERIOD)
     shutil.rmtree(folder / ANCHORING)  # as after a takeover
-    assert set(list_warnings(folder)) == {"anchor_lag", "anchors_unknown"}
+    assert set(list_warnings(folder)) == {"anchor_lag", "anchors_not_admitted"}
     assert "no anchor" not in run("community", "status", folder)
     with browse(folder) as client:
         assert "does not hold" not in client.get("/me/invoices/2026-0001").text
