@@ -185,7 +185,8 @@ def describe_copy(folder: Path) -> list[str]:
     if status.head is not None:
         lines.append(f"Copy {status.head.head.serial} is from {format_time(status.head.head)}.")
     has_stand_in = status.is_open_to_deputy and not status.has_deputy_taken_over
-    lines.append(f"{'' if has_stand_in else '! '}{describe_deputy(status)}")
+    if status.head is not None or not status.deputy:  # Only a copy shows who can read it.
+        lines.append(f"{'' if has_stand_in else '! '}{describe_deputy(status)}")
     if status.is_office and not status.is_retired:
         lines += [f"! held back: {path}" for path in list_held_back(folder)[:10]]
     return lines

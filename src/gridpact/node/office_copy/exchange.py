@@ -31,6 +31,7 @@ from gridpact.node.office_copy.store import (
     PART_BYTES_MAX,
     PARTS,
     PEERS,
+    REPLACED,
     SEALED,
     CopyStore,
     PeerCopies,
@@ -156,6 +157,8 @@ class CopyExchange:
         now, held = self._observe(), self._held
         if now.office is None:
             return
+        if 0 < (self._store.read_state(REPLACED, int) or 0) <= now.height:
+            (self._store.folder / REPLACED).unlink()  # From here on, the own ledger decides.
         for peer in self._announced.keys() - now.peers.keys():
             del self._announced[peer]
         for peer, status in now.peers.items():
@@ -346,6 +349,8 @@ def open_exchange(
         # Validators that lost an election still hold copies, and may be faulty too.
         state = application.state.draft(application.phase)
         validators = len(get_seats(application.genesis, state).active)
-        return Surroundings(application.party(OFFICE), application.height, validators, peers)
+        if (office := application.party(OFFICE)) is not None:
+            statuses.office_key = office.public_key
+        return Surroundings(office, application.height, validators, peers)
 
     return CopyExchange(CopyStore(home, engine.application.genesis_hash), send, observe)

@@ -18,7 +18,7 @@ from gridpact.ledger.rules.terms import StateReader
 from gridpact.node.membership.known_seats import is_removal_recorded
 from gridpact.node.membership.settings import NODE
 from gridpact.node.office_copy.heads import OFFICE, Position, SignedHead
-from gridpact.node.office_copy.store import CopyStore
+from gridpact.node.office_copy.store import REPLACED, CopyStore
 from gridpact.node.signer.keyfile import public_key
 
 OFFICE_KEY, REVISION = "office-key.json", "office.revision"
@@ -105,7 +105,9 @@ def read_copy_status(home: Path, genesis: Genesis, state: StateReader) -> CopySt
     sealing = store.read_sealing() if is_office else None
     since_s = peers.behind_since_s
     condition: State = "current"
-    if is_office and public_key(home / OFFICE_KEY) != office.public_key:
+    if is_office and (
+        public_key(home / OFFICE_KEY) != office.public_key or store.read_state(REPLACED, int)
+    ):
         condition, since_s = "replaced", 0
     elif is_removed:
         condition, since_s = "removed", 0

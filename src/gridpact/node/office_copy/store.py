@@ -31,6 +31,8 @@ from gridpact.node.office_copy.heads import Position, SignedHead
 
 FOLDER, HEAD, PARTS = "office-copy", "head", "parts"
 PEERS, SEALED = "peers.json", "sealed.json"
+REPLACED = "replaced.json"
+"""File with a height at which the peers have another key for the office, until it is reached."""
 CHUNK_BYTES = 2**16
 """Size of the pieces into which files are cut. Only the pieces that change are sent again."""
 LEAF_BYTES_MAX = CHUNK_BYTES + 256

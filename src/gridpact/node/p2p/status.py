@@ -46,6 +46,8 @@ class Status(msgspec.Struct, frozen=True):
     """Whether it cannot vote. Only monitoring may use this, because it is an unverified claim."""
     origin_ms: Annotated[int, msgspec.Meta(ge=-(2**62), le=2**62)] | None = None
     """Its wall clock minus its monotonic clock, which changes when the clock is set."""
+    office_key: Annotated[str, msgspec.Meta(max_length=64)] = ""
+    """The office's public key on its ledger, in hexadecimal; empty if it reports none."""
 
 
 class ReceivedStatus(NamedTuple):
@@ -95,6 +97,8 @@ class StatusExchange:
         """The latest status by peer. It is replaced whole, because other threads read it."""
         self.is_silent = False
         """Whether this validator reports that it cannot vote."""
+        self.office_key = b""
+        """The office's public key, from which a former office learns that it was replaced."""
         self.on_news: Callable[[], None] = lambda: None
         """Called when a connection opens or closes, and when a peer reports a greater height."""
         self._read_height, self._is_pushed = read_height, is_pushed
@@ -122,7 +126,14 @@ class StatusExchange:
         wall_ms = int(clock.read_wall_s() * 1000)
         height, origin_ms = self._read_height(), int(_read_origin_s() * 1000)
         status = Status(
-            wall_ms, height, __version__, RULES_VERSION, dial_error, self.is_silent, origin_ms
+            wall_ms,
+            height,
+            __version__,
+            RULES_VERSION,
+            dial_error,
+            self.is_silent,
+            origin_ms,
+            self.office_key.hex(),
         )
         return msgspec.json.encode(status)
 

@@ -45,6 +45,7 @@ from gridpact.core.model import SlotOrders
 from gridpact.ledger.rules.keys import position_key
 from gridpact.node.membership.known_seats import record_removal
 from gridpact.node.office_copy.status import STALE_AFTER_S
+from gridpact.node.office_copy.store import REPLACED
 from gridpact.node.signer.keyfile import unlock, unlock_with
 
 pytestmark = pytest.mark.usefixtures("quick_keys")
@@ -54,7 +55,7 @@ NOT_COPIED = {
     *("office-copy/", "deputy-key.json", "retired-records-N/", "address-test.json"),
     *("last-backup.json", "last-audit.json", "backup-schedule.json", "backup-failure.json"),
     *("next-key.json", "duty-key-NAME-KEY.json", ".node-key-handover", ".server-key-handover"),
-    "batteries.sqlite",
+    *("batteries.sqlite", "takeover-key.json", "this-is-a-backup.json"),
     "anchoring/",
 }
 """The ledger, keys, and what holds only for one computer."""
@@ -372,6 +373,22 @@ def test_a_stopped_office_asks_the_partners_about_its_removal(partners, monkeypa
     assert read_status(office).state == "removed"
     assert {path.suffix for path in office.glob("payments/*")} == {".held"}
     assert list_held_back(office)
+
+
+def test_a_folder_without_a_copy_does_not_judge_whether_the_deputy_can_read_it(partners):
+    partners.name_deputy(partners.deputy)
+    shutil.rmtree(open_store(partners.office).folder)
+    assert partners.deputy.name not in run("community", "copy", partners.office)
+
+
+def test_a_reported_replacement_locks_the_office_until_its_ledger_is_that_far(partners):
+    office = partners.office
+    open_store(office).write_state(REPLACED, 10**6)
+    partners.exchange()
+    assert "office_replaced" in call("community", "copy", office, "--release").err
+    open_store(office).write_state(REPLACED, 1)
+    partners.exchange()
+    assert not read_status(office).is_retired
 
 
 @pytest.mark.parametrize("is_office_lost", [False, True])

@@ -38,12 +38,15 @@ from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.node.cometbft.config import NODE_KEY
 from gridpact.node.membership.known_seats import REMOVED
 from gridpact.node.membership.settings import write_settings
+from gridpact.node.office_copy.heads import OFFICE
+from gridpact.node.office_copy.store import REPLACED, CopyStore
 from gridpact.node.p2p import probe
 from gridpact.node.replica import read_peers, read_settings
 from gridpact.node.replica.validator import ReplicaValidator
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.recovery import Recovery
 from gridpact.operations.doctor import clocks, disk
+from gridpact.operations.doctor.facts import read_ledger_facts
 from gridpact.operations.doctor.removal import detect_removal
 from gridpact.operations.overdue import report_overdue_work
 
@@ -161,6 +164,24 @@ def test_a_stopped_validator_believes_its_removal_from_two_of_three_peers(net, n
     while net.running:
         net.run(net.running.pop().close())
     assert matches(examine(net.home, "process"), level)
+
+
+@pytest.mark.parametrize(
+    ("reports", "height"),
+    [
+        ([("other", 50), ("other", 2**60)], 50),
+        ([("other", 50), ("own", 50)], None),
+        ([("other", 50), ("none", 50)], None),
+        ([("other", 50), ("other", 0)], None),
+    ],
+)
+def test_another_office_key_is_believed_from_two_peers_that_are_ahead(net, reports, height):
+    own = read_ledger_facts(net.home).party_keys.get(OFFICE, b"")
+    keys = {"other": "ab" * 32, "own": own.hex(), "none": ""}
+    for name, (key, reported) in zip((B, C), reports, strict=True):
+        net.listen(name, AlteredStatus(office_key=keys[key], height=reported))
+    detect_removal(net.home)
+    assert CopyStore(net.home, b"").read_state(REPLACED, int) == height
 
 
 def test_a_silent_program_on_a_peers_port(net, monkeypatch):
