@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import insort
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
@@ -20,6 +21,7 @@ from gridpact.community.payments.balances import (
     payable_documents,
     payments_of,
 )
+from gridpact.community.payments.lost_attempts import list_lost_attempts
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
 
@@ -45,7 +47,7 @@ class UnclearReturn(NamedTuple):
 
 
 class DebitHistory:
-    """The outcomes of the direct debits and payouts in `batches`."""
+    """The outcomes of the direct debits and payouts in `batches`, and all other returns."""
 
     def __init__(self, office: Office, batches: Sequence[Batch]) -> None:
         self._office = office
@@ -60,6 +62,9 @@ class DebitHistory:
         }
         with read_database(office.folder) as db:
             answers = select_return_reasons(db)
+        for lost in list(list_lost_attempts(office, self.attempts, answers)):
+            attempts = self.attempts.setdefault(lost.item.reference, [])
+            insort(attempts, lost, key=lambda attempt: attempt.day)
         for attempts in self.attempts.values():
             for index, attempt in enumerate(attempts):
                 if entry := self._find_unclear_entry(attempt):

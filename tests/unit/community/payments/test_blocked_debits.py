@@ -3,7 +3,7 @@
 from datetime import date
 
 import pytest
-from tests.support.sepa_office import ADA_IBAN, NEW_IBAN, Run, edit_members
+from tests.support.sepa_office import ADA_IBAN, NEW_IBAN, Run, book_entries, edit_members
 from tests.unit.community.payments.test_mandates import return_adas_debit
 
 from gridpact.community.actions.billing import ClosePeriod
@@ -48,3 +48,22 @@ def test_a_replacement_is_debited_only_if_it_announces_that(june, reason, is_deb
     assert bool(replacement.mandate) == is_debited
     edit_members(june, (ADA_IBAN, NEW_IBAN))
     assert (NEW_IBAN in Run(june, 8, 3).texts("DbtrAcct/Id/IBAN")) == is_debited
+
+
+@pytest.mark.parametrize(
+    ("reason", "is_retried", "codes"),
+    [
+        ("AC04", False, ["mandate_ended"]),
+        ("MD06", False, []),
+        ("AM04", True, []),
+        ("", False, ["debit_blocked"]),
+    ],
+)
+def test_a_return_counts_although_its_file_is_lost(june, reason, is_retried, codes):
+    reference = issued_documents(june)[0].document.reference
+    book_entries(june, "2026-07-17", [(96, reference, ADA_IBAN)])
+    book_entries(june, "2026-07-20", [(96 if reason else -96, reference, ADA_IBAN)], reason)
+    assert plan_july(june)[1] == codes
+    assert (ADA_IBAN in Run(june, 7, 27).texts("DbtrAcct/Id/IBAN")) == is_retried
+    edit_members(june, (ADA_IBAN, NEW_IBAN))
+    assert (NEW_IBAN in Run(june, 7, 28).texts("DbtrAcct/Id/IBAN")) != is_retried
