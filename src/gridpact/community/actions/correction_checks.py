@@ -1,4 +1,4 @@
-"""Findings on corrections that meet a write-off or change the deduction of input VAT."""
+"""Findings on corrections that meet a write-off or an erasure, or that change input VAT."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from gridpact.community.database.write_offs import select_write_off_vat
 from gridpact.community.findings import Finding, Level
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.payments.balances import sum_write_offs
+from gridpact.community.payments.balances import sum_write_offs, trace_carried
 from gridpact.community.periods.differences import list_used_facts
 from gridpact.community.periods.issue_log import MemberDocument, issued_documents
-from gridpact.community.periods.series import Series
+from gridpact.community.periods.series import BilledLine, Series
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import charges_vat
 from gridpact.core.text.translation import Message, Money, join_messages
@@ -30,10 +30,19 @@ if TYPE_CHECKING:
 def check_correction(facts: BillingFacts, period: str, names: Collection[str]) -> Iterator[Finding]:
     """Yield the findings on correcting some facts of a closed period."""
     office, written_off = facts.office, sum_write_offs(facts.office)
-    for series in filter(facts.has_parties, facts.lines):
-        if list_used_facts([series]) & set(names):
+    for series in facts.lines:
+        if not list_used_facts([series]) & set(names):
+            continue
+        if facts.has_parties(series):
             for text in _describe_write_offs(facts, series, period, written_off):
                 yield Finding("corrects_write_off", Level.CONFIRM, text)
+        elif documents := _find_documents(facts, series, period):
+            text = Message(
+                "The correction leaves out the documents of an erased member: {numbers}. If their "
+                "VAT is wrong, the accountant must correct it.",
+                numbers=", ".join(documents),
+            )
+            yield Finding("erased_not_corrected", Level.WARNING, text)
     if "vat" in names:
         deductions = _read_deductions(office)
         before_cents = deductions.sum_reclassified()
@@ -68,19 +77,25 @@ def check_corrected_drafts(
                 )
 
 
-def _describe_write_offs(
-    facts: BillingFacts, series: Series, period: str, written_off: dict[str, int]
-) -> Iterator[Message]:
-    """Yield the remedy for each written-off document of a series that bills days of a period."""
+def _find_documents(facts: BillingFacts, series: Series, period: str) -> dict[str, BilledLine]:
+    """Return by number a line of each valid document of a series that bills days of a period."""
     first_day, last_day = facts.office.settings.days_of(period)
-    documents = {
+    return {
         item.document.number: item
         for item in facts.lines.get(series, ())
         if item.is_valid and first_day <= item.first_day <= last_day
     }
-    for number, item in documents.items():
+
+
+def _describe_write_offs(
+    facts: BillingFacts, series: Series, period: str, written_off: dict[str, int]
+) -> Iterator[Message]:
+    """Yield the remedy for each written-off document of a series that bills days of a period."""
+    for number, item in _find_documents(facts, series, period).items():
+        references = trace_carried(facts.office, item.document.reference) if written_off else ()
+        lost_cents = abs(sum(written_off.get(reference, 0) for reference in references))
         # A member who left only a remainder has paid the amounts that a correction takes back.
-        if (cents := abs(written_off.get(item.document.reference, 0))) > REMAINDER_MAX_CENTS:
+        if (cents := min(lost_cents, abs(item.document.total_cents))) > REMAINDER_MAX_CENTS:
             yield Message(
                 "{amount} of {number} ({name}) was written off. If a correction lowers it, the "
                 "next document is reduced by money that was never paid. To avoid that, first "

@@ -9,9 +9,14 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
-from gridpact.community.database.opening_balances import OPENING_BALANCE, post_opening_balance
+from gridpact.community.database.opening_balances import (
+    OPENING_BALANCE,
+    make_opening_reference,
+    post_opening_balance,
+)
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.payments.approvals import check_limit
+from gridpact.community.payments.cash import require_no_write_off
 from gridpact.community.payments.ledger_balances import (
     book_manually,
     plan_manual_bookings,
@@ -61,6 +66,9 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
             OpeningBalance(person.id, person.member.name, stored.get(person.id, 0), cents)
             for person, cents in _parse_balances(self.text, read_people(office.folder))
         ]
+        for member, name, old_cents, cents in balances:
+            if cents != old_cents:
+                require_no_write_off(office, make_opening_reference(member), name)
         tasks = plan_manual_bookings(office, _sum_new_amounts(balances), OPENING_BALANCE)
         return Plan(balances, check_limit(office, tasks), compute_digest((balances, self.day)))
 

@@ -44,10 +44,8 @@ def split_write_offs(
             lost_cents -= min(lost_cents, credited_cents, max(0, -sign * balance_cents))
         if lost_cents > 0:
             yield from _split_debts(side, losses, lost_cents)
-        for reference, cents in losses.items():
-            if (share_cents := max(cents, lost_cents)) < 0:  # a credit that is never paid out
-                lost_cents -= share_cents
-                yield from _split_by_rate(side[reference], _sum_gross(side[reference]), share_cents)
+        elif lost_cents < 0:
+            yield from _split_credits(side, losses, lost_cents)
 
 
 def _list_losses(
@@ -83,6 +81,26 @@ def _split_debts(
         shares[reference] += max(0, min(cents, free_cents, lost_cents - shares.total()))
     for reference, cents in (+shares).items():
         yield from _split_by_rate(documents[reference], supplies[reference], cents)
+
+
+def _split_credits(
+    documents: Mapping[str, Document], losses: Mapping[str, int], lost_cents: int
+) -> Iterator[tuple[Document, VatTotal]]:
+    """Treat credits that are never paid out as a higher price for the supplies that they correct.
+
+    The credit's own rows would be wrong after a correction of VAT, where they nearly cancel out.
+    """
+    supplies, connected = _sum_supplies(documents)
+    for reference, cents in losses.items():
+        if (share_cents := max(cents, lost_cents)) >= 0:
+            continue
+        lost_cents -= share_cents
+        others = (supplies[name] for name in documents if name in connected[reference])
+        corrected, own = sum(others, Counter[int]()), -supplies[reference]
+        # A refund that corrects nothing, or the whole of a supply, has only its own rates.
+        rates = own if own.total() >= -share_cents else corrected
+        rates = rates or -_sum_gross(documents[reference])
+        yield from _split_by_rate(documents[reference], rates, share_cents)
 
 
 def _sum_supplies(
@@ -125,10 +143,10 @@ def _split_by_rate(
 ) -> Iterator[tuple[Document, VatTotal]]:
     """Divide a loss among the VAT rates, in proportion to their gross amounts."""
     total_cents, running_cents, assigned_cents = gross.total(), 0, 0
-    for rate, cents in gross.items() if total_cents * lost_cents > 0 else ():
+    for rate, cents in gross.items():
         # Rounding the running sum makes the parts add up to the loss.
         running_cents += cents
-        part_cents = _round(running_cents * abs(lost_cents), abs(total_cents)) - assigned_cents
+        part_cents = _round(running_cents * lost_cents, total_cents) - assigned_cents
         assigned_cents += part_cents
         if vat_cents := _round(part_cents * rate, 1000 + rate):
             yield document, VatTotal(Vat("S", rate), part_cents - vat_cents, vat_cents)

@@ -10,7 +10,12 @@ from msgspec import UNSET
 
 from gridpact.community.invoicing.types import CarriedAmount
 from gridpact.community.membership.directory import read_people
-from gridpact.community.payments.balances import derive_transfers, dues, read_set_offs
+from gridpact.community.payments.balances import (
+    derive_transfers,
+    dues,
+    read_latest_documents,
+    read_set_offs,
+)
 from gridpact.community.payments.set_offs import find_account, sum_transfers
 
 if TYPE_CHECKING:
@@ -50,11 +55,12 @@ def announce_accounts(office: Office, bills: Sequence[ClosedBill]) -> None:
 def _list_carried(office: Office, settled: Mapping[str, int], drafted: set[str]) -> Carried:
     """Return what is left of the amounts that were carried forward, after the new set-offs."""
     before, carried = read_set_offs(office), defaultdict(list)
+    documents = read_latest_documents(office)
     for due in dues(office):
         reference = due.item.reference
         cents = due.cents + before.get(reference, 0) - settled.get(reference, 0)
-        if due.carried_from and cents and reference not in drafted:
-            carried[find_account(due.carried_from)].append(CarriedAmount(reference, cents))
+        if (due.carried_from or due.was_carried) and cents and reference not in drafted:
+            carried[find_account(documents[reference])].append(CarriedAmount(reference, cents))
     return carried
 
 

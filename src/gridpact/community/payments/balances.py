@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
+from dataclasses import replace
+from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking import Batch, OpenItem, Payment, open_items, underway
@@ -38,12 +40,13 @@ from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
-    from datetime import date
 
     from gridpact.community.invoicing.types import Document
     from gridpact.community.office import Office
 
 FOLDER = "payments"
+CARRY_MAX = timedelta(days=180)
+"""Billed time after which an amount stops waiting for a next document, as when a contract ends."""
 _read_entries, _read_owners = cache_query(select_entries), cache_query(select_owners)
 _read_batches, _read_postings = cache_query(select_all_batches), cache_query(select_latest_postings)
 
@@ -273,11 +276,48 @@ class Due(NamedTuple):
     """Whether the amount is an overpayment whose refund nobody has confirmed."""
     carried_from: Document | None = None
     """The document that has carried the amount forward to the member's next one, if any."""
+    was_carried: bool = False
+    """Whether the amount was carried forward, and is due because no next document is expected."""
+
+
+def dues(office: Office) -> list[Due]:
+    """Return all open amounts, separating those that were sent to the bank."""
+    amounts = _read_dues(office)
+    if not any(due.carried_from for due in amounts):
+        return amounts
+    former, owners, last_day = (
+        list_billed_leavers(office),
+        read_owners(office),
+        _find_last_day(office),
+    )
+    return [
+        # No document has announced a direct debit of this amount.
+        due._replace(item=replace(due.item, mandate=None), carried_from=None, was_carried=True)
+        if due.carried_from
+        and (
+            owners[due.item.reference] in former or last_day - due.carried_from.last_day > CARRY_MAX
+        )
+        else due
+        for due in amounts
+    ]
+
+
+def list_billed_leavers(office: Office) -> set[str]:
+    """Return the ids of the members who have left, and whose last day is billed."""
+    last_day = _find_last_day(office)
+    return {
+        person.id
+        for person in read_people(office.folder)
+        if all(holding.last_day <= last_day for holding in person.member.points)
+    }
+
+
+def _find_last_day(office: Office) -> date:
+    return max((item.document.last_day for item in issued_documents(office)), default=date.min)
 
 
 @cache_accounts
-def dues(office: Office) -> list[Due]:
-    """Return all open amounts, separating those that were sent to the bank."""
+def _read_dues(office: Office) -> list[Due]:
     return list(_list_dues(office))
 
 
@@ -326,7 +366,7 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
         name = label_member(parties[number].name, number, shared_names)
         if len(own) > 1:
             yield f"{name} {describe(sum(due.cents for due in own))} together:"
-        for item, cents, sent, _, period, needs_confirmation, carried_from in own:
+        for item, cents, sent, _, period, needs_confirmation, carried_from, _ in own:
             when = f"due {'since' if item.due < today else 'on'} {item.due}"
             if item.is_sales_account and cents > 0:
                 when = "deducted from the next payouts"
@@ -373,9 +413,28 @@ def describe_late_payment(office: Office, reference: str) -> Message | None:
 
 
 def list_write_off_labels(office: Office, reference: str) -> list[str]:
-    """Return the ids of the write-offs on a payment reference."""
+    """Return the ids of the write-offs that include the amount of a payment reference."""
+    references = trace_carried(office, reference)
     return [
         entry.label
         for entry in entries_of(office).values()
-        if entry.state is State.WRITE_OFF and reference in dict(entry.payment.parts)
+        if entry.state is State.WRITE_OFF and references & dict(entry.payment.parts).keys()
+    ]
+
+
+def trace_carried(office: Office, reference: str) -> set[str]:
+    """Return a payment reference, and the later ones onto which its amount was brought forward."""
+    references = {reference}
+    for source, target in _read_moves(office):
+        if source in references:
+            references.add(target)
+    return references
+
+
+@cache_accounts
+def _read_moves(office: Office) -> list[tuple[str, str]]:
+    return [
+        (amount.reference, document.reference)
+        for _, _, document in issued_documents(office)
+        for amount in document.brought_forward or ()
     ]

@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.database.bank import CASH, Entry, State
-from gridpact.community.payments.balances import Due, dues
+from gridpact.community.findings import build_stop
+from gridpact.community.payments.balances import Due, dues, list_write_off_labels
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
@@ -33,6 +34,15 @@ def require_at_rest(due: Due, name: str) -> None:
         raise InputError([Problem(name, message)])
 
 
+def require_no_write_off(office: Office, reference: str, name: str) -> None:
+    """Raise InputError if an amount is written off, so that lowering it would leave a credit."""
+    if labels := list_write_off_labels(office, reference):
+        text = Message(
+            "The amount was written off. Undo the write-off {entry} first.", entry=", ".join(labels)
+        )
+        raise build_stop("written_off", [Problem(name, text)])
+
+
 def record_cash_payment(
     office: Office, name: str, cents: int, day: date, text: str, key: SigningKey
 ) -> Entry:
@@ -56,6 +66,8 @@ def add_cash_payment(books: Reconciliation, name: str, cents: int, day: date, te
         if due.item.reference == reference:
             require_at_rest(due, name)
     open_cents = books.matcher.items[reference].open_cents
+    if not open_cents:
+        require_no_write_off(office, reference, name)
     if not 0 < cents <= abs(open_cents):
         message = Message(
             "Enter a positive amount of at most {amount}.",

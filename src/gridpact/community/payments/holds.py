@@ -18,6 +18,7 @@ from gridpact.community.payments.balances import (
     account_items,
     dues,
     entries_of,
+    list_billed_leavers,
     read_latest_documents,
     read_owners,
     sum_write_offs,
@@ -121,16 +122,27 @@ def hold_for_gaps(
     return ready, problems
 
 
-def skip_carried(office: Office, orders: Sequence[Order]) -> list[Order]:
+def skip_carried(office: Office, orders: Sequence[Order]) -> tuple[list[Order], list[Problem]]:
     """Leave out what is carried forward, unless a person has released it for a payout."""
-    carried = {due.item.reference for due in dues(office) if due.carried_from}
+    amounts, owners, former = dues(office), read_owners(office), list_billed_leavers(office)
+    carried = {due.item.reference for due in amounts if due.carried_from}
     with read_database(office.folder) as db:
         released = select_refunds(db)
-    for item in (order.item for order in orders):
+    for item in (order.item for order in orders if owners[order.item.reference] not in former):
         if item.is_sales_account and abs(item.open_cents) < office.settings.minimum_cents:
             carried.add(item.reference)
     carried -= released.keys()
-    return [order for order in orders if order.item.reference not in carried]
+    problems = []
+    for due in amounts:
+        if due.was_carried and due.cents > 0:
+            carried.add(due.item.reference)
+            text = Message(
+                "{amount} was carried forward, but no further invoice is expected. Send a "
+                "reminder, which asks for a transfer, or write the amount off.",
+                amount=Money(due.cents * NANO_PER_CENT, office.settings.currency),
+            )
+            problems.append(Problem(locate(due.item), text, "debit_not_announced"))
+    return [order for order in orders if order.item.reference not in carried], problems
 
 
 def limit_orders(

@@ -85,11 +85,12 @@ def plan_files(
     debits = DebitHistory(office, batches)
     attempts = debits.attempts
     orders, problems = _make_orders(office, debits, batches)
-    orders, limited = limit_orders(office, skip_carried(office, orders), attempts)
+    orders, carried = skip_carried(office, orders)
+    orders, limited = limit_orders(office, orders, attempts)
     orders, unmatched = (orders, []) if with_held else hold_for_unmatched(office, orders)
     orders, unrecorded = (orders, []) if with_held else hold_for_unrecorded(office, orders)
     orders, in_gaps = (orders, []) if with_held else hold_for_gaps(office, orders, attempts)
-    problems += [*limited, *unmatched, *unrecorded, *in_gaps]
+    problems += [*carried, *limited, *unmatched, *unrecorded, *in_gaps]
     problems += _explain_cancelled(items, attempts, to_replace(office))
     if not office.settings.general_profile.sepa or is_outside_sepa(community.iban):
         orders, in_arrears = hold_payouts_to_debtors(office, orders, attempts, now.date())

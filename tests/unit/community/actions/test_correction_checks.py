@@ -211,3 +211,16 @@ def test_the_remaining_vat_is_that_within_the_members_payments(start, monkeypatc
     write_off_all(books)
     assert sum_output_vat(books) == pytest.approx(20 * fees[-1] + paid_cents / 6, abs=2)
     compare_with_books(books.folder, "ekr", 2027)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "vat_cents"), [(SMALL, STANDARD, 175), (STANDARD, SMALL, 0)]
+)
+def test_a_credit_that_is_written_off_has_the_corrected_rate(start, old, new, vat_cents):
+    books = start(old)
+    books.apply(RecordCashPayment(ADA, books.new[0].total_cents, date(2027, 2, 3)))
+    edit_settings(books.office, vat=new, fee_per_month=3)
+    books.apply(CorrectPeriod(NOVEMBER, ["vat", "fees"]))
+    assert books.close(DECEMBER)["Ada", "invoice"] < 0
+    write_off_all(books)
+    assert sum_output_vat(books) == vat_cents  # a sixth of Ada's 6.92, and 0.60 on Sun's fee

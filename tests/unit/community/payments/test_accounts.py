@@ -1,7 +1,7 @@
 """A member's account: set-offs, payouts that wait, write-offs and amounts carried forward."""
 
 import shutil
-from datetime import date, datetime, time
+from datetime import date, datetime, time, timedelta
 
 import pytest
 from tests.support.community_folder import day_file, take
@@ -26,6 +26,7 @@ from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.opening_balances import SetOpeningBalances
+from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.payments import ConfirmRefunds, CreateBankFiles, WriteOff
 from gridpact.community.actions.reminders import Remind
 from gridpact.community.banking import BankRow, Payment
@@ -379,3 +380,62 @@ def test_no_cash_is_booked_on_an_amount_at_the_bank_or_on_a_cancelled_invoice(cl
             record_cash_payment(office, number, 96, LATE, "", key)
         assert list_problems(error.value.problems) == [(number, reason)]
     assert [list_open(office, member) for member in (ADA, BEN)] == [[96], [-96]]
+
+
+def test_a_carried_amount_falls_due_when_a_departure_is_entered_late(close_june):
+    office = close_june(minimum_amount=5)
+    edit_members(office, ("30.06.2026;01.07.2026", "30.06.2026;30.06.2026"))
+    assert plan(office, ADA, LATE) == ([], ["debit_not_announced"] * 2)
+    assert plan(office, SUN, LATE)[0] == [-160]
+    assert [letter.cents for letter in Remind().plan(office, LATE).preview.letters] == [96, 96]
+
+
+def test_an_amount_that_has_waited_too_long_is_due_until_an_invoice_takes_it(
+    close_june, monkeypatch
+):
+    office = close_june(minimum_amount=5)
+    monkeypatch.setattr("gridpact.community.payments.balances.CARRY_MAX", timedelta(days=-1))
+    assert plan(office, SUN, LATE) == ([-160], ["debit_not_announced"] * 2)
+    close_month(office, 7)
+    assert plan(office, ADA, LATE) == ([192], [])
+
+
+def list_correction_codes(office):
+    findings = (
+        CorrectPeriod("2026-06", ["fees"]).plan(configure(office, fee_per_month=0), LATE).findings
+    )
+    return [finding.code for finding in findings]
+
+
+def test_a_write_off_includes_the_documents_that_were_brought_forward(close_june):
+    office = close_june(minimum_amount=5, fee_per_month=1)
+    close_month(office, 7)
+    june, july = list_documents(office, BEN)
+    write_off(office, july)
+    assert "corrects_write_off" in list_correction_codes(office)
+    cancel(office, june.number, unlock(office.folder / KEY), LATE)
+    assert sum(list_open(office, BEN)) == july.total_cents
+
+
+def test_a_correction_names_the_documents_of_an_erased_member(close_june):
+    office = close_june(fee_per_month=1)
+    close_month(office, 7)
+    for document in list_documents(office, BEN):
+        write_off(office, document)
+    end_days(office, key := unlock(office.folder / KEY), date(2026, 12, 1))
+    forget(office, BEN, key)
+    assert list_correction_codes(office).count("erased_not_corrected") == 1
+
+
+def test_a_written_off_opening_balance_is_neither_changed_nor_paid_in_cash(close_june):
+    office = close_june()
+    community, key = Community(office.folder), unlock(office.folder / KEY)
+    community.apply(SetOpeningBalances("Ben Kern;100", LATE))
+    community.apply(WriteOff(["opening-m3"]))
+    before = account_items(office := Office.open(office.folder))
+    with pytest.raises(InputError) as changed:
+        community.apply(SetOpeningBalances("Ben Kern;10", LATE))
+    with pytest.raises(InputError) as paid:
+        record_cash_payment(office, "opening-m3", 100, LATE, "", key)
+    assert [error.value.problems[0].code for error in (changed, paid)] == ["written_off"] * 2
+    assert account_items(office) == before
