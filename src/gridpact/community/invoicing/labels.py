@@ -155,16 +155,17 @@ def summarize(document: Document, translator: Translator) -> list[str]:
     share = round(Fraction(100 * shared_wh, total_wh)) if shared_wh else None
     if share == 100 and shared_wh < total_wh:
         share = 99
-    elsewhere_cents = document.elsewhere_cents
-    extra_cents = 0 if elsewhere_cents is None else elsewhere_cents - document.energy_cents
+    elsewhere_cents, compared_cents = document.elsewhere_cents, document.compared_cents
+    extra_cents = 0 if elsewhere_cents is None else elsewhere_cents - compared_cents
     amount = translator.format_cents(abs(extra_cents))
     sentences = list(summary(document, extra_cents, amount))
-    fee_cents = document.total_cents - document.energy_cents
+    fee_cents = document.total_cents - compared_cents
     if extra_cents and fee_cents and not document.cancels:
         fees = translator.format_cents(fee_cents)
         sentences.append(
             Message("This comparison leaves out the other items of {amount}.", amount=fees)
-            if any(not (line.is_energy or line.is_fee) for line in document.lines)
+            if compared_cents != document.energy_cents
+            or any(not (line.is_energy or line.is_fee) for line in document.lines)
             else Message("This comparison leaves out the fees of {amount}.", amount=fees)
         )
     if document.rehearsal:

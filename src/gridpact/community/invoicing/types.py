@@ -363,6 +363,31 @@ class Document:
         return sum(total.net_cents + total.vat_cents for total in totals)
 
     @property
+    def compared_cents(self) -> int:
+        """The part of `energy_cents` that pays for the energy which `elsewhere_cents` values.
+
+        A price correction takes an earlier day's energy back and bills it again. Only the energy
+        that it adds or removes counts, so its refund is no saving of this period.
+        """
+        lines = []
+        earlier: dict[date, list[Line]] = {}
+        for line in (line for line in self.lines if line.is_energy):
+            day = line.first_day or self.first_day
+            if line.item or self.first_day <= day <= self.last_day:  # A market's prices are final.
+                lines.append(line)
+            else:
+                earlier.setdefault(day, []).append(line)
+        for group in earlier.values():
+            change_wh = sum(line.energy_wh for line in group)
+            counted = [line for line in group if line.energy_wh * change_wh > 0]
+            counted_wh = abs(sum(line.energy_wh for line in counted))
+            lines += [
+                replace(line, net_cents=floor_divide(line.net_cents * abs(change_wh), counted_wh))
+                for line in counted
+            ]
+        return sum(total.net_cents + total.vat_cents for total in _sum_by_vat(lines))
+
+    @property
     def owed_cents(self) -> int:
         """The amount that the buyer owes the seller; negative if the seller owes it."""
         return -self.total_cents if self.cancels else self.total_cents
