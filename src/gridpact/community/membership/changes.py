@@ -104,14 +104,7 @@ def warn_about_past_days(
         if old == new:
             continue
         if days := [day for day in final_days if _list_terms(old, day) != _list_terms(new, day)]:
-            text = Message(
-                "The change to {name} is not applied to the days from {first} to {last}, because "
-                "they can no longer be corrected.",
-                name=person.member.name,
-                first=days[0],
-                last=days[-1],
-            )
-            yield join_messages(" ", text, _ADD_MANUAL_ROW)
+            yield describe_unapplied_change(person.member.name, days)
     directions = defaultdict(list)
     for member in before.values():
         for holding in member.holdings:
@@ -128,6 +121,18 @@ def warn_about_past_days(
                     "billed for the settled days too.",
                     point=holding.point,
                 )
+
+
+def describe_unapplied_change(name: str, days: Sequence[date]) -> Message:
+    """Say that a member's change misses ended days, and how to bill the difference."""
+    text = Message(
+        "The change to {name} is not applied to the days from {first} to {last}, because "
+        "they can no longer be corrected.",
+        name=name,
+        first=days[0],
+        last=days[-1],
+    )
+    return join_messages(" ", text, _ADD_MANUAL_ROW)
 
 
 def _is_held(holding: Holding, day: date) -> bool:

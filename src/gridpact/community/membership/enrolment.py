@@ -55,7 +55,7 @@ def plan_enrolment(office: Office, people: Sequence[Person]) -> list[Task]:
             account = RegisterParticipant(person.id, bytes.fromhex(person.public_key), 0)
             payload = ParticipantPayload(random(SECRET_BYTES), AccountMode.POSTPAID, 0)
             tasks.append(Task(Kind.REGISTER_PARTICIPANT, account, payload, name))
-        old = _read_terms(office, person)
+        old = read_terms(office, person)
         if old is not None and _ignore_order(old) == _ignore_order(new):
             continue
         body = SetMembership(MARKET, person.id, 0)
@@ -70,7 +70,7 @@ def plan_enrolment(office: Office, people: Sequence[Person]) -> list[Task]:
 def require_enrolled(office: Office, people: Sequence[Person]) -> None:
     """Raise InputError unless the ledger gives each member the same metering points and days."""
     for person in people:
-        stored = _read_terms(office, person) or _NO_TERMS
+        stored = read_terms(office, person) or _NO_TERMS
         if set(stored.participations) != set(terms_of(person, office).participations):
             text = Message(
                 "The ledger lacks the latest change to {name}. Read the member table again: "
@@ -92,5 +92,6 @@ def _ignore_order(terms: Membership) -> set[object]:
     return {*terms.participations, *terms.shares, *terms.prices}
 
 
-def _read_terms(office: Office, person: Person) -> Membership | None:
+def read_terms(office: Office, person: Person) -> Membership | None:
+    """Return a member's terms on the ledger, if it has any."""
     return office.value(membership_key(person.id, MARKET), Membership)

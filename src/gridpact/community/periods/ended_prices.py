@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.bill_items import get_day, get_energy_wh
@@ -20,13 +21,14 @@ from gridpact.core.units import NANO_PER_CENT, floor_divide, money_nano
 from gridpact.markets.sharing.days.pricing import get_window_name
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Callable, Collection, Iterator, Mapping
     from datetime import date
 
-    from gridpact.community.member_types import Member
+    from gridpact.community.member_types import Member, Person
     from gridpact.community.office import Office
     from gridpact.community.periods.billing import Kind
     from gridpact.core.model import BillLine
+    from gridpact.node.storage.store import LedgerStore
 
 
 class PriceChange(NamedTuple):
@@ -34,6 +36,17 @@ class PriceChange(NamedTuple):
 
     billed: DayPrices
     present: DayPrices
+
+
+class BilledPrice(NamedTuple):
+    """A price at which some of a member's energy was billed, in millionths per kWh."""
+
+    day: date
+    window: str
+    price: int
+    is_sale: bool
+    period_prices: Collection[int]
+    """All of the member's prices in this direction on the days that are compared."""
 
 
 class MissedAmount(NamedTuple):
@@ -54,7 +67,7 @@ class MissedAmount(NamedTuple):
             text = Message("calculate the amount from the member's readings")
         else:
             amount = Money(self.net_cents * NANO_PER_CENT, currency)
-            text = Message("a manual row of {amount} without VAT", amount=amount)
+            text = Message("a manual row of {amount} before VAT", amount=amount)
         entered = Money(self.entered_cents * NANO_PER_CENT, currency)
         return join_messages(
             " ",
@@ -100,44 +113,63 @@ def list_missed_amounts(
     """Return the amounts by which other prices on ended days of a period change the documents."""
     if not changes:
         return []
-    entered: Counter[tuple[str, str]] = Counter()
-    for row in read_manual_rows(office.folder):
-        if row.period == period:
-            entered[row.member, row.kind] += row.cents
-    closed, amounts = read_closed_bills(office), []
-    later = [name for name in closed if office.settings.days_of(name)[1] >= min(changes)]
     with office.ledger() as store:
-        index = BillLines(store, office, closed)
-        for person in read_people(office.folder):
-            if person.is_forgotten:
-                continue
-            # Corrections of these days may be on any later bill.
-            lines = [line for name in later for line in index.list_invoiced(person.id, name)]
-            lines += index.list_corrections(person.id, period)
-            amounts += [
-                MissedAmount(person.id, person.member.name, kind, cents, entered[person.id, kind])
-                for kind, cents in _sum_differences(office, person.member, lines, changes)
-                if cents != 0
-            ]
-    return amounts
+        bills = EndedBills(store, office)
+        return [
+            amount
+            for person in read_people(office.folder)
+            if not person.is_forgotten
+            for amount in bills.compare(
+                person, period, changes, partial(_reprice, office, person.member, changes)
+            )
+            if amount.net_cents != 0
+        ]
+
+
+class EndedBills:
+    """The bill lines and manual rows with which other prices of ended days are compared."""
+
+    def __init__(self, store: LedgerStore, office: Office) -> None:
+        closed = read_closed_bills(office)
+        self._index = BillLines(store, office, closed)
+        self._last_days = {name: office.settings.days_of(name)[1] for name in closed}
+        self._entered: Counter[tuple[str, str, str]] = Counter()
+        for row in read_manual_rows(office.folder):
+            self._entered[row.period, row.member, row.kind] += row.cents
+
+    def compare(
+        self,
+        person: Person,
+        period: str,
+        days: Collection[date],
+        reprice: Callable[[BilledPrice], int | None],
+    ) -> Iterator[MissedAmount]:
+        """Yield a member's difference on some days of a period, for each kind of document."""
+        # Corrections of these days may be on any later bill.
+        later = [name for name, last_day in self._last_days.items() if last_day >= min(days)]
+        lines = [line for name in later for line in self._index.list_invoiced(person.id, name)]
+        lines += self._index.list_corrections(person.id, period)
+        for kind, cents in _sum_differences(lines, days, reprice):
+            entered_cents = self._entered[period, person.id, kind]
+            yield MissedAmount(person.id, person.member.name, kind, cents, entered_cents)
 
 
 def _sum_differences(
-    office: Office, member: Member, lines: list[BillLine], changes: Mapping[date, PriceChange]
+    lines: list[BillLine], days: Collection[date], reprice: Callable[[BilledPrice], int | None]
 ) -> Iterator[tuple[Kind, int | None]]:
     # A reversal must cancel its line first, since both may have a price that the day has lost.
     energies: dict[LineKind, Counter[tuple[date, str, int]]] = defaultdict(Counter)
     for line in lines:
-        if line.kind in KINDS and line.slot_start_s and (day := get_day(line)) in changes:
+        if line.kind in KINDS and line.slot_start_s and (day := get_day(line)) in days:
             key = day, get_window_name(line), line.price_sum_micro_per_kwh // 2
             energies[line.kind][key] += get_energy_wh(line)
     for line_kind, kind in KINDS.items():
         is_sale, total_nano = line_kind == LineKind.SALE, 0
+        prices = {price for (_, _, price), energy_wh in energies[line_kind].items() if energy_wh}
         for (day, window, price), energy_wh in energies[line_kind].items():
             if not energy_wh:
                 continue
-            own = _list_own_prices(office, member, day, is_sale=is_sale)
-            new_price = _reprice(changes[day], window, price, own, is_sale=is_sale)
+            new_price = reprice(BilledPrice(day, window, price, is_sale, prices))
             if new_price is None:
                 yield kind, None
                 break
@@ -162,10 +194,12 @@ def _list_own_prices(
 
 
 def _reprice(
-    change: PriceChange, window: str, price: int, own: set[int | None], *, is_sale: bool
+    office: Office, member: Member, changes: Mapping[date, PriceChange], line: BilledPrice
 ) -> int | None:
     """Return the right price for a bill line, or None if only some of its energy would get it."""
-    billed, present = (_list_common_prices(prices, is_sale=is_sale) for prices in change)
+    day, window, price, is_sale, _ = line
+    change, own = changes[day], _list_own_prices(office, member, day, is_sale=is_sale)
+    billed, present = (list_common_prices(prices, is_sale=is_sale) for prices in change)
     if price != billed.get(window) or (not window and price in own and None not in own):
         return price  # The metering point has a price of its own.
     if _list_hours(change.billed) != _list_hours(change.present):
@@ -174,7 +208,8 @@ def _reprice(
     return None if is_mixed and present[window] != price else present[window]
 
 
-def _list_common_prices(prices: DayPrices, *, is_sale: bool) -> dict[str, int]:
+def list_common_prices(prices: DayPrices, *, is_sale: bool) -> dict[str, int]:
+    """Return a day's prices by time window; the empty name stands for all other hours."""
     return {"": prices.delivered if is_sale else prices.shared} | {
         item.name: item.paid_micro_per_kwh if is_sale else item.price_micro_per_kwh
         for item in (prices.timed.windows if prices.timed else ())

@@ -1,12 +1,13 @@
 """Replacements, price corrections and late notices that reach days which have ended."""
 
+import re
 from dataclasses import replace
 from datetime import date
 from shutil import copytree
 
 import lxml.html
 import pytest
-from tests.support.community_folder import ADA, day_file, join, new_office, take
+from tests.support.community_folder import ADA, BEN, day_file, join, new_office, take
 from tests.support.tariff_settings import edit_settings, time_table
 from tests.unit.apps.web.member.member_client import browse
 from tests.unit.apps.web.office_client import clicking, words_of
@@ -24,6 +25,7 @@ from gridpact.apps.cli import app
 from gridpact.community.actions.billing import CancelDocument
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.registration.update import update_of
+from gridpact.community.invoicing.labels import summarize
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.membership.directory import read_people
@@ -162,3 +164,72 @@ def test_both_sides_learn_that_a_late_notice_stays_billed(books, count):
     with browse(books.folder, today=date(2027, 2, 3)) as client:
         for name in ("/me", "/me/details"):
             assert ("billed up to 30 November 2026" in words_of(client.get(name))) == bool(count)
+
+
+def add_column(table, name, *cells):
+    rows = zip(table.splitlines(), (name, *cells), strict=True)
+    return "".join(f"{row};{cell}\n" for row, cell in rows)
+
+
+def enter_table(books, table):
+    """Read a table, and return the number of warnings about ended days and their rows' amounts."""
+    path = books.folder / "m.csv"
+    path.write_text(table, "utf-8")
+    remarks = list(map(str, update_of(books.office, path).remarks))
+    join(books.office, table)
+    rows = (text.replace("\N{MINUS SIGN}€", "-") for text in remarks if text.startswith(NOVEMBER))
+    amounts = (re.search(r"-?\d+\.\d\d", text) for text in rows)
+    return sum("row add" in text for text in remarks), [item and float(item[0]) for item in amounts]
+
+
+@pytest.mark.parametrize(
+    ("count", "column", "expected"),
+    [
+        (0, ("Preis ct/kWh", 11, ""), (0, [])),
+        (1, ("Preis ct/kWh", 11, ""), (1, [-0.08])),
+        (2, ("Preis ct/kWh", 15, 9), (2, [0.48, -0.16])),
+        (2, ("Tarif", "unpriced", ""), (0, [])),
+        (2, ("Teilnahmefaktor", 50, 100), (1, [])),
+        (2, ("Anteil", "50 %", ""), (1, [])),
+    ],
+)
+def test_a_members_change_names_the_ended_days_that_it_misses(books, count, column, expected):
+    end_days(books, count)
+    assert enter_table(books, add_column(write_table(), *column)) == expected
+
+
+def test_each_change_of_a_tariff_is_compared_with_the_billed_price(books):
+    join(books.office, add_column(write_table(), "Preis ct/kWh", 21, ""))
+    end_days(books, 2)
+    table = add_column(write_table(), "Tarif", "social", "")
+    path = books.folder / "community.toml"
+    text = path.read_text("utf-8").replace("\n[tariffs]", "\n[tariffs]\nsocial = 11")
+    path.write_text(text, "utf-8")
+    assert enter_table(books, table) == (1, [-1.60])
+    assert enter_table(books, table) == (0, [])
+    edit_settings(books.office, social=10)
+    assert enter_table(books, table) == (1, [-1.76])
+    assert enter_table(books, write_table()) == (1, [-1.44])
+
+
+@pytest.mark.parametrize(("other", "amount"), [(15, -0.80), (21, None)])
+def test_the_amount_of_one_metering_point_needs_a_price_that_no_other_had(tmp_path, other, amount):
+    table = write_table("\n".join(f"Ada;{p};Verbrauch;29.11.2026;30.11.2026" for p in (ADA, BEN)))
+    office = new_office(tmp_path, add_column(table, "Preis ct/kWh", 21, other, ""))
+    take(office, *(day_file(tmp_path, day, ben=True) for day in DAYS))
+    end_days(books := Books(office.folder), 2)
+    assert enter_table(books, add_column(table, "Preis ct/kWh", 16, other, "")) == (1, [amount])
+
+
+@pytest.mark.parametrize(("sun", "amounts"), [(3, ["2.40", "0.32"]), (0.5, ["1.80", "0.24"])])
+def test_the_refund_of_a_price_correction_is_not_printed_as_a_saving(books, sun, amounts):
+    """An invoice of 16 kWh at 12 cents also lowers the price of 16 or 12 earlier kWh by 2 cents."""
+    (line,) = issued_documents(books.office)[0].document.lines
+    take(books.office, day_file(books.folder.parent, DAYS[0], sun=sun))
+    edit_settings(books.office, shared=CORRECTED)
+    books.apply(CorrectPeriod(NOVEMBER, ["prices"]))
+    books.close(DECEMBER)
+    lines = (replace(line, first_day=None, last_day=None), *books.new[0].lines)
+    invoice = replace(books.new[0], lines=lines)
+    invoice = replace(invoice, elsewhere_cents=27 * invoice.energy_wh // 1000)
+    assert re.findall(r"\d\.\d\d", " ".join(summarize(invoice, Translator("en")))) == amounts

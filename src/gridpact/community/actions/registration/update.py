@@ -25,6 +25,7 @@ from gridpact.community.membership.mandates import read_debited_mandates
 from gridpact.community.membership.recovery import recover_members
 from gridpact.community.membership.table import read_members
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.periods.ended_own_prices import warn_about_ended_prices
 from gridpact.community.periods.issue_log import read_closed_bills, require_issued
 from gridpact.community.readings.gaps import days_with_readings, unread_points
 from gridpact.community.readings.operator_points import contradictions, latest_points
@@ -183,6 +184,10 @@ def plan_update(
     moves = {key: f"; bus {bus}" for key, bus in buses.items() if bus != old_buses.get(key)}
     touched = {*plants, *moves, *with_new_terms}
     waiting = {day: names for day, names in settlement.waiting.items() if day in open_days}
+    unapplied = [
+        *warn_about_past_days(office, before, people),
+        *warn_about_ended_prices(office, [p for p in people if p.id in with_new_terms]),
+    ]
     return Update(
         people=people,
         joined=[_describe_new(person.member) for person in people if person.id not in before],
@@ -201,11 +206,7 @@ def plan_update(
                 or person.id in with_new_terms
             )
         ],
-        remarks=[
-            *remarks,
-            *describe_waiting_days(waiting),
-            *warn_about_past_days(office, before, people),
-        ],
+        remarks=[*remarks, *describe_waiting_days(waiting), *dict.fromkeys(unapplied)],
         changes=list(corrections(office, people, tasks)),
         tasks=tasks,
         buses=buses,
