@@ -33,6 +33,7 @@ from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.entries import Category
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
+from gridpact.community.views.books.statements import compute_producer_statements
 from gridpact.community.views.corrections import list_differences, list_waiting_rows
 from gridpact.community.views.erasure import list_obstacles
 from gridpact.core.errors import InputError
@@ -522,3 +523,22 @@ def test_a_farmers_correction_adopts_the_buyers_status_on_which_its_rate_depends
     books.close(DECEMBER)
     (correction,) = (item for item in books.new if item.seller.name == "Sol")
     assert {line.vat.rate_permille for line in correction.lines} == {200, 130}
+
+
+def test_a_later_cancellation_leaves_the_set_offs_of_a_locked_year_alone(books, monkeypatch):
+    def read(year):
+        return compute_producer_statements(read_records(books.office), year)[0]
+
+    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2027, 6, 1))
+    books.apply(CancelDocument("2027-0003"))
+    books.close(NOVEMBER)  # The new credit note is set off against Sun's overdue fee.
+    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2028, 1, 10))
+    books.apply(LockYear(2027))
+    locked = read(2027)
+    assert (locked.set_off_cents, locked.closing_cents) == (160, 0)
+    books.apply(CancelDocument("2027-0002"))
+    assert read(2027) == locked
+    later = read(2028)
+    assert (later.opening_cents, later.set_off_cents, later.closing_cents) == (0, -160, 160)
+    books.close(NOVEMBER)
+    assert read(2027) == locked

@@ -15,7 +15,7 @@ from gridpact.community.database.write_offs import WriteOffVat, select_write_off
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import Vat
 from gridpact.community.membership.directory import read_people
-from gridpact.community.payments.balances import read_transfers
+from gridpact.community.payments.balances import batches_of, payable_documents, payments_of
 from gridpact.community.payments.opening_balances import list_opening_documents
 from gridpact.community.periods.issue_log import MemberDocument
 from gridpact.community.settings import get_status_on
@@ -24,11 +24,11 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
+    from gridpact.community.banking import Batch, Payment
     from gridpact.community.database.journal import JournalRow
     from gridpact.community.database.other_entries import Entry
     from gridpact.community.invoicing.types import Document, Party
     from gridpact.community.office import Office
-    from gridpact.community.payments.set_offs import Transfer
     from gridpact.community.settings import Settings
 
 
@@ -47,8 +47,10 @@ class Records:
     """Members by id. An erased member has the name and address of its last document."""
     owners: dict[str, str]
     """The member that pays or is paid, by payment reference."""
-    transfers: list[Transfer]
-    """The set-offs within members' accounts, which change no balance and are not posted."""
+    payable: list[MemberDocument]
+    """The documents after the stand-ins for opening balances, from which set-offs are derived."""
+    batches: list[Batch]
+    payments: list[Payment]
     unrecorded: int
     """Number of the ledger's entries that the books lack."""
     unknown_rows: list[str]
@@ -122,7 +124,9 @@ def read_records(office: Office) -> Records:
         dict(entries),
         parties,
         dict(owners),
-        read_transfers(office),
+        payable_documents(office),
+        batches_of(office),
+        payments_of(office),
         len(list_unrecorded(office)),
         list_incomplete(office),
         list(write_offs),

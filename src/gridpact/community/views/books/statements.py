@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, Literal
@@ -12,6 +12,7 @@ from gridpact.community.database.opening_balances import OPENING_BALANCE
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.views.books.invoice_list import DocumentKind, kind_of
 from gridpact.community.views.books.records import sign_of
+from gridpact.community.views.books.year_end import sum_set_offs
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -90,7 +91,7 @@ def compute_account_statements(records: Records, year: int) -> dict[str, Account
 def compute_producer_statements(records: Records, year: int) -> list[ProducerStatement]:
     """Return the statements of members with credit notes, payouts or a balance from them."""
     references = {d.reference for _, _, d in records.documents.values() if d.kind == "self_billed"}
-    rows = sorted((*records.journal, *_list_set_offs(records)), key=lambda row: row.day)
+    rows = sorted((*records.journal, *_list_set_offs(records, year)), key=lambda row: row.day)
     rows = [row for row in rows if row.reference in references]
     credit_notes = defaultdict(list)
     for _, member, document in records.documents_of_year(year):
@@ -122,12 +123,14 @@ def compute_producer_statements(records: Records, year: int) -> list[ProducerSta
     return statements
 
 
-def _list_set_offs(records: Records) -> Iterator[JournalRow]:
-    """Yield the derived set-offs in the form of postings."""
-    for debt, credit, cents, day in records.transfers:
-        member = records.owners.get(debt, "")
-        yield JournalRow(0, day, Account.SET_OFFS, Account.MEMBERS, cents, "", debt, member, "")
-        yield JournalRow(0, day, Account.MEMBERS, Account.SET_OFFS, cents, "", credit, member, "")
+def _list_set_offs(records: Records, year: int) -> Iterator[JournalRow]:
+    """Yield the derived set-offs before a year, and their change in it, in the form of postings."""
+    before, change = sum_set_offs(records, year - 1), Counter(sum_set_offs(records, year))
+    change.subtract(before)
+    for posted, amounts in ((year - 1, before), (year, change)):
+        for name, cents in amounts.items():
+            day, member = date(posted, 12, 31), records.owners.get(name, "")
+            yield JournalRow(0, day, Account.SET_OFFS, Account.MEMBERS, cents, "", name, member, "")
 
 
 def _summarize(document: Document) -> CreditNote:

@@ -1,0 +1,49 @@
+"""The set-offs as they stood at the end of a year, which later entries do not change."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from gridpact.community.banking.attempts import sum_underway, trace_attempts
+from gridpact.community.database.journal import Account
+from gridpact.community.payments.set_offs import Position, Transfer, set_off, sum_transfers
+
+if TYPE_CHECKING:
+    from gridpact.community.views.books.records import Records
+
+
+def sum_set_offs(records: Records, year: int) -> dict[str, int]:
+    """Return the cents set off up to a year's end by reference, positive like a member's payment.
+
+    This applies the rules of `derive_transfers` to the journal, which a year's lock protects.
+    """
+    issued = [document for _, _, document in records.payable if document.issued.year <= year]
+    moves = [
+        Transfer(amount.reference, document.reference, amount.cents, document.issued)
+        for document in issued
+        for amount in document.brought_forward or ()
+    ]
+    open_cents = Counter({name: -cents for name, cents in sum_transfers(moves).items()})
+    written_off: Counter[str] = Counter()
+    postings = {}
+    for row in sorted(row for row in records.journal if row.reference and row.day.year <= year):
+        open_cents[row.reference] += row.change_of(Account.MEMBERS)
+        written_off[row.reference] += row.change_of(Account.WRITE_OFFS)
+        if not row.change_of(Account.SET_OFFS):
+            postings[row.reference, row.debit == Account.MEMBERS] = row.id
+    attempts = trace_attempts(
+        (batch for batch in records.batches if (batch.created or batch.day).year <= year),
+        (payment for payment in records.payments if payment.row.day.year <= year),
+    )
+    positions = []
+    for reference, document in {document.reference: document for document in issued}.items():
+        sent_cents = sum_underway(attempts.get(reference, ()))
+        cents = open_cents[reference] - sent_cents
+        if cents * sent_cents < 0 or document.cancels:
+            continue
+        if cents < 0:
+            cents = min(0, cents + max(0, written_off[reference]))
+        positions.append(Position(reference, cents, document, document.issued))
+    positions.sort(key=lambda item: postings.get((item.reference, item.cents > 0), float("inf")))
+    return sum_transfers([*moves, *set_off(positions)])
