@@ -387,3 +387,15 @@ def test_the_years_books_have_each_sellers_statement(market, tmp_path):
     for _ in range(2):  # The second export replaces the first.
         assert call("community", "books", market.folder, 2026, "--out", tmp_path / "b").code == 0
     assert len(list((tmp_path / "b/sellers").iterdir())) == 4
+
+
+@pytest.mark.parametrize("cents", [0, 100])
+def test_the_payout_of_a_returned_debit_stays_on_its_invoice(market, cents):
+    debit = debit_ada(market)
+    assert pay_out(market, 18) == [288]
+    book_day(market, 20, debit, "MD06")
+    cancel(market, BEN_TO_SOL, key_of(market), date(2026, 12, 21))
+    close(market, PERIOD, key_of(market), date(2026, 12, 21))
+    if cents:
+        pay_cash(market, BEN_TO_SOL, cents, day=22)
+    assert [row[2] for row in figures(market, "m5")[0].values()] == [288 - cents, 0, 0, cents]

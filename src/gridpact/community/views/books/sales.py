@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.database.connection import read_database
+from gridpact.community.database.journal import Account, JournalRow
 from gridpact.community.database.sales import (
     Amount,
     make_sales_reference,
@@ -19,7 +20,7 @@ from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.payments.balances import account_items, read_set_offs, sum_write_offs
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.views.books.records import sign_of
+from gridpact.community.views.books.records import read_records, sign_of
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -110,12 +111,17 @@ def compute_sales_statements(office: Office, period: str, seller: str = "") -> l
     open_cents |= {reference: item.open_cents for reference, item in direct.items()}
     marked_cents = {reference: item.paid_cents for reference, item in direct.items()}
     statements, set_offs, write_offs = [], read_set_offs(office), sum_write_offs(office)
+    # The journal is needed only if a seller was paid more than is collected.
+    accounts = map(make_sales_reference, sellers)
+    is_overpaid = any(balances.get(name, 0) + write_offs.get(name, 0) > 0 for name in accounts)
+    journal = read_records(office).journal if is_overpaid else []
     with read_database(office.folder) as db:
         for member in [seller] if seller else sellers:
             collected = select_collected(db, member, set_offs)
             reference = make_sales_reference(member)
             received = marked_cents | {name: amount.cents for name, amount in collected.items()}
-            paid_out = allocate_payouts(collected, select_paid_out(db, member))
+            losses = _find_losses(journal, collected, reference)
+            paid_out = allocate_payouts(collected, select_paid_out(db, member), losses)
             documents = [item for item in sellers.get(member, ()) if item.period.startswith(period)]
             sales = list(_list_sales(documents, received, paid_out, open_cents))
             sales.sort(key=lambda sale: (sale.name.casefold(), sale.buyer))
@@ -131,13 +137,39 @@ def compute_sales_statements(office: Office, period: str, seller: str = "") -> l
     return statements
 
 
-def allocate_payouts(collected: Mapping[str, Amount], paid_out_cents: int) -> dict[str, int]:
+def _find_losses(
+    journal: Sequence[JournalRow], collected: Mapping[str, Amount], sales_reference: str
+) -> dict[str, int]:
+    """Return the cents that were collected once and are no longer, by payment reference.
+
+    The references whose money was still there at the latest payout come first.
+    """
+    received: Counter[str] = Counter()
+    owed: Counter[str] = Counter()
+    peaks: Counter[str] = Counter()
+    paid_on: dict[str, date] = {}
+    for row in journal:
+        if (name := row.reference) in collected:
+            received[name] += row.change_of(Account.BANK) + row.change_of(Account.CASH)
+            owed[name] += row.change_of(Account.MEMBERS)
+            peaks[name] = max(peaks[name], received[name] + min(owed[name], 0))
+        elif name == sales_reference and row.credit in (Account.BANK, Account.CASH):
+            paid_on |= dict.fromkeys(+received, row.day)
+    names = sorted(+peaks, key=lambda n: (paid_on.get(n, date.min), collected[n].day), reverse=True)
+    return {name: cents for name in names if (cents := peaks[name] - collected[name].cents) > 0}
+
+
+def allocate_payouts(
+    collected: Mapping[str, Amount], paid_out_cents: int, losses: Mapping[str, int]
+) -> dict[str, int]:
     """Divide a seller's payouts among the payment references, the earliest collection first.
 
+    A payout stays paid when its debit is returned, so any excess goes to `losses`, in their order.
+
     >>> early, late = Amount(700, date(2026, 5, 2)), Amount(500, date(2026, 5, 9))
-    >>> allocate_payouts({"A": late, "B": early}, 900)
+    >>> allocate_payouts({"A": late, "B": early}, 900, {})
     {'A': 200, 'B': 700}
-    >>> allocate_payouts({"A": late._replace(cents=0), "B": early}, 1200)
+    >>> allocate_payouts({"A": late._replace(cents=0), "B": early}, 1200, {"A": 500})
     {'A': 500, 'B': 700}
     """
     rest_cents = sum(amount.cents for amount in collected.values()) - paid_out_cents
@@ -146,8 +178,11 @@ def allocate_payouts(collected: Mapping[str, Amount], paid_out_cents: int) -> di
         cents = collected[reference].cents
         unpaid_cents = min(cents, rest_cents, key=abs) if cents * rest_cents > 0 else 0
         parts[reference], rest_cents = cents - unpaid_cents, rest_cents - unpaid_cents
-    if parts:  # A payout stays paid when its debit is returned, which is the latest change.
-        parts[next(iter(parts))] -= rest_cents
+    for reference, lost_cents in losses.items():
+        cents = min(lost_cents, max(-rest_cents, 0))
+        parts[reference], rest_cents = parts[reference] + cents, rest_cents + cents
+    if parts:
+        parts[next(iter(losses or parts))] -= rest_cents
     return parts
 
 
