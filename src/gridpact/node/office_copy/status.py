@@ -105,9 +105,8 @@ def read_copy_status(home: Path, genesis: Genesis, state: StateReader) -> CopySt
     sealing = store.read_sealing() if is_office else None
     since_s = peers.behind_since_s
     condition: State = "current"
-    if is_office and (
-        public_key(home / OFFICE_KEY) != office.public_key or store.read_state(REPLACED, int)
-    ):
+    replaced_height = store.read_state(REPLACED, int)
+    if is_office and (replaced_height or public_key(home / OFFICE_KEY) != office.public_key):
         condition, since_s = "replaced", 0
     elif is_removed:
         condition, since_s = "removed", 0
