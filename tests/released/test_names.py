@@ -83,3 +83,20 @@ def test_released_names_accept_the_released_calls(path):
 )
 def test_the_checker_detects_each_kind_of_break(name, record, problem):
     assert any(problem in text for text in find_problems(name, record))
+
+
+@pytest.mark.parametrize(
+    ("name", "members"),
+    [
+        ("protocol:Promises", "passed place breaks lacks joined owed said weighs confirmed"),
+        ("protocol:View", "leadership hurried"),
+        ("frames", "signed build_signed_bytes"),
+        ("frames:Framing", "seal signature vouches"),
+        ("quorum", "majority byzantine_quorum"),
+        ("votes", "signers"),
+    ],
+)
+def test_protocol_plugins_keep_the_names_of_their_guide(name, members):
+    """The records lack these names, because the guide gives them without an import path."""
+    target = pkgutil.resolve_name(f"gridpact.consensus.{name}")
+    assert [member for member in members.split() if not hasattr(target, member)] == []

@@ -4,6 +4,7 @@ A module is given by any of its paths relative to the package `gridpact`, curren
 """
 
 RENAMED = {
+    "consensus.frames": {"signed": "build_signed_bytes"},
     "node.client.signing": {"Written": "TransactionRequest"},
     "node.client.submission": {"Written": "TransactionRequest"},
     "node.client.submitter": {"Written": "TransactionRequest"},

@@ -68,7 +68,7 @@ class View(Protocol):
         """Return whether an update, such as a new commit index, is waiting to be sent to peers."""
         return False
 
-    def get_update_timer(self) -> str:
+    def hurried(self) -> str:
         """Return the timer that sends a pending update, for the host to fire early; "" if none."""
         return ""
 
@@ -89,13 +89,13 @@ class Promises(Protocol):
     grammar: object
     """Tagged union of all message types."""
 
-    def apply_records(self, position: Position, records: Iterable[bytes]) -> Position:
+    def passed(self, position: Position, records: Iterable[bytes]) -> Position:
         """Return the sign state once these WAL records are durable."""
 
-    def get_progress(self, position: Position) -> tuple[int, int]:
+    def place(self, position: Position) -> tuple[int, int]:
         """Return (term, log progress) of a sign state for display. A later log compares greater."""
 
-    def check_regression(self, held: Position, signed: Position, to: Position) -> str:
+    def breaks(self, held: Position, signed: Position, to: Position) -> str:
         """Describe how the host's WAL conflicts with the sign state; return "" if it does not.
 
         Args:
@@ -104,27 +104,25 @@ class Promises(Protocol):
             to: The position of the host's WAL.
         """
 
-    def is_behind(self, held: Position, to: Position) -> bool:
+    def lacks(self, held: Position, to: Position) -> bool:
         """Return whether a recovered WAL lacks entries that were acknowledged to peers."""
 
-    def merge(self, held: Position, to: Position) -> Position:
+    def joined(self, held: Position, to: Position) -> Position:
         """Merge two sign states, keeping the restrictions of both. `to` may be the older one."""
 
-    def list_missing_records(self, log: Position, signed: Position) -> tuple[bytes, ...]:
+    def owed(self, log: Position, signed: Position) -> tuple[bytes, ...]:
         """Return the WAL records that are missing for messages that were already signed."""
 
-    def apply_message(
-        self, signed: Position, message: Any, sender: str, receiver: str
-    ) -> Position | str:
+    def said(self, signed: Position, message: Any, sender: str, receiver: str) -> Position | str:
         """Return the sign state after signing a message, or the reason to refuse signing it."""
 
-    def counts_for_quorum(self, message: Any) -> bool:
+    def weighs(self, message: Any) -> bool:
         """Return whether this message can contribute to an election or a commit.
 
         A replica restored from an old backup must send no such message until it has caught up.
         """
 
-    def get_acknowledged_index(self, source: Any) -> int:
+    def confirmed(self, source: Any) -> int:
         """Return the log index that a message or sign state acknowledges, or -1 if none."""
 
 

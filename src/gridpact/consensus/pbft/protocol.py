@@ -63,7 +63,7 @@ class PbftProtocol:
         self, first: Configuration, records: Sequence[bytes]
     ) -> tuple[Stored, PbftPosition]:
         """Return the replica state and the sign state recovered from a WAL."""
-        return recover(first, records), self.promises.apply_records(PbftPosition(), records)
+        return recover(first, records), self.promises.passed(PbftPosition(), records)
 
     def replica(self, origin: Origin, signer: Signer, verifier: Verifier) -> PbftReplica:
         """Create a replica whose view-change timeout is scaled to the network delay."""

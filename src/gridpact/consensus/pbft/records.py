@@ -23,7 +23,7 @@ class Accepted(_Record, frozen=True, tag=1):
     digest: bytes
     subject: bytes
     """The application's ID of the block. It is empty in a record that was reconstructed from the
-    sign state; see `PbftPromises.list_missing_records`."""
+    sign state; see `PbftPromises.owed`."""
     payload: bytes
 
 

@@ -57,7 +57,7 @@ class PbftPromises:
     def __init__(self, grammar: object = PbftMessage) -> None:
         self.grammar = grammar
 
-    def apply_records(self, position: PbftPosition, records: Iterable[bytes]) -> PbftPosition:
+    def passed(self, position: PbftPosition, records: Iterable[bytes]) -> PbftPosition:
         """Return the sign state once these WAL records are durable."""
         for data in records:
             record = open_record(data)
@@ -74,11 +74,11 @@ class PbftPromises:
                 position = msgspec.structs.replace(position, decided=decided)
         return position
 
-    def get_progress(self, position: PbftPosition) -> tuple[int, int]:
+    def place(self, position: PbftPosition) -> tuple[int, int]:
         """Return the view and the last committed height."""
         return position.view, position.decided
 
-    def check_regression(self, held: PbftPosition, signed: PbftPosition, to: PbftPosition) -> str:
+    def breaks(self, held: PbftPosition, signed: PbftPosition, to: PbftPosition) -> str:
         """Describe a regressed view or a changed vote; return "" if there is neither."""
         if to.view < held.view:
             return f"the log regresses to view {to.view} after view {held.view}"
@@ -88,11 +88,11 @@ class PbftPromises:
                 return f"view {to.view}, height {to.height}: conflicts with the signed vote"
         return ""
 
-    def is_behind(self, held: PbftPosition, to: PbftPosition) -> bool:
+    def lacks(self, held: PbftPosition, to: PbftPosition) -> bool:
         """Return whether the recovered WAL lacks committed blocks."""
         return to.decided < held.decided
 
-    def merge(self, held: PbftPosition, to: PbftPosition) -> PbftPosition:
+    def joined(self, held: PbftPosition, to: PbftPosition) -> PbftPosition:
         """Merge two sign states, keeping the later vote, lock and commit."""
         later = max(
             held, to, key=lambda position: (position.view, position.height, position.digest)
@@ -107,7 +107,7 @@ class PbftPromises:
             locked.locked_view,
         )
 
-    def list_missing_records(self, log: PbftPosition, signed: PbftPosition) -> tuple[bytes, ...]:
+    def owed(self, log: PbftPosition, signed: PbftPosition) -> tuple[bytes, ...]:
         """Rebuild the WAL records of a signed vote or view change that were lost in a crash."""
         if (signed.view, signed.height, signed.digest) == (log.view, log.height, log.digest):
             return ()
@@ -119,7 +119,7 @@ class PbftPromises:
             missing.append(record_bytes(vote))
         return tuple(missing)
 
-    def apply_message(
+    def said(
         self, signed: PbftPosition, message: PbftMessage, sender: str, receiver: str
     ) -> PbftPosition | str:
         """Return the sign state after signing, or why to refuse. A proposal counts as a vote."""
@@ -141,13 +141,13 @@ class PbftPromises:
                 return f"view {message.view}, height {message.height}: a vote for a second block"
         return _record_vote(signed, message.view, message.height, digest)
 
-    def counts_for_quorum(self, message: PbftMessage) -> bool:
+    def weighs(self, message: PbftMessage) -> bool:
         """Return whether this is a proposal, vote, view change or checkpoint."""
         return isinstance(
             message, PrePrepare | Prepare | Commit | ViewChange | NewView | Checkpoint
         )
 
-    def get_acknowledged_index(self, source: PbftMessage | PbftPosition) -> int:
+    def confirmed(self, source: PbftMessage | PbftPosition) -> int:
         """Return the committed height of a sign state, or -1 if given a protocol message."""
         return source.decided if isinstance(source, PbftPosition) else -1
 

@@ -44,7 +44,7 @@ class RaftProtocol(ConsensusProtocol):
     ) -> tuple[Stored, RaftPosition]:
         """Return the replica state and the sign state recovered from a WAL."""
         stored = recover(first, records)
-        position = self.promises.apply_records(RaftPosition(), records)
+        position = self.promises.passed(RaftPosition(), records)
         last = stored.snapshot.index + len(stored.entries)
         return stored, msgspec.structs.replace(position, highest=last)
 
@@ -64,7 +64,7 @@ class RaftProtocol(ConsensusProtocol):
     def shortened(self, first: Configuration, records: Sequence[bytes]) -> list[bytes]:
         """Compact a WAL into one snapshot, one vote and one batch of entries.
 
-        `apply_records` treats entries written after a vote as acknowledged in that term. Entries
+        `passed` treats entries written after a vote as acknowledged in that term. Entries
         of an earlier term may still be overwritten by a leader, so they precede the vote.
         """
         stored, position = self.recover(first, records)
@@ -125,7 +125,7 @@ class RaftView:
         """Return whether an idle leader has a commit index to announce."""
         return self._replica.commit > self._announced and self._is_ready()
 
-    def get_update_timer(self) -> str:
+    def hurried(self) -> str:
         """Return the heartbeat timer, unless a newer entry already carries the commit index."""
         replica = self._replica
         if replica.role is not LEADER or replica.commit != replica.log.last_index:

@@ -40,7 +40,7 @@ class RaftPromises:
     none = RaftPosition()
     grammar: object = RaftMessage
 
-    def apply_records(self, position: RaftPosition, records: Iterable[bytes]) -> RaftPosition:
+    def passed(self, position: RaftPosition, records: Iterable[bytes]) -> RaftPosition:
         """Return the sign state once these WAL records are durable.
 
         Entries written in a term come from its leader, so the log never shrinks below them within
@@ -60,11 +60,11 @@ class RaftPromises:
             highest = max(highest, index)
         return RaftPosition(term, voted_for, index, highest)
 
-    def get_progress(self, position: RaftPosition) -> tuple[int, int]:
+    def place(self, position: RaftPosition) -> tuple[int, int]:
         """Return the term and the highest log index."""
         return position.term, position.highest
 
-    def check_regression(self, held: RaftPosition, signed: RaftPosition, to: RaftPosition) -> str:
+    def breaks(self, held: RaftPosition, signed: RaftPosition, to: RaftPosition) -> str:
         """Describe a regressed term or a forgotten or changed vote; return "" if there is none."""
         if to.term < held.term:
             return f"the log regresses to term {to.term} after term {held.term}"
@@ -73,14 +73,14 @@ class RaftPromises:
             return f"term {to.term}: the vote for {to.voted_for!r} conflicts with the recorded vote"
         return ""
 
-    def is_behind(self, held: RaftPosition, to: RaftPosition) -> bool:
+    def lacks(self, held: RaftPosition, to: RaftPosition) -> bool:
         """Return whether entries acknowledged in this term are missing.
 
         Entries of an earlier term may legitimately have been overwritten.
         """
         return to.term == held.term and to.highest < held.index
 
-    def merge(self, held: RaftPosition, to: RaftPosition) -> RaftPosition:
+    def joined(self, held: RaftPosition, to: RaftPosition) -> RaftPosition:
         """Merge two sign states. The acknowledged log index restarts with each term."""
         if to.term < held.term:
             return held
@@ -89,13 +89,13 @@ class RaftPromises:
             voted_for, index = held.voted_for or voted_for, max(held.index, index)
         return RaftPosition(to.term, voted_for, index, max(held.highest, index))
 
-    def list_missing_records(self, log: RaftPosition, signed: RaftPosition) -> tuple[bytes, ...]:
+    def owed(self, log: RaftPosition, signed: RaftPosition) -> tuple[bytes, ...]:
         """Return the vote record if the vote was signed but lost in a crash."""
         if (log.term, log.voted_for) == (signed.term, signed.voted_for):
             return ()
         return (record_bytes(Vote(signed.term, signed.voted_for)),)
 
-    def apply_message(
+    def said(
         self, signed: RaftPosition, message: RaftMessage, sender: str, receiver: str
     ) -> RaftPosition | str:
         """Return the sign state after signing a message, or the reason to refuse.
@@ -120,7 +120,7 @@ class RaftPromises:
             return f"a leader's message in term {term} without its own vote"
         return signed
 
-    def counts_for_quorum(self, message: RaftMessage) -> bool:
+    def weighs(self, message: RaftMessage) -> bool:
         """Return whether this is a vote, a candidacy or a leader's message.
 
         Denials and append replies are exempt, because the leader needs them to repair the log.
@@ -132,7 +132,7 @@ class RaftPromises:
                 return True
         return False
 
-    def get_acknowledged_index(self, source: RaftMessage | RaftPosition) -> int:
+    def confirmed(self, source: RaftMessage | RaftPosition) -> int:
         """Return the log index that a sign state or a successful `AppendReply` covers, or -1."""
         if isinstance(source, RaftPosition):
             return source.index

@@ -21,16 +21,16 @@ class NoSignState:
     none = None
     grammar: object = SdbftMessage
 
-    def apply_records(self, *_: object) -> None:
+    def passed(self, *_: object) -> None:
         """Ignore persisted records."""
 
-    def merge(self, *_: object) -> None:
+    def joined(self, *_: object) -> None:
         """Do nothing, because without double-sign protection there are no sign states to merge."""
 
-    def apply_message(self, *_: object) -> None:
+    def said(self, *_: object) -> None:
         """Allow any message."""
 
-    def check_regression(self, *_: object) -> str:
+    def breaks(self, *_: object) -> str:
         """Report no conflict."""
         return ""
 

@@ -246,7 +246,7 @@ class Host:
     def _announce(self) -> None:
         """Fire the heartbeat early to announce a commit, unless a sent message carries it."""
         del self._timers[ANNOUNCE]
-        if timer := self._view.get_update_timer():
+        if timer := self._view.hurried():
             self.feed(TimerFired(timer))
 
 

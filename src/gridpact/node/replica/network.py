@@ -77,7 +77,7 @@ async def make_network(
             raise _stale_log_error(home, protocol.promises, position, begun)
         # The signer may know a term or vote that the log lacks. Persist it first, so that the
         # replica starts bound by everything that its key has signed.
-        if owed := protocol.promises.list_missing_records(position, begun.position):
+        if owed := protocol.promises.owed(position, begun.position):
             wal.append(owed)
             stored, position = protocol.recover(first, [*records, *owed])
         origin = _origin(settings, roster.others, stored, chain)
@@ -194,8 +194,8 @@ def _stale_log_error(
 ) -> SignerRefusedError:
     """Return the error for a validator that was restored from an older copy."""
     (term, last), (signed_term, _) = (
-        promises.get_progress(log),
-        promises.get_progress(begun.position),
+        promises.place(log),
+        promises.place(begun.position),
     )
     return SignerRefusedError(
         f"{home}: was restored from an older copy: its log ends at {last} in term {term}, but this "

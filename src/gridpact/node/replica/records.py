@@ -47,7 +47,7 @@ class Records:
         # Invariant: the log is synced before the signer advances. A crash in between leaves the log
         # ahead, which recovery accepts; a log behind the signer means a stale restore.
         self._wal.append(records)
-        self._position = self._promises.apply_records(self._position, records)
+        self._position = self._promises.passed(self._position, records)
         self._signer.advance(self._position)
         self._wal.shorten(self._shortened)
 

@@ -39,7 +39,7 @@ class Begun(msgspec.Struct, frozen=True, array_like=True):
     """Result of `begin`: the position from which the replica must start.
 
     If the log is behind that position, the host first appends the records of
-    `Promises.list_missing_records`.
+    `Promises.owed`.
     """
 
     status: Status
@@ -94,14 +94,12 @@ class ReplicaSigner:
             StoreError: a write failed.
         """
         promises, durable, allowed = self._promises, self.position, self._recovery.allowed
-        term, highest = promises.get_progress(durable)
+        term, highest = promises.place(durable)
         reach = max(highest, allowed.reach[1] if allowed else 0)
         # The host syncs its log before it advances the signer, so a crash cannot leave the log
         # behind the durable sign state. Such a log was restored and needs an operator's permission.
-        if promises.check_regression(durable, self._signed, log) or promises.is_behind(
-            durable, log
-        ):
-            log_position = promises.get_progress(log)
+        if promises.breaks(durable, self._signed, log) or promises.lacks(durable, log):
+            log_position = promises.place(log)
             if allowed is None or log_position < allowed.forgiven:
                 self._status = Status.BEHIND
                 self._recovery.note_behind(log_position, (term, reach))
@@ -109,7 +107,7 @@ class ReplicaSigner:
         else:
             self._recovery.clear_behind()
             self._persist(log)
-        self._signed = promises.merge(self._signed, self.position)
+        self._signed = promises.joined(self._signed, self.position)
         self._status = Status.READY if allowed is None else Status.CATCHING_UP
         return Begun(self._status, self._signed, reach if allowed else 0)
 
@@ -121,12 +119,12 @@ class ReplicaSigner:
             StoreError: the write failed.
         """
         self._require_begin()
-        if reason := self._promises.check_regression(self.position, self._signed, log):
+        if reason := self._promises.breaks(self.position, self._signed, log):
             raise SignerRefusedError(reason)
         self._persist(log)
-        self._signed = self._promises.merge(self._signed, log)
+        self._signed = self._promises.joined(self._signed, log)
         allowed = self._recovery.allowed
-        if allowed is not None and self._promises.get_acknowledged_index(log) >= allowed.reach[1]:
+        if allowed is not None and self._promises.confirmed(log) >= allowed.reach[1]:
             self._recovery.clear_permission()
             self._status = Status.READY
 
@@ -140,14 +138,14 @@ class ReplicaSigner:
         status = self._require_begin()
         message, receiver = self._read(data)
         promises = self._promises
-        if status is Status.CATCHING_UP and promises.counts_for_quorum(message):
+        if status is Status.CATCHING_UP and promises.weighs(message):
             return WITHHELD
-        signed = promises.apply_message(self._signed, message, self._name, receiver)
+        signed = promises.said(self._signed, message, self._name, receiver)
         if isinstance(signed, str):
             raise SignerRefusedError(signed)
         self._signed = signed
         allowed = self._recovery.allowed
-        if allowed is not None and promises.get_acknowledged_index(message) >= allowed.reach[1]:
+        if allowed is not None and promises.confirmed(message) >= allowed.reach[1]:
             # The log is confirmed up to the signed index; later records are persisted after this.
             self._status = Status.READY
         return self._key.sign(data)
@@ -174,6 +172,6 @@ class ReplicaSigner:
 
     def _persist(self, to: Position) -> None:
         # Joining positions keeps the durable sign state monotonic.
-        moved = self._promises.merge(self.position, to)
+        moved = self._promises.joined(self.position, to)
         if moved != self.position:
             self._file.write(moved)

@@ -132,7 +132,7 @@ def find_premature_sends(begun: RaftPosition, calls: list[Call]) -> list[str]:
     for kind, what in calls:
         if kind == "append":
             assert isinstance(what, tuple)
-            written = RAFT.promises.apply_records(written, what)
+            written = RAFT.promises.passed(written, what)
         elif kind == "advance":
             if what != (written.term, written.voted_for, written.index):
                 violations.append(f"the signer heard {what}, the log holds {written}")

@@ -272,8 +272,8 @@ def test_compacted_log_implies_no_higher_sign_state(records: list[bytes]) -> Non
     Entries of an earlier term must never count as confirmed in the current one, because a leader
     may still remove them.
     """
-    promised = RAFT.promises.apply_records(RAFT.promises.none, records)
-    shorter = RAFT.promises.apply_records(RAFT.promises.none, compact_records(records))
+    promised = RAFT.promises.passed(RAFT.promises.none, records)
+    shorter = RAFT.promises.passed(RAFT.promises.none, compact_records(records))
     assert (shorter.term, shorter.voted_for) == (promised.term, promised.voted_for)
     assert shorter.index <= promised.index
     stored = recover(FIRST, records)

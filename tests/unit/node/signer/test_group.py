@@ -94,7 +94,7 @@ class Host:
         begun = self.signer.begin(self.position)
         if begun.status is Status.BEHIND:
             return begun.status
-        if owed := RAFT.promises.list_missing_records(self.position, begun.position):
+        if owed := RAFT.promises.owed(self.position, begun.position):
             self.write(owed)
             stored = recover(MEMBERS, self.records)
         self.waiting: deque[Effect] = deque()
@@ -109,7 +109,7 @@ class Host:
 
     def write(self, records: tuple[bytes, ...]) -> None:
         self.records += records
-        self.position = RAFT.promises.apply_records(self.position, records)
+        self.position = RAFT.promises.passed(self.position, records)
         self.signer.advance(self.position)
 
     def crash(self, *, with_signer: bool) -> None:
@@ -274,7 +274,7 @@ def test_restored_host_rejoins_without_double_signing(tmp_path: Path, seed: int)
     copy = list(restored.records)
     trade(group, 120, crashes=True)
     trade(group, 30, crashes=False)
-    held = RAFT.promises.apply_records(RaftPosition(), restored.records)
+    held = RAFT.promises.passed(RaftPosition(), restored.records)
     if restored.is_up:
         restored.crash(with_signer=True)
     restored.close_signer()
@@ -303,7 +303,7 @@ class Forgetful(ReplicaSigner):
         return Begun(self._status, log, 0)
 
     def advance(self, log: RaftPosition) -> None:
-        self._signed = self._promises.merge(self._signed, log)
+        self._signed = self._promises.joined(self._signed, log)
 
 
 def is_vote_from(data: bytes, term: int) -> bool:

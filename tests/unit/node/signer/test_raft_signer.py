@@ -256,14 +256,14 @@ def test_records_determine_the_position() -> None:
         return record_bytes(Entries(first, [Entry(1, configuration=False, payload=b"x")] * count))
 
     configuration = configuration_of(1, {"a": 1})
-    at = PROMISES.apply_records(RaftPosition(), [record_bytes(Vote(1, "b")), entries(1, 9)])
+    at = PROMISES.passed(RaftPosition(), [record_bytes(Vote(1, "b")), entries(1, 9)])
     assert at == RaftPosition(1, "b", 9, 9)
-    at = PROMISES.apply_records(at, [record_bytes(Vote(2, ""))])
+    at = PROMISES.passed(at, [record_bytes(Vote(2, ""))])
     assert at == RaftPosition(2, "", 0, 9)
-    at = PROMISES.apply_records(at, [record_bytes(Vote(2, "c")), entries(5, 2)])
+    at = PROMISES.passed(at, [record_bytes(Vote(2, "c")), entries(5, 2)])
     assert at == RaftPosition(2, "c", 6, 9)
     snapshot = Snapshot(12, 2, configuration, b"", keeps_rest=False)
-    assert PROMISES.apply_records(at, [record_bytes(snapshot)]) == RaftPosition(2, "c", 12, 12)
+    assert PROMISES.passed(at, [record_bytes(snapshot)]) == RaftPosition(2, "c", 12, 12)
 
 
 # Restored hosts
@@ -384,10 +384,10 @@ def test_permission_does_not_cover_an_older_log(folder: Path) -> None:
 class Forgetful(RaftPromises):
     """A mutant that signs every request."""
 
-    def check_regression(self, held: RaftPosition, signed: RaftPosition, to: RaftPosition) -> str:
+    def breaks(self, held: RaftPosition, signed: RaftPosition, to: RaftPosition) -> str:
         return ""
 
-    def apply_message(
+    def said(
         self, signed: RaftPosition, message: RaftMessage, sender: str, receiver: str
     ) -> RaftPosition | str:
         return signed

@@ -82,7 +82,7 @@ class ReplicaHost:
         promises = members.protocol.promises
         self._promises = promises if name != members.equivocator else None
         """Double-sign protection rules; None for a Byzantine replica, which signs everything."""
-        self._log = self._signed = promises.apply_records(promises.none, records)
+        self._log = self._signed = promises.passed(promises.none, records)
         self.decided: list[tuple[int, bytes]] = []
         """(height, payload), in order."""
         self.sent: list[Send] = []
@@ -140,7 +140,7 @@ class ReplicaHost:
     def _sign(self, promises: Promises, effect: Send) -> None:
         """Sign as `ReplicaSigner.sign` does."""
         message = self._members.message(effect.data)
-        signed = promises.apply_message(self._signed, message, self.name, effect.peer)
+        signed = promises.said(self._signed, message, self.name, effect.peer)
         if isinstance(signed, str):
             raise Violation("promises are kept", f"{self.name} {signed}")
         self._signed = signed
@@ -149,10 +149,10 @@ class ReplicaHost:
         """Persist records and check them as `ReplicaSigner.advance` does."""
         self.records += records
         if self._promises:
-            held, self._log = self._log, self._promises.apply_records(self._log, records)
-            if broken := self._promises.check_regression(held, self._signed, self._log):
+            held, self._log = self._log, self._promises.passed(self._log, records)
+            if broken := self._promises.breaks(held, self._signed, self._log):
                 raise Violation("promises are kept", f"{self.name} writes {broken}")
-            self._signed = self._promises.merge(self._signed, self._log)
+            self._signed = self._promises.joined(self._signed, self._log)
 
     def _decide(self, effect: Decide) -> None:
         words = f"{self.name} committed {effect.payload!r} at height {effect.height}"

@@ -156,7 +156,7 @@ class RollbackTrial(Trial):
 
     def _read_log(self, host: Host) -> Any:
         promises = self._protocol.promises
-        return promises.apply_records(promises.none, host.disk.records)
+        return promises.passed(promises.none, host.disk.records)
 
     def _make(self, host: Host, random: Random) -> Replica:
         name, files, parts = host.name, self._files[host.name], self._parts
