@@ -15,6 +15,7 @@ from gridpact.community.actions.registration.update import apply_update
 from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS, Office
+from gridpact.community.periods.ended_own_prices import warn_about_ended_prices
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.settlement import plan_settlement, repriced_days
@@ -126,7 +127,7 @@ def save_settings(
     # Tariffs and certificates take effect through the members' registration on the ledger.
     if (old.tariffs, old.certificates) != (office.settings.tariffs, office.settings.certificates):
         update = plan_refresh(office)
-        if update.changes:
+        if update.changes or list(warn_about_ended_prices(office, update.people)):
             message = Message("This would change invoiced days. Give the price a later first day.")
             raise InputError([Problem("tariffs", message)])
     people, shared = read_people(office.folder), []

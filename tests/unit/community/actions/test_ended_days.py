@@ -25,10 +25,12 @@ from gridpact.apps.cli import app
 from gridpact.community.actions.billing import CancelDocument
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.registration.update import update_of
+from gridpact.community.actions.settings_file import read_settings_text, save_settings
 from gridpact.community.invoicing.labels import summarize
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.membership.directory import read_people
+from gridpact.community.office import KEY
 from gridpact.community.periods.billing import note_estimates
 from gridpact.community.periods.daily_energy import read_days
 from gridpact.community.periods.issue_log import issued_documents
@@ -40,6 +42,7 @@ from gridpact.community.views.document_texts import translate_document
 from gridpact.core.errors import InputError
 from gridpact.core.model import LineKind
 from gridpact.core.text.translation import Translator
+from gridpact.node.signer.keyfile import unlock
 
 CORRECTED = "{2026-01-01 = 12, 2026-11-01 = 10}"
 
@@ -233,3 +236,13 @@ def test_the_refund_of_a_price_correction_is_not_printed_as_a_saving(books, sun,
     invoice = replace(books.new[0], lines=lines)
     invoice = replace(invoice, elsewhere_cents=27 * invoice.energy_wh // 1000)
     assert re.findall(r"\d\.\d\d", " ".join(summarize(invoice, Translator("en")))) == amounts
+
+
+def test_the_settings_reject_a_tariff_that_would_change_only_ended_days(books):
+    join(books.office, add_column(write_table(), "Tarif", "social", ""))
+    end_days(books, 2)
+    old = read_settings_text(books.folder)
+    new = old._replace(text=old.text.replace("\n[tariffs]", "\n[tariffs]\nsocial = 11"))
+    with pytest.raises(InputError):
+        save_settings(books.office, new, unlock(books.folder / KEY), lambda *_: None)
+    assert read_settings_text(books.folder) == old
