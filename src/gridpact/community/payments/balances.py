@@ -29,7 +29,14 @@ from gridpact.community.member_types import find_shared_names, label_member
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.payments.opening_balances import list_opening_documents
-from gridpact.community.payments.set_offs import Position, Transfer, set_off, sum_transfers
+from gridpact.community.payments.set_offs import (
+    Position,
+    Transfer,
+    compute_free_cents,
+    list_brought_forward,
+    set_off,
+    sum_transfers,
+)
 from gridpact.community.periods.issue_log import (
     MemberDocument,
     issued_documents,
@@ -139,23 +146,17 @@ def derive_transfers(office: Office, drafts: Sequence[Document] = ()) -> list[Tr
     latest = read_latest_documents(office) | drafted
     issued = [document for _, _, document in payable_documents(office)]
     items = open_items([*issued, *drafts], payments)
-    moves = [
-        Transfer(amount.reference, document.reference, amount.cents, document.issued)
-        for document in issued
-        for amount in document.brought_forward or ()
-    ]
+    moves = list_brought_forward(issued)
     items |= {name: items[name].after(cents) for name, cents in sum_transfers(moves).items()}
     held = to_replace(office).keys() - drafted.keys()
     attempts, postings = trace_attempts(batches_of(office), payments), _read_postings(office.folder)
     written_off, positions = sum_write_offs(office), []
     for reference, item in items.items():
         sent_cents = sum_underway(attempts.get(reference, ()))
-        cents, document = item.open_cents - sent_cents, latest[reference]
-        # A transaction at the bank may still fail, so nothing that it would leave over counts yet.
-        if not cents or cents * sent_cents < 0 or reference in held:
+        cents = compute_free_cents(item.open_cents, sent_cents, written_off.get(reference, 0))
+        if not cents or reference in held:
             continue
-        if cents < 0:  # A debt that was written off was never received, and so pays nothing.
-            cents = min(0, cents + max(0, written_off.get(reference, 0)))
+        document = latest[reference]
         posting = None if reference in drafted else postings.get((reference, cents > 0))
         rank, day = posting or (math.inf, document.issued)
         positions.append((rank, Position(reference, cents, document, day)))
@@ -425,16 +426,12 @@ def list_write_off_labels(office: Office, reference: str) -> list[str]:
 def trace_carried(office: Office, reference: str) -> set[str]:
     """Return a payment reference, and the later ones onto which its amount was brought forward."""
     references = {reference}
-    for source, target in _read_moves(office):
-        if source in references:
-            references.add(target)
+    for move in _read_moves(office):
+        if move.debt in references:
+            references.add(move.credit)
     return references
 
 
 @cache_accounts
-def _read_moves(office: Office) -> list[tuple[str, str]]:
-    return [
-        (amount.reference, document.reference)
-        for _, _, document in issued_documents(office)
-        for amount in document.brought_forward or ()
-    ]
+def _read_moves(office: Office) -> list[Transfer]:
+    return list_brought_forward(issued.document for issued in issued_documents(office))

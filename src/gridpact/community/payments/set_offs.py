@@ -45,6 +45,25 @@ def find_account(document: Document) -> tuple[str, str]:
     return document.member.id, parse_issuer(document.number)
 
 
+def list_brought_forward(documents: Iterable[Document]) -> list[Transfer]:
+    """Return the transfers by which documents have taken over earlier amounts."""
+    return [
+        Transfer(amount.reference, document.reference, amount.cents, document.issued)
+        for document in documents
+        for amount in document.brought_forward or ()
+    ]
+
+
+def compute_free_cents(open_cents: int, sent_cents: int, written_off_cents: int) -> int:
+    """Return the part of an open amount that can be set off."""
+    cents = open_cents - sent_cents
+    # A transaction at the bank may still fail, so nothing that it would leave over counts yet.
+    if cents * sent_cents < 0:
+        return 0
+    # A debt that was written off was never received, and so pays nothing.
+    return cents if cents > 0 else min(0, cents + max(0, written_off_cents))
+
+
 def set_off(positions: Iterable[Position]) -> list[Transfer]:
     """Settle the debts of each account with its credits.
 

@@ -7,7 +7,13 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.attempts import sum_underway, trace_attempts
 from gridpact.community.database.journal import Account
-from gridpact.community.payments.set_offs import Position, Transfer, set_off, sum_transfers
+from gridpact.community.payments.set_offs import (
+    Position,
+    compute_free_cents,
+    list_brought_forward,
+    set_off,
+    sum_transfers,
+)
 
 if TYPE_CHECKING:
     from gridpact.community.views.books.records import Records
@@ -19,11 +25,7 @@ def sum_set_offs(records: Records, year: int) -> dict[str, int]:
     This applies the rules of `derive_transfers` to the journal, which a year's lock protects.
     """
     issued = [document for _, _, document in records.payable if document.issued.year <= year]
-    moves = [
-        Transfer(amount.reference, document.reference, amount.cents, document.issued)
-        for document in issued
-        for amount in document.brought_forward or ()
-    ]
+    moves = list_brought_forward(issued)
     open_cents = Counter({name: -cents for name, cents in sum_transfers(moves).items()})
     written_off: Counter[str] = Counter()
     postings = {}
@@ -39,11 +41,8 @@ def sum_set_offs(records: Records, year: int) -> dict[str, int]:
     positions = []
     for reference, document in {document.reference: document for document in issued}.items():
         sent_cents = sum_underway(attempts.get(reference, ()))
-        cents = open_cents[reference] - sent_cents
-        if cents * sent_cents < 0 or document.cancels:
-            continue
-        if cents < 0:
-            cents = min(0, cents + max(0, written_off[reference]))
-        positions.append(Position(reference, cents, document, document.issued))
+        cents = compute_free_cents(open_cents[reference], sent_cents, written_off[reference])
+        if cents and not document.cancels:
+            positions.append(Position(reference, cents, document, document.issued))
     positions.sort(key=lambda item: postings.get((item.reference, item.cents > 0), float("inf")))
     return sum_transfers([*moves, *set_off(positions)])
