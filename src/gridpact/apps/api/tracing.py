@@ -236,7 +236,8 @@ def _in_memory(
     if asked.at_s is not None:
         start = asked.at_s + np.round(3600 * hours * np.arange(shape[0])).astype(np.int64)
     part = FlowToTrace(flow, given, given, start)
-    parts = fill_intensities(iter([part]), stores, intensities)
+    mean_hours = hours if shape[0] > 1 or asked.hours else 0.0
+    parts = fill_intensities(iter([part]), stores, intensities, mean_hours)
     return FlowSeries(flow.network, stores, hours, shape[0] != 1, parts)
 
 

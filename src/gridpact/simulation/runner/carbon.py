@@ -74,7 +74,8 @@ class CarbonRun:
         """Look up the carbon intensity of imports for each slot."""
         self.held_ug = [0] * len(self.scenario.members)
         starts = [slot.start_s for slot in self.profiles.slots]
-        self.imports_mg_per_kwh = import_mg_per_kwh(self.policy, starts)
+        lengths = [slot.length_s for slot in self.profiles.slots]
+        self.imports_mg_per_kwh = import_mg_per_kwh(self.policy, starts, lengths)
         network = cast("NetworkPolicy", self.scenario.network)
         self._connections = list_connections(network, self.scenario.members)
         self._tracer = SlotTracer(self._connections, self.network, self.policy.rules)

@@ -53,15 +53,18 @@ def read_carbon(
     return CarbonPolicy(CarbonRules(generation, supplier), constant or 0, file, checks)
 
 
-def import_mg_per_kwh(policy: CarbonPolicy, starts_s: Sequence[int]) -> list[int]:
-    """Return the carbon intensity of imports for the slots with these start times.
+def import_mg_per_kwh(
+    policy: CarbonPolicy, starts_s: Sequence[int], lengths_s: Sequence[int] | int = 1
+) -> list[int]:
+    """Return the mean carbon intensity of imports in the slots with these starts and lengths.
 
     Raises:
         InputError: the intensity file does not cover one of the slots.
     """
     if policy.imports is None:
         return [policy.import_mg_per_kwh] * len(starts_s)
-    intensities: list[int] = read_import_intensity(policy.imports).at(starts_s).tolist()
+    series = read_import_intensity(policy.imports)
+    intensities: list[int] = series.average(starts_s, lengths_s).tolist()
     return intensities
 
 

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import timedelta
 from math import inf
 from typing import TYPE_CHECKING
 
+from gridpact.core.errors import InputError
 from gridpact.core.model.devices import MC_PER_C
 from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import MICRO_PER_CURRENCY
+from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,6 +31,8 @@ SMALL_PRICE_SHARE = 1 / 3
 """Share of the highest plausible price that feed-in and the peak premium stay below: 1 EUR."""
 NEGATIVE_PRICE_SHARE = -1 / 10
 """Lowest plausible mean of a price series, as a share of the highest price: -0.30 EUR."""
+CARBON_MIN_MG_PER_KWH = 1500
+"""Smallest plausible emission factor other than 0. In g/kWh, even that of lignite is below it."""
 
 
 def list_implausible_values(scenario: Scenario) -> list[str]:
@@ -43,6 +48,7 @@ def list_implausible_values(scenario: Scenario) -> list[str]:
                 f"the mean is {mean_c:.0f} degrees Celsius; convert the file if it has Fahrenheit"
             )
     reasons.update(_check_prices(scenario))
+    reasons.update(_check_carbon(scenario))
     reasons.update(_check_members(scenario))
     return [f"{key}{IMPLAUSIBLE}{reason}" for key, reason in reasons.items()]
 
@@ -70,6 +76,25 @@ def _check_prices(scenario: Scenario) -> Iterator[tuple[str, str]]:
     if premium > highest * SMALL_PRICE_SHARE:
         remedy = f"if you mean {premium:g} cents, write {premium / 100:g}"
         yield "agents.peak_premium", f"{premium:g} {currency} per kWh; {remedy}"
+
+
+def _check_carbon(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """Yield the key of each emission factor that seems to be in g/kWh, with the reason."""
+    if (carbon := scenario.carbon) is None:
+        return
+    factors = {
+        "import_mg_per_kwh": carbon.import_mg_per_kwh,
+        "generation_mg_per_kwh": carbon.rules.generation_mg_per_kwh,
+    }
+    if carbon.rules.supplier_mg_per_kwh != carbon.import_mg_per_kwh:  # Equal is the default.
+        factors["supplier_mg_per_kwh"] = carbon.rules.supplier_mg_per_kwh
+    if carbon.imports is not None:
+        with suppress(InputError):  # The loader reports the problems of the file.
+            factors["imports"] = int(read_import_intensity(carbon.imports).mg_per_kwh.max())
+    for key, factor in factors.items():
+        if 0 < factor < CARBON_MIN_MG_PER_KWH:
+            remedy = f"if you mean {factor} g/kWh, write {factor * 1000}"
+            yield f"carbon.{key}", f"{factor} mg/kWh; {remedy}"
 
 
 def _check_members(scenario: Scenario) -> Iterator[tuple[str, str]]:

@@ -79,7 +79,8 @@ def test_a_network_over_time(tmp_path: Path) -> None:
     folder.mkdir()
     (tmp_path / "loads.csv").write_text(TEXT, encoding="utf-8")
     imports = "start,mg_per_kwh\n" + "".join(
-        f"2024-06-01T{hour}:00:00Z,{value}\n" for hour, value in ((12, 1), (13, 2), (14, 3))
+        f"2024-06-01T{hour}:00:00Z,0\n2024-06-01T{hour}:30:00Z,{2 * mean}\n"
+        for hour, mean in ((12, 1), (13, 2), (14, 3))
     )
     (tmp_path / "imports.csv").write_text(imports, encoding="utf-8")
     result = gridpact.trace(

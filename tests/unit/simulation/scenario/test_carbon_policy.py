@@ -12,6 +12,7 @@ from gridpact.core.errors import InputError
 from gridpact.core.model import CarbonPolicy, CarbonRules
 from gridpact.simulation.scenario import load_scenario
 from gridpact.simulation.scenario.carbon_policy import import_mg_per_kwh
+from gridpact.simulation.scenario.implausible_values import list_implausible_values
 
 CASES = Path(__file__).resolve().parents[4] / "cases" / "grid"
 NETWORK = '[network]\nreference = "csv:feeders"\n'
@@ -184,3 +185,27 @@ def test_without_a_network_each_key_is_refused(folder: Path) -> None:
         f"carbon.{key}: has no meaning here: {why}; remove it"
         for key in ("import_mg_per_kwh", "generation_mg_per_kwh")
     ]
+
+
+def test_rows_are_weighted_by_their_time_in_the_slot(folder: Path) -> None:
+    rows = "start,mg_per_kwh\n2020-05-01T23:00Z,100\n2020-05-02T00:00Z,500\n"
+    (folder / "grid.csv").write_text(rows, encoding="utf-8")
+    policy = CarbonPolicy(CarbonRules(0, 0), 0, folder / "grid.csv")
+    assert import_mg_per_kwh(policy, [FIRST_S, FIRST_S + 900], [2 * HOUR, HOUR]) == [300, 200]
+    with pytest.raises(InputError):
+        import_mg_per_kwh(policy, [FIRST_S + 1], 2 * HOUR)
+
+
+@pytest.mark.parametrize(
+    ("keys", "suspects"),
+    [
+        ("import_mg_per_kwh = 400", ["import_mg_per_kwh"]),
+        ("import_mg_per_kwh = 9000\ngeneration_mg_per_kwh = 41", ["generation_mg_per_kwh"]),
+        ('imports = "grid.csv"\nsupplier_mg_per_kwh = 350', ["supplier_mg_per_kwh", "imports"]),
+    ],
+)
+def test_factors_in_grams_give_a_warning(folder: Path, keys: str, suspects: list[str]) -> None:
+    rows = "start,mg_per_kwh\n2020-05-01T23:00Z,0\n2020-05-02T11:00Z,500\n"
+    (folder / "grid.csv").write_text(rows, encoding="utf-8")
+    warnings = list_implausible_values(load_scenario(write(folder, keys)))
+    assert [warning.split()[0] for warning in warnings] == [f"carbon.{key}" for key in suspects]

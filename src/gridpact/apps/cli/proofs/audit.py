@@ -60,7 +60,7 @@ def audit(
         str,
         typer.Option(
             help="Scenario file or built-in name. Also recomputes each slot's power flow and "
-            "carbon tracing."
+            "carbon tracing, with the import intensities that the ledger records."
         ),
     ] = "",
     since: Annotated[
@@ -194,7 +194,7 @@ def _retrace_carbon(folder: Path, scenario: str) -> CarbonAudit:
 
 def _describe_retracing(carbon_audit: CarbonAudit) -> str:
     text = f"carbon traced again in {carbon_audit.slots} slots, "
-    text += f"at most {carbon_audit.largest_ug} ug apart"
+    text += f"at most {carbon_audit.largest_ug} ug apart, with the ledger's import intensities"
     if carbon_audit.pruned:
         text += f"; members' parts of {carbon_audit.pruned} allotments were removed"
     return text

@@ -14,6 +14,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.model.carbon import FlowToTrace, SourceKind
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.carbon import FACTORS
 from gridpact.energy.carbon.checks import T_PER_MWH_MAX
 
@@ -60,19 +61,27 @@ class FlowSeries:
 
 
 def fill_intensities(
-    parts: Iterator[FlowToTrace], stores: tuple[Store, ...], intensities: Intensities
+    parts: Iterator[FlowToTrace],
+    stores: tuple[Store, ...],
+    intensities: Intensities,
+    hours: float = 0.0,
 ) -> Iterator[FlowToTrace]:
     """Fill in the carbon intensity of every active source in each batch.
+
+    Imports get their mean over the `hours` of each snapshot, or with 0 the value at its start.
 
     Raises:
         InputError: a factor matches no source, a source has no factor, or the import intensity file
             does not cover a snapshot.
     """
+    length_s = round(np.clip(hours * SECONDS_PER_HOUR, 1, 2**32))  # The cap avoids an overflow.
     for part in parts:
-        yield _fill_batch(part, {store.store_id for store in stores}, intensities)
+        yield _fill_batch(part, {store.store_id for store in stores}, intensities, length_s)
 
 
-def _fill_batch(part: FlowToTrace, store_ids: set[str], intensities: Intensities) -> FlowToTrace:
+def _fill_batch(
+    part: FlowToTrace, store_ids: set[str], intensities: Intensities, length_s: int
+) -> FlowToTrace:
     """Give each source its own factor, else that of its kind, else the value in the file."""
     network = part.flow.network
     low, high = part.low_t_per_mwh.copy(), part.high_t_per_mwh.copy()
@@ -81,7 +90,7 @@ def _fill_batch(part: FlowToTrace, store_ids: set[str], intensities: Intensities
         if part.start_s is None:
             message = "needs --at, the start of the snapshot; give both"
             raise InputError([Problem("--imports", message)])
-        over_time = intensities.imports.t_per_mwh(part.start_s.tolist())
+        over_time = intensities.imports.t_per_mwh(part.start_s.tolist(), length_s)
         factors["import"] = over_time, over_time
     used = set()
     for column, (name, kind) in enumerate(

@@ -39,10 +39,24 @@ class ImportIntensity:
     step_s: int
     mg_per_kwh: IntArray
 
-    def t_per_mwh(self, times_s: Sequence[int]) -> FloatArray:
-        """Return the intensity at the given times, in t/MWh."""
-        intensities: FloatArray = self.at(times_s) / MG_PER_KWH_PER_T_PER_MWH
+    def t_per_mwh(self, times_s: Sequence[int], length_s: int = 1) -> FloatArray:
+        """Return the mean intensity of the intervals that start at these times, in t/MWh."""
+        intensities: FloatArray = self.average(times_s, length_s) / MG_PER_KWH_PER_T_PER_MWH
         return intensities
+
+    def average(self, starts_s: Sequence[int], lengths_s: Sequence[int] | int) -> IntArray:
+        """Return each interval's time-weighted mean intensity in mg/kWh, rounded half up.
+
+        Raises:
+            InputError: the file does not cover all of an interval.
+        """
+        starts, lengths = np.asarray(starts_s, np.int64), np.asarray(lengths_s, np.int64)
+        self.at([*starts_s, *(starts + lengths - 1).tolist()])  # Rejects times outside the file.
+        row, rest_s = np.divmod(np.stack([starts, starts + lengths]) - self.start_s[0], self.step_s)
+        values = np.append(self.mg_per_kwh, 0)  # An interval may end where the file ends.
+        integral = (values.cumsum() - values)[row] * self.step_s + values[row] * rest_s
+        means: IntArray = (integral[1] - integral[0] + lengths // 2) // lengths
+        return means
 
     def at(self, times_s: Sequence[int]) -> IntArray:
         """Return the intensity, in mg/kWh, of the slot that contains each time.

@@ -100,8 +100,8 @@ def load_flow_series(reference: str, options: ReadOptions, intensities: Intensit
         _reject_injections(options, reference)
         lines = open_solved_flow_lines(path)
         elements = lines.elements
-        parts = fill_intensities(lines.parts(), elements.stores, intensities)
         hours = lines.slot_s / SECONDS_PER_HOUR
+        parts = fill_intensities(lines.parts(), elements.stores, intensities, hours)
         return FlowSeries(elements.network, elements.stores, hours, True, parts)
     network = _network_reference(reference, path)
     if network is not None and options.injections is not None:
@@ -121,7 +121,7 @@ def load_flow_series(reference: str, options: ReadOptions, intensities: Intensit
         traceable.flow, traceable.low_t_per_mwh, traceable.high_t_per_mwh, start
     )
     hours = 1.0 if options.hours is None else options.hours
-    parts = fill_intensities(iter([traceable]), stores, intensities)
+    parts = fill_intensities(iter([traceable]), stores, intensities, options.hours or 0.0)
     return FlowSeries(traceable.flow.network, stores, hours, False, parts, excluded, grid)
 
 
@@ -213,7 +213,8 @@ def _load_injection_series(
     excluded = _list_exclusions(replace(network, loads=injected_loads))
     flows = _solve_batches(GridModel(network), injections, options.policy)
     first = next(flows)
-    parts = fill_intensities(chain([first], flows), (), intensities)
+    mean_hours = hours if injections.step_s or options.hours else 0.0
+    parts = fill_intensities(chain([first], flows), (), intensities, mean_hours)
     return FlowSeries(first.flow.network, (), hours, True, parts, excluded)
 
 
