@@ -7,6 +7,7 @@ from pathlib import Path
 from gridpact.apps.api.functions import Function, hide_frames
 from gridpact.core.user_functions import using_rule
 from gridpact.node import audit_ledger
+from gridpact.node.storage.store import GENESIS
 from gridpact.node.verification.audit import AuditReport
 
 
@@ -15,7 +16,7 @@ def audit(ledger: str | Path, root: str = "", *, market: Function | None = None)
     """Re-execute every block of a ledger; the report has `.ok` and `.violations`.
 
     Args:
-        ledger: the ledger's folder.
+        ledger: the ledger's folder, or the folder of its run.
         root: hash of the last block, from an independent source. Without it, an audit cannot
             detect that the last blocks were removed.
         market: the rule that was passed to `run`, with the same parameters. A ledger stores only
@@ -24,5 +25,8 @@ def audit(ledger: str | Path, root: str = "", *, market: Function | None = None)
     Raises:
         InputError: the folder holds no ledger, or the ledger needs a function that is not given.
     """
+    folder = Path(ledger)
+    if (folder / "ledger" / GENESIS).is_file():
+        folder /= "ledger"
     with using_rule(market):
-        return audit_ledger(Path(ledger), expected_root=root)
+        return audit_ledger(folder, expected_root=root)

@@ -34,6 +34,10 @@ from gridpact.simulation.study.physics import PhysicsCache
 
 CONNECT_S = 10
 """Timeout for connecting to a Dask scheduler."""
+FILE_CHANGED = (
+    "differs from the file with which the sweep began; "
+    "restore it to resume, or start again in another folder"
+)
 RunOrProblems = FinishedRun | list[Problem]
 """The results of a run, or the problems that prevented it."""
 
@@ -133,6 +137,8 @@ def _run_sweep(
         for outcome in outcomes:
             if isinstance(outcome, list):
                 problems += outcome
+                if any(problem.message == FILE_CHANGED for problem in outcome):
+                    break  # The remaining runs would be discarded too.
                 continue
             table.add(outcome)
             emit(done := done + 1, len(variants))
@@ -147,9 +153,13 @@ def _run_sweep(
 
 def _distinct(values: Iterable[object]) -> list[object]:
     """Return the distinct values, reading only enough of an iterable to detect too many."""
+    if isinstance(values, str):
+        return [values]
     # Convert numpy scalars, because the scenario reader does not accept them as integers.
     plain = (getattr(value, "item", lambda value=value: value)() for value in values)
-    return list({repr(value): value for value in islice(plain, VARIANTS_MAX + 1)}.values())
+    # Arithmetic such as 3 * 0.05 leaves noise in the last digits, which prices may not have.
+    rounded = (float(f"{value:.14g}") if isinstance(value, float) else value for value in plain)
+    return list({repr(value): value for value in islice(rounded, VARIANTS_MAX + 1)}.values())
 
 
 def _run_here(
@@ -215,7 +225,12 @@ def _run_one(file: Path, content: Mapping[str, Any], variant: Variant) -> RunOrP
     """Run one variant; problems are returned because these errors cannot cross processes."""
     try:
         scenario = read_variant(file, content, variant.changes)
-        return tabulate_run(variant, study_scenario(scenario, _PHYSICS))
+        study = study_scenario(scenario, _PHYSICS)
+        # Each run reads the files again, but its row carries the hash from the start of the sweep.
+        if changed := set(study.sources) ^ set(variant.sources):
+            names = sorted({source.rpartition(" ")[0] for source in changed})
+            return [Problem(name, FILE_CHANGED) for name in names]
+        return tabulate_run(variant, study)
     except InputError as error:
         return [
             Problem(f"{variant}: {problem.where}", problem.message) for problem in error.problems

@@ -37,6 +37,8 @@ class Variant:
     changes: Changes
     inputs_sha256: str
     """Hash of all inputs: the scenario, its data files, and the gridpact and plug-in versions."""
+    sources: tuple[str, ...] = ()
+    """Name and hash of each data file when the sweep began."""
 
     def __str__(self) -> str:
         return ", ".join(f"{field} = {shown(value)}" for field, value in self.changes.items())
@@ -108,7 +110,7 @@ def read_variants(
         market, others = _split(changes)
         inputs = {"file": with_changes(content, others), "market": market}
         files = list_sources(scenario, sources[cache_key])
-        variants.append(Variant(changes, _hash(inputs, files)))
+        variants.append(Variant(changes, _hash(inputs, files), files))
     if failures:
         swept = {field for field, values in grid.items() if len(values) > 1}
         raise InputError([_with_values(*failure, swept) for failure in failures.items()])

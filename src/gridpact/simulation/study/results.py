@@ -85,6 +85,8 @@ class Study:
     seller_baseline_nano: int = 0
     netting_nano: int = 0
     """Part of all members' gain from covering a member's import with its own export."""
+    sources: tuple[str, ...] = ()
+    """Name and hash of each data file that the run read."""
 
     @property
     def net_import_wh(self) -> int:
@@ -152,6 +154,7 @@ def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
         buyer_baseline_nano=result.gains.buyer_baseline_nano,
         seller_baseline_nano=result.gains.seller_baseline_nano,
         netting_nano=result.netting_nano,
+        sources=result.sources,
         carbon=carbon_totals(result),
         transactions=result.ledger.transactions,
         transaction_bytes=result.sizes["envelopes"] + result.sizes["payloads"],

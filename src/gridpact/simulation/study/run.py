@@ -29,6 +29,7 @@ from gridpact.simulation.runner.quoter import Quoter
 from gridpact.simulation.runner.trader import summarize_slot
 from gridpact.simulation.scenario import load_profiles
 from gridpact.simulation.scenario.setting_effects import is_about_setting, list_ineffective_settings
+from gridpact.simulation.scenario.sources import list_sources
 from gridpact.simulation.study.accounts import AccountSums
 from gridpact.simulation.study.coverage import NotCoveredError, list_uncovered
 from gridpact.simulation.study.frames import FrameBuilder
@@ -90,6 +91,7 @@ class _ArrayStudy:
             None if self._lines is None else Physics(scenario, profiles, self._lines, cache)
         )
         self._carbon = None if self._physics is None else self._physics.carbon
+        self._sources = list_sources(scenario, profiles.sources)
         self._bought_wh = self._supplied_wh = 0
         """Consumption in the traced slots that came from members, and from the supplier."""
         self._slots, self._grid_slots = FrameBuilder(SLOTS), FrameBuilder(GRID_SLOTS)
@@ -132,6 +134,7 @@ class _ArrayStudy:
             buyer_baseline_nano=-paid_nano,
             seller_baseline_nano=received_nano,
             netting_nano=baseline.netting_nano,
+            sources=self._sources,
             carbon=self._sum_carbon(rows, carbon_slots),
             transactions=transactions,
             transaction_bytes=transaction_bytes,

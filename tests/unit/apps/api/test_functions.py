@@ -86,6 +86,7 @@ def test_an_audit_needs_the_same_rule(tmp_path):
 
     assert asyncio.run(audit_in_a_notebook()).ok
     assert gridpact.verify_bill(result.prove_bill("ada"), result.manifest.record_hash)
+    assert gridpact.audit(result.ledger.parent, market=partial(fixed, price=120_000)).ok
     assert not gridpact.audit(result.ledger, market=partial(fixed, price=120_001)).ok
     with pytest.raises(InputError, match="Python function fixed"):
         gridpact.audit(result.ledger)

@@ -47,6 +47,14 @@ def table(scenario):
     return gridpact.sweep(scenario, GRID, jobs=1)
 
 
+@pytest.fixture
+def feeder(tmp_path):
+    (tmp_path / "grid").mkdir()
+    for name, text in FEEDER.items():
+        (tmp_path / name).write_text(text)
+    return tmp_path
+
+
 def sweep_problems(scenario, grid, **options):
     with pytest.raises(InputError) as refusal:
         gridpact.sweep(scenario, grid, jobs=1, **options)
@@ -112,10 +120,8 @@ def test_a_folder_takes_more_values_and_nothing_else(scenario, tmp_path, monkeyp
 
 
 @pytest.mark.parametrize("file", ["grid/lines.csv", "carbon.csv"])
+@pytest.mark.usefixtures("feeder")
 def test_network_and_carbon_files_identify_a_run(tmp_path, file):
-    (tmp_path / "grid").mkdir()
-    for name, text in FEEDER.items():
-        (tmp_path / name).write_text(text)
     options = {"out": tmp_path / "out", "jobs": 1}
     gridpact.sweep(tmp_path, {"seed": [1]}, **options)
     assert len(gridpact.sweep(tmp_path, {"seed": [1, 2]}, **options)) == 2
@@ -167,3 +173,31 @@ def test_the_command_reads_fields_as_they_are_typed(scenario, tmp_path):
     assert wrong.code == 2
     assert "--vary seed: has no values; write FIELD=VALUE,VALUE" in wrong.err
     assert "days is given twice" in wrong.err
+
+
+@pytest.mark.parametrize("market", ["auction", "sharing"])
+def test_a_file_that_changes_during_a_sweep_stops_it(feeder, market):
+    def edit(done, total):
+        if done == 1:
+            (feeder / "carbon.csv").write_text(FEEDER["carbon.csv"].replace("45", "90"))
+
+    grid, out = {"market": [market], "seed": [1, 2, 3]}, feeder / "out"
+    (problem,) = sweep_problems(feeder, grid, out=out, progress=edit)
+    assert problem.startswith("carbon.csv:")
+    assert len(pl.read_parquet(out / FILE)) == 1
+    (feeder / "carbon.csv").write_text(FEEDER["carbon.csv"])
+    resumed = gridpact.sweep(feeder, grid, out=out, jobs=1)
+    assert_frame_equal(resumed, gridpact.sweep(feeder, grid, jobs=1))
+
+
+def test_a_carbon_file_finer_than_the_slots_counts_with_its_mean(feeder):
+    grid = {"market": ["auction", "sharing"]}
+    constant = gridpact.sweep(feeder, grid, jobs=1)
+    rows = (f"2016-06-09T{h:02}:00Z,100000\n2016-06-09T{h:02}:30Z,800000\n" for h in range(24))
+    (feeder / "carbon.csv").write_text("start,mg_per_kwh\n" + "".join(rows))
+    assert gridpact.sweep(feeder, grid, jobs=1)["load_ug"].equals(constant["load_ug"])
+
+
+def test_computed_prices_and_a_single_text_are_valid_values(scenario):
+    grid = {"tariff.retail": [3 * 0.1, 0.3], "market": "uniform"}
+    assert gridpact.sweep(scenario, grid, jobs=1).select(*grid).rows() == [(0.3, "uniform")]
