@@ -154,7 +154,8 @@ def _upstream_grid(names: Iterable[str], trader: DayTrader, slot: int) -> GridPa
         shunts=(),
         loads=(),
     )
-    (rate,) = import_mg_per_kwh(carbon, [trader.profiles.slots[slot].start_s])
+    interval = trader.profiles.slots[slot]
+    (rate,) = import_mg_per_kwh(carbon, [interval.start_s], interval.length_s)
     return GridPart(network, {grids[0].external_grid_id: rate * T_PER_MWH_PER_MG_PER_KWH})
 
 
