@@ -51,7 +51,7 @@ LAST_RESTORE = "last-restore.json"
 """Record of the latest confirmed restore, which stays."""
 ENDED_ACCESS = Message(
     "All sign-ins, invitations, links for a new password, backup codes and read-only tokens from "
-    "the backup have ended, and consents to the totals count only once they are given again. "
+    "before have ended, and consents to the totals count only once they are given again. "
     "Tell the members and auditors."
 )
 LOST_DECISIONS = (
@@ -100,6 +100,15 @@ class Restore(msgspec.Struct, frozen=True):
     is_confirmed: bool = True
     is_reviewed: bool = True
     """Whether the office has stated that it has gone through `LOST_DECISIONS`."""
+    is_takeover: bool = False
+    """Whether the records came from the partners' copy instead of a backup."""
+
+    @property
+    def title(self) -> Message:
+        """A heading that says where the records came from."""
+        if self.is_takeover:
+            return Message("The office was taken over with the partners' copy")
+        return Message("The data was restored from a backup")
 
 
 class _LostDocuments(msgspec.Struct, frozen=True):
@@ -235,7 +244,7 @@ def require_matched_entries(office: Office) -> None:
         entries = select_entries(db).values()
     if labels := [e.label for e in entries if e.id > last_entry and e.state in PENDING]:
         text = Message(
-            "No file was written. This folder was restored from a backup, and these unmatched "
+            "No file was written. This folder was restored or taken over, and these unmatched "
             "bank entries may be debits or payouts that it does not know: {entries}. {remedy}",
             entries=", ".join(labels[:10]) + (", …" if labels[10:] else ""),
             remedy=Message(
@@ -252,12 +261,15 @@ def finish_restore(office: Office) -> None:
     (office.folder / RESTORED).unlink(missing_ok=True)
 
 
-def confirm_restore(office: Office, last_number: str | None = None) -> None:
+def confirm_restore(
+    office: Office, last_number: str | None = None, *, is_takeover: bool = False
+) -> None:
     """Let a restored folder issue documents and SEPA files again.
 
     Args:
         last_number: the highest number that was really issued; numbering continues after it.
             Commas separate the numbers of several sequences.
+        is_takeover: whether the records came from the partners' copy.
     Raises:
         InputError: it is not a document number, or the records have a higher one.
     """
@@ -276,7 +288,8 @@ def confirm_restore(office: Office, last_number: str | None = None) -> None:
     latest = read_restore(office.folder)
     if latest.is_confirmed:  # A copy without a mark cannot be told from a repeated confirmation.
         latest = Restore(latest.number + 1, is_reviewed=False)
-    write_list(office.folder / LAST_RESTORE, [replace(latest, is_confirmed=True)])
+    latest = replace(latest, is_confirmed=True, is_takeover=is_takeover)
+    write_list(office.folder / LAST_RESTORE, [latest])
     (office.folder / MARK).unlink(missing_ok=True)
     sync_folder(office.folder)
 

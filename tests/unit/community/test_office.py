@@ -556,7 +556,7 @@ def test_a_correction_says_what_it_does_before_it_is_written(office: Office) -> 
     close(office, "2026-11", unlock(office.folder / KEY), TODAY)
     before = dict(office.entries)
     found = import_of(office, days, {}, estimates=False)
-    span = "on the next document, for the energy of 2 days from 2026-11-01 to 2026-11-03"
+    span = "on the next regular document, for the energy of 2 days from 2026-11-01 to 2026-11-03"
     told = [f"Ada Moser gets 0.96 EUR {span}", f"Sun GmbH owes 0.80 EUR {span}"]
     assert (found.corrections, office.entries) == (told, before)
     office.write(found.tasks, unlock(office.folder / KEY))
@@ -567,6 +567,6 @@ def test_a_correction_says_what_it_does_before_it_is_written(office: Office) -> 
         f"Name;Zählpunkt;Richtung;bis\nAda Moser;{ADA};Verbrauch;\n{SUNS[:-1]}29.11.2026"
     )
     assert update_of(office, path).corrections == [
-        "Ada Moser gets 0.96 EUR on the next document, for the energy of 2026-11-30",
-        "Sun GmbH owes 0.80 EUR on the next document, for the energy of 2026-11-30",
+        "Ada Moser gets 0.96 EUR on the next regular document, for the energy of 2026-11-30",
+        "Sun GmbH owes 0.80 EUR on the next regular document, for the energy of 2026-11-30",
     ]

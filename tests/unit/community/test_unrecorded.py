@@ -180,6 +180,7 @@ def test_recovered_documents_are_sent_only_on_request_and_the_rest_is_explained(
     do(folder, AddManualRow("m1", 350, "Reminder"))
     do(folder, ClosePeriod("2026-06"))
     restored = restore(backup, folder)
+    assert "documents of 0 periods" in run("community", "status", restored)
     outcome = do(restored, RecoverDocuments())
     assert "entries_not_recovered" in {finding.code for finding in outcome.findings}
     outcome = do(restored, RecoverDocuments(accepted=["all"]))

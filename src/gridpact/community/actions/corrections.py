@@ -46,7 +46,8 @@ class Correction(NamedTuple):
     replaces: str
     """Number of the cancelled document whose replacement shows the change.
 
-    It is empty if the change appears on the member's next document.
+    It is empty if the change waits for the next period to be closed. A replacement takes only
+    the energy of its own period.
     """
     days: tuple[date, ...]
     """The days whose amounts change."""
@@ -71,7 +72,7 @@ class Correction(NamedTuple):
             Message("before VAT", context="correction") if self.before_vat else "",
             Message("on the document in place of {replaces},", replaces=self.replaces)
             if self.replaces
-            else Message("on the next document,"),
+            else Message("on the next regular document,"),
             Message("for the energy of {first}", first=first)
             if first == last
             else Message(

@@ -76,7 +76,7 @@ def _describe_requests(office: Office, people: Sequence[Person]) -> Iterator[str
 
 
 def _describe_network(office: Office) -> Iterator[str]:
-    advice = f"see `{shlex.join(['gridpact', 'doctor', str(office.folder)])}`"
+    advice = f"see `{shlex.join(['gridpact', 'validator', 'doctor', str(office.folder)])}`"
     if (peers := read_peer_status(office.folder)) is None:
         yield f"! the node does not answer; {advice}"
         return

@@ -30,7 +30,7 @@ __all__ = ["FILE_RESTORED", "check_files", "count_unexecuted", "list_missed_paym
 
 FILE_RESTORED = "file_restored"
 _RESTORED = Message(
-    "This file is older than the restore from a backup, so the bank may have it already, or it "
+    "This file is older than the restore or takeover, so the bank may have it already, or it "
     "may have been withdrawn. Check your online banking first, and book its statements."
 )
 

@@ -18,6 +18,7 @@ from gridpact.community.periods.issue_log import (
     MemberDocument,
     Numbering,
     issued_documents,
+    read_closed_bills,
 )
 from gridpact.community.periods.mail import (
     SENT,
@@ -58,6 +59,7 @@ __all__ = [
     "name_set_off",
     "page_of",
     "parse_issuer",
+    "read_closed_bills",
     "read_design",
     "read_logo",
     "repair_bics",

@@ -109,7 +109,7 @@ def check_bank_records(office: Office, today: date) -> Iterator[Finding]:
         yield Finding("statement_held", Level.CONFIRM, text)
     if is_restored(office.folder):
         text = Message(
-            "This folder was restored from a backup. Check that members do not have these "
+            "This folder was restored or taken over. Check that members do not have these "
             "documents already, and that the bank does not have their payments."
         )
         yield Finding("restored", Level.CONFIRM, text)

@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
+from gridpact.community.database.batches import select_all_batches
+from gridpact.community.database.connection import read_database
 from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.governance.policy_texts import describe_former_deputy
 from gridpact.community.office import LEDGER, Office, command_line
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
 from gridpact.community.payments.held_files import list_bank_files, locate_file
 from gridpact.community.periods.issue_log import DOCUMENTS
-from gridpact.core.errors import Problem
+from gridpact.core.errors import GridpactError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.node.client.submission import runs_by_itself
@@ -71,19 +73,31 @@ def list_held_back(folder: Path, paths: Iterable[Path] | None = None) -> list[Pa
     """Return the invoices and SEPA files that no partner holds and no person has released.
 
     Args:
-        paths: the files to examine; by default all.
+        paths: the files to examine; by default all but the withdrawn SEPA files.
     """
     if (status := read_status(folder)) is None:
         return []
     store = open_store(folder)
     sealing, released = store.read_sealing(), store.read_state(RELEASED, set[str]) or set()
     serials = {} if sealing is None or status.state == "diverged" else sealing.first_serials
-    return sorted(
+    held = sorted(
         path
         for path in (list_outgoing(folder) if paths is None else paths)
         if (name := identify_file(folder, path)) not in released
         and not status.has_confirmed(serials.get(name, 0))
     )
+    withdrawn = _list_withdrawn(folder) if held and paths is None else set()
+    return [path for path in held if path.name not in withdrawn]
+
+
+def _list_withdrawn(folder: Path) -> set[str]:
+    try:
+        with read_database(folder) as db:
+            # The name of a deleted file can be used again, so the latest batch decides.
+            latest = {batch.file: batch for batch in select_all_batches(db)}
+    except GridpactError:  # The state of the copy matters most when the database is lost.
+        return set()
+    return {name for name, batch in latest.items() if batch.is_withdrawn}
 
 
 def check_copied(folder: Path, paths: Iterable[Path] | None = None) -> list[Finding]:

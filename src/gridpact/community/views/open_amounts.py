@@ -44,6 +44,12 @@ class OpenAmount(NamedTuple):
         return not (due.sent or due.waits_for) and abs(due.cents) <= REMAINDER_MAX_CENTS
 
 
+def list_debts(dues: Iterable[Due]) -> list[int]:
+    """Return the cents owed on each invoice. A pending debit of a paid invoice is no debt."""
+    open_cents = {due.item.reference: due.item.open_cents for due in dues}
+    return [cents for cents in open_cents.values() if cents > 0]
+
+
 def list_open_amounts(
     dues: Iterable[Due],
     records: Records,

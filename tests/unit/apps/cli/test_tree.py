@@ -194,7 +194,7 @@ def read_texts(path):
         return text
     nodes = ast.walk(ast.parse(text))
     strings = (n.value for n in nodes if isinstance(n, ast.Constant) and isinstance(n.value, str))
-    lists = re.findall(r'shlex\.join\(\s*\["gridpact", "([\w-]+)"', text)
+    lists = re.findall(r"shlex\.join\(\s*\[.gridpact., ['\"]([\w-]+)", text)
     hints = re.findall(r"command_line\(\s*['\"]([\w-]+)", text)
     commands = [*(f"gridpact {n}" for n in lists), *(f"community {n}" for n in hints)]
     return "\0".join([*strings, *commands])

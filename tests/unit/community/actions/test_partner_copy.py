@@ -1,5 +1,6 @@
 """The partners' copy in a consortium: what it holds, what waits for it, and the takeover."""
 
+import html
 import json
 import re
 import shutil
@@ -38,7 +39,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, MARKET, Office
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.restore import mark_as_backup
+from gridpact.community.restore import mark_as_backup, read_restore
 from gridpact.community.views.office_copy import list_held_back, open_store, read_status
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import SlotOrders
@@ -291,6 +292,9 @@ def test_traded_days_are_recovered_when_the_copy_lacks_a_close(partners):
     assert read_status(partners.deputy).has_deputy_taken_over
     for command in (("community", "status"), ("proposal", "list")):
         assert "propose a new one" in run(*command, partners.deputy)
+    assert (restore := read_restore(partners.deputy)).is_takeover
+    with clicking(partners.deputy, can_write=False) as client:
+        assert str(restore.title) in html.unescape(client.get(BACKUPS).text)
     # The close has made the days final, so the ledger lacks the readings of the charts.
     run("community", "recover", partners.deputy, "--accept", "all")
     assert not list_codes("recover", partners.deputy) & {"entries_unrecorded", "rows_unknown"}
@@ -478,3 +482,16 @@ def test_after_an_erasure_every_copy_holds_only_what_the_office_retains(partners
             retained,
         )
         assert read_records(copy) == read_records(office)
+
+
+def test_a_withdrawn_file_is_neither_held_back_nor_released(partners, monkeypatch):
+    office = partners.office
+    run("community", "close", office, PERIOD)
+    go_offline(partners)
+    monkeypatch.setattr(Office, "is_rehearsal", False)
+    call("community", "bank", "sepa", office)
+    withdrawn, *others = list_held_back(office)
+    run("community", "bank", "withdraw", office, withdrawn.name)
+    assert list_held_back(office) == others
+    run("community", "copy", office, "--release")
+    assert not withdrawn.exists()

@@ -229,7 +229,7 @@ def test_an_import_announces_corrections_by_seller(billed):
     cancel(billed, "2026-m5-0001", unlock(billed.folder / KEY), TODAY)
     path = write_readings(billed, date(2026, 11, 30), 1, Ada=0.5)
     text = call("community", "import", billed.folder, path).out
-    assert "Ada gets 0.24 EUR on the next document" in text
+    assert "Ada gets 0.24 EUR on the next regular document" in text
     assert "Ada gets 0.30 EUR before VAT on the document in place of 2026-m5-0001" in text
     assert "Rosa owes" not in text
 

@@ -90,7 +90,7 @@ def test_an_outage_a_dead_meter_and_a_debt_lose_no_energy(tmp_path):
     # Ben's 8 kWh from Sun are billed later, at 17.5 cents, the middle of the price band.
     output = run("community", "import", folder, files[2])
     for party in ("Sun GmbH gets", "Ben Kern owes"):
-        assert f"{party} 1.40 EUR on the next document" in output
+        assert f"{party} 1.40 EUR on the next regular document" in output
     assert "audit ok" in run("audit", folder / "ledger")
 
 

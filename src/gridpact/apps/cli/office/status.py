@@ -26,6 +26,7 @@ def status(folder: Folder) -> None:
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.views.anchoring import check_anchors
     from gridpact.community.views.checks import check_statements
+    from gridpact.community.views.documents import read_closed_bills
     from gridpact.community.views.eda import check_points
     from gridpact.community.views.erasure import describe_erasures
     from gridpact.community.views.mailbox import check_mailbox, read_state
@@ -62,7 +63,8 @@ def status(folder: Folder) -> None:
     if exposure := find_exposure(office.view):
         typer.echo(f"! {exposure.describe(folder)}")
     if settled := [*days, *get_mode(office).list_unbilled_days()]:
-        periods = counted(len(office.issued_periods()), "period")
+        # A period that only the ledger has is reported above, and has no documents here.
+        periods = counted(len(office.issued_periods() & read_closed_bills(office).keys()), "period")
         typer.echo(f"last settled day: {max(settled)}; documents of {periods}")
     read = days_with_readings(office)
     waiting = waiting_days(office, people, read)

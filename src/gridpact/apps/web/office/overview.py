@@ -17,6 +17,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.views.books.cash_flow import shift_month
 from gridpact.community.views.energy.types import Totals, sum_by_month
+from gridpact.community.views.open_amounts import list_debts
 from gridpact.community.views.summary.types import Saving
 
 _MEMBER_ROWS = 7
@@ -58,7 +59,7 @@ def show_overview(request: WebRequest, month: FromQuery[str] = "") -> Response[A
         member_count=len(snapshot.members),
         member_rows=member_rows[:_MEMBER_ROWS],
         member_tabs=list_tabs(member_rows, {"month": f"{first:%Y-%m}"}),
-        debts=[amount.due.cents for amount in finances.open_amounts if amount.due.cents > 0],
+        debts=list_debts(amount.due for amount in finances.open_amounts),
         tasks=sorted(
             (task for tasks in sections for task in tasks), key=lambda task: _URGENCY[task.tone]
         ),

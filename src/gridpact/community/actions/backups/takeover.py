@@ -235,7 +235,7 @@ def take_over(
             reseal_mail_password(folder, account, reader, key.public)
         renewed = 0 if key.public == head.office_key else _renew_member_keys(office, key)
         code = new_code(folder / KEY, passphrase)
-        confirm_restore(office)
+        confirm_restore(office, is_takeover=True)
         _log_takeover(office)
         replace_copy(office, key)
         (folder / NEW_KEY).unlink(missing_ok=True)

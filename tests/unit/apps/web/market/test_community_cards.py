@@ -132,9 +132,9 @@ def test_a_consent_from_before_a_restore_counts_only_when_given_again(small, tmp
     copy, _ = back_up(small, tmp_path / "usb", datetime(2026, 12, 3, tzinfo=UTC))
     with browse(copy, "m7") as client:
         assert HIDDEN in read_card(client, "totals")
-        assert "backup" in read_card(client, "consent")
+        assert "earlier copy" in read_card(client, "consent")
         answer(client, "m8", "Agree")
-        assert "backup" not in read_card(client, "consent")  # m1 had never agreed
+        assert "earlier copy" not in read_card(client, "consent")  # m1 had never agreed
         confirm_restore(Office.open(copy))
         switch_member(client, "m7")
         assert client.post("/me/details", data={"letters_by_email": "on"}).status_code == 200

@@ -169,7 +169,7 @@ def test_a_correction_is_announced_for_the_document_that_will_have_it(office: Of
     path.write_text(f"Name;Zählpunkt;Preis ct/kWh\nAda Moser;{ADA};10\nSun GmbH;{SUN};10\n")
     span = "for the energy of 30 days from 2026-11-01 to 2026-11-30"
     assert update_of(office, path).corrections == [
-        f"Ada Moser gets 4.80 EUR on the next document, {span}"
+        f"Ada Moser gets 4.80 EUR on the next regular document, {span}"
     ]
     cancel(office, "2026-0001", key, TODAY)
     assert update_of(office, path).corrections == [
@@ -296,3 +296,20 @@ def test_a_document_that_counts_on_a_lost_file_is_named(office: Office) -> None:
     commands = re.findall(r"^  gridpact (.*)", said.output, re.MULTILINE)
     assert [CliRunner().invoke(app, one.split()).exit_code for one in commands] == [0, 0]
     assert is_collected_anew(Office.open(office.folder))
+
+
+def test_a_correction_passes_another_periods_replacement_and_is_billed_later(
+    office: Office,
+) -> None:
+    key, parent, today = unlock(office.folder / KEY), office.folder.parent, date(2027, 1, 3)
+    month(office)
+    take(office, *(day_file(parent, date(2026, 12, 1) + timedelta(n)) for n in range(62)))
+    for period in ("2026-11", "2026-12"):
+        close(office, period, key, today)
+    take(office, day_file(parent, date(2026, 11, 30), sun=0))
+    december = read_bills(office, "2026-12")[0].documents[0]
+    cancel(office, december.number, key, today)
+    close(office, "2026-12", key, today)
+    assert last_document(office, "2026-12").total_cents == december.total_cents
+    close(office, "2027-01", key, date(2027, 2, 3))
+    assert read_bills(office, "2027-01")[0].documents[0].total_cents == december.total_cents - 96

@@ -25,6 +25,7 @@ from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.views.documents import DOCUMENTS, by_hand, letters_of
 from gridpact.community.views.office_copy import require_copied
+from gridpact.community.views.open_amounts import list_debts
 from gridpact.community.views.periods import State
 
 if TYPE_CHECKING:
@@ -68,9 +69,7 @@ def show_period(request: WebRequest, name: FromPath[str]) -> Response[str]:
         cancelled=cancelled,
         delivery=delivery,
         unpaid_cents=sum(
-            due.cents
-            for due in snapshot.dues
-            if due.cents > 0 and not numbers.isdisjoint(due.item.documents)
+            list_debts(due for due in snapshot.dues if not numbers.isdisjoint(due.item.documents))
         ),
         correcting=[other for other in periods.values() if _corrects(other, period)],
     )

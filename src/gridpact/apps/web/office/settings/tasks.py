@@ -54,13 +54,13 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         tasks.append(Task(title, detail, Message("Propose"), path, "network"))
     if is_demo(office.folder):
         return tasks
-    if not read_restore(office.folder).is_reviewed:
-        title = Message("The data was restored from a backup")
+    if not (restore := read_restore(office.folder)).is_reviewed:
+        title = restore.title
         detail = Message(
             "Later changes of mandates, bank accounts, memberships, logins and passwords are "
             "missing. Repeat them before the next direct debit."
         )
-        tasks.append(Task(title, detail, Message("Check the restore"), BACKUPS, "alert", "bad"))
+        tasks.append(Task(title, detail, Message("Check the records"), BACKUPS, "alert", "bad"))
     # Backups are dated by the wall clock, even in a rehearsal.
     wall_time = datetime.fromtimestamp(time.time(), now.tzinfo) if office.is_rehearsal else now
     tasks += _check_backups(snapshot, wall_time)
