@@ -29,7 +29,12 @@ from gridpact.community.payments.balances import (
     entries_of,
     read_owners,
 )
-from gridpact.community.payments.batches import files_for_bank, prepare, take_back
+from gridpact.community.payments.batches import (
+    files_for_bank,
+    prepare,
+    require_issued_items,
+    take_back,
+)
 from gridpact.community.payments.cash import add_cash_payment, record_cash_payment
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
 from gridpact.community.payments.double_payments import check_double_payments
@@ -276,6 +281,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         require_latest_records(office.folder)  # The partners' may have these debits already.
         require_matched_entries(office)
         files = files_for_bank(office, datetime.combine(today, time()))
+        require_issued_items(office, files)
         findings = [
             *list_left_out(files.left_out),
             *check_unmatched_entries(office),

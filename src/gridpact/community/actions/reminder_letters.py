@@ -20,6 +20,7 @@ from gridpact.community.office import Office
 from gridpact.community.payments.balances import booked_until
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.periods.issue_log import require_payable
 from gridpact.community.periods.mail import list_paper_members
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
@@ -77,6 +78,7 @@ def send_reminders(
         and reminder.member not in on_paper
         and address_of(records.parties[reminder.member])
     ]
+    require_payable(office, (item.number for reminder in pending for item in reminder.items))
     if pending:
         with Mailer(office, password, datetime.now(office.settings.zone)) as mailer:
             for reminder in pending:

@@ -22,6 +22,7 @@ from gridpact.community.mail_server.failures import MailFailure
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.periods.issue_log import require_payable
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.records import Records, read_records
 from gridpact.community.views.checks import check_statements, list_gap_payers
@@ -90,6 +91,7 @@ class Remind(Action[Reminders, list[Reminder]]):
             chosen = [item for item in due.reminders if identify_reminder(item) in self.selected]
             if len(chosen) != len(set(self.selected)):
                 raise InputError([Problem("", OUTDATED)])
+        require_payable(office, (item.number for letter in chosen for item in letter.items))
         withheld = payers - {item.member for item in chosen}
         numbers = {
             item.number

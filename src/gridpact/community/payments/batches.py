@@ -22,7 +22,7 @@ from gridpact.community.office import command_line
 from gridpact.community.payments.balances import FOLDER, batches_of, payments_of
 from gridpact.community.payments.held_files import HELD, locate_file
 from gridpact.community.payments.orders import plan_files
-from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.periods.issue_log import issued_documents, require_payable
 from gridpact.community.restore import (
     finish_restore,
     is_restored,
@@ -59,6 +59,11 @@ def files_for_bank(office: Office, now: datetime) -> SepaFiles:
     return plan_files(office, _list_batches(office, without=unwritten), now)
 
 
+def require_issued_items(office: Office, files: SepaFiles) -> None:
+    """Raise InputError if the files rest on a document whose issue is unfinished."""
+    require_payable(office, (item.reference for batch in files.batches for item in batch.items))
+
+
 def prepare(
     office: Office, now: datetime, *, is_held: bool = False
 ) -> tuple[dict[Path, str], list[Problem]]:
@@ -73,14 +78,15 @@ def prepare(
     Returns:
         A summary of each file to send, and the reasons for all that was left out.
     Raises:
-        InputError: the community's own data are wrong, a restore is not complete, or the
-            community is a rehearsal.
+        InputError: the community's own data are wrong, a restore or an issue is not complete, or
+            the community is a rehearsal.
     """
     require_confirmed_restore(office)
     require_matched_entries(office)
     finished, unwritten = _find_interrupted(office)
     known = _list_batches(office, without=unwritten)
     files = plan_files(office, known, now)
+    require_issued_items(office, files)
     if office.is_rehearsal and files.batches:
         raise build_stop(
             "rehearsal", [Problem(str(office.folder), _describe_rehearsal(office, files.batches))]

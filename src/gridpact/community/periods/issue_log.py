@@ -26,12 +26,13 @@ from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.supply.bills import seller_bill
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.office import Office
 
 DOCUMENTS, PLAN = "documents", "issued.json"
+_CONTINUE_BILLING = Message("Billing this period was interrupted. Continue it on the Billing page.")
 _read_all_bills = cache_query(partial(select_bills, with_proofs=False))
 
 
@@ -123,14 +124,46 @@ def require_issued(office: Office, period: str = "") -> bool:
         if not is_on_ledger(office, name, bills):
             if name == period:
                 return False
-            text = Message(
-                "Closing this period was interrupted. Close it again: `{command}`",
-                command=command_line("close", office.folder, name),
-            ).in_browser(
-                Message("Billing this period was interrupted. Continue it on the Billing page.")
-            )
+            # Nothing is stored after an unfinished bill, so the last one tells the command.
+            if number := bills[-1].bill.partition(".cancelled-")[2]:
+                text = Message(
+                    "Cancelling {number} was interrupted. Cancel it again: `{command}`",
+                    number=number,
+                    command=command_line("cancel", office.folder, number),
+                )
+            else:
+                text = Message(
+                    "Closing this period was interrupted. Close it again: `{command}`",
+                    command=command_line("close", office.folder, name),
+                )
+            text = text.in_browser(_CONTINUE_BILLING)
             raise build_stop("close_interrupted", [Problem(name, text)])
     return True
+
+
+def require_payable(office: Office, names: Iterable[str]) -> None:
+    """Stop a payment or a reminder for documents whose issue is unfinished.
+
+    The PDFs are the last step of an issue, and they announce the direct debits.
+
+    Args:
+        names: the documents' numbers or payment references.
+    Raises:
+        InputError: the ledger lacks any document, or one of these has no PDF.
+    """
+    require_issued(office)
+    wanted = set(names)
+    for period, bills in read_closed_bills(office).items():
+        folder = office.folder / DOCUMENTS / period
+        for item in (item for bill in exclude_forgotten(office, bills) for item in bill.documents):
+            is_wanted = item.number in wanted or item.reference in wanted
+            if is_wanted and not (folder / f"{item.number}.pdf").exists():
+                text = Message(
+                    "{number} has no PDF. Close its period again: `{command}`",
+                    number=item.number,
+                    command=command_line("close", office.folder, period),
+                ).in_browser(_CONTINUE_BILLING)
+                raise build_stop("close_interrupted", [Problem(period, text)])
 
 
 class Numbering:

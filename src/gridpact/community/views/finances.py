@@ -16,7 +16,7 @@ from gridpact.community.database.reminders import Reminder, select_reminders
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.database.versions import read_version
 from gridpact.community.payments.balances import batches_of, booked_until, dues, entries_of
-from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.batches import files_for_bank, require_issued_items
 from gridpact.community.payments.debit_history import DebitHistory, UnclearReturn
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.opening_balances import list_opening_documents
@@ -55,7 +55,7 @@ class Finances:
     office: Office = field(compare=False)
     today: date
     version: tuple[object, ...]
-    """Changes with the database and the settings, but not with the trades on the ledger."""
+    """Changes with the database, the settings and the PDFs, but not with the ledger's trades."""
 
     def as_money(self, cents: int) -> Money:
         """Return cents as a parameter of a message."""
@@ -143,11 +143,13 @@ class Finances:
 
     @cached_property
     def next_files(self) -> SepaFiles:
-        """The SEPA files that would be created today; empty if the settings are invalid."""
+        """The SEPA files that would be created today; empty if a problem prevents that."""
         try:
-            return files_for_bank(self.office, datetime.combine(self.today, time()))
+            files = files_for_bank(self.office, datetime.combine(self.today, time()))
+            require_issued_items(self.office, files)
         except InputError as error:
             return SepaFiles(b"", b"", (), tuple(error.problems))
+        return files
 
     @cached_property
     def unclear_returns(self) -> dict[str, UnclearReturn]:
@@ -179,7 +181,7 @@ _lock = Lock()
 def read_finances(snapshot: Snapshot, today: date) -> Finances:
     """Return the finances, reusing the last result while the records have not changed."""
     office = snapshot.office
-    version = office.folder, office.settings, read_version(office.folder)
+    version = office.folder, office.settings, read_version(office.folder), snapshot.office_marks
     finances = Finances(office, today, version)
     with _lock:
         if finances not in _latest:

@@ -220,12 +220,23 @@ def has_node(ledger: Path) -> bool:
     )
 
 
+@starts_a_loop
+def require_node(ledger: Path) -> None:
+    """Raise NodeDownError if a ledger's validator is stopped; wait for one that is starting."""
+
+    async def connect() -> None:
+        await (await _connect(ledger.parent)).close()
+
+    if runs_by_itself(ledger) and not is_listening(rpc_socket_path(ledger.parent)):
+        asyncio.run(connect())
+
+
 async def _connect(home: Path) -> RemoteEngine:
     try:
         return await asyncio.wait_for(RemoteEngine.connect([rpc_socket_path(home)]), ANSWER_S)
     except TimeoutError as error:
         text = f"its validator does not answer; start it: gridpact node {home}"
-        raise NodeDownError([Problem(str(home), text)]) from error
+        raise NodeDownError([Problem(str(home), text, "node_stopped")]) from error
 
 
 async def open_embedded(ledger: Path, resident: ResidentState | None = None) -> EmbeddedEngine:

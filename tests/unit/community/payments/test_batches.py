@@ -1,21 +1,35 @@
 """Files for the bank: ids after crashes and restores, and withdrawing a file."""
 
+import re
 import shutil
 from datetime import date
+from unittest.mock import patch
 
 import pytest
-from tests.support.sepa_office import Run, book_entries
+from tests.support.community_folder import statement
+from tests.support.monthly_run import open_session
+from tests.support.sepa_office import Run, book_entries, close_month
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
+from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
+from gridpact.community.actions.payments import BookPayments, CreateBankFiles
+from gridpact.community.actions.reminders import Remind, SendReminders
 from gridpact.community.banking import BatchItem, batch_of
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.connection import write_database
 from gridpact.community.office import Office
 from gridpact.community.payments import batches
-from gridpact.community.payments.balances import account_items, batches_of
+from gridpact.community.payments.balances import account_items, batches_of, dues
 from gridpact.community.payments.batches import take_back
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.finances import read_finances
+from gridpact.community.views.open_amounts import list_debts
+from gridpact.community.views.snapshot import CommunitySource
 from gridpact.core.errors import InputError
+from gridpact.node.client import submission
 
 
 def copy_office(office):
@@ -31,8 +45,8 @@ def crash(monkeypatch, office, step, calls_before=0):
             raise KeyboardInterrupt
         real(*args)
 
-    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):  # noqa: PT012
-        patch.setattr(batches, step, interrupt)
+    with monkeypatch.context() as context, pytest.raises(KeyboardInterrupt):  # noqa: PT012
+        context.setattr(batches, step, interrupt)
         Run(office, 7, 3)
 
 
@@ -116,3 +130,73 @@ def test_a_lost_file_of_an_early_version_is_found_by_the_day_in_its_name(june):
         with pytest.raises(InputError, match="No file"):
             take_back(june, wrong)
     assert take_back(june, "2026-07-04-0900-payout.xml") == ("1 payment, 1.60 EUR together", [])
+
+
+AUGUST = date(2026, 8, 3)
+
+
+def apply(office, action):
+    return perform(action, open_session(office.folder, AUGUST), Request("command", "test"))
+
+
+def read_stop(office, action):
+    with pytest.raises(InputError) as error:
+        apply(office, action)
+    return error.value.problems[0]
+
+
+@pytest.mark.parametrize(
+    "step", ["actions.issuance.issue._make_task", "periods.pdf_files._move_files"]
+)
+def test_no_money_moves_until_an_interrupted_close_is_finished(june, step):
+    with (
+        patch(f"gridpact.community.{step}", side_effect=KeyboardInterrupt),
+        pytest.raises(KeyboardInterrupt),
+    ):
+        close_month(june, 7)
+    source = CommunitySource(june.folder)
+    assert read_stop(june, CreateBankFiles()).code == "close_interrupted"
+    with pytest.raises(InputError):
+        Run(june, 8, 3)
+    assert not batches_of(june)
+    assert not read_finances(source.read(), AUGUST).next_files.batches
+    close_month(june, 7)
+    assert read_finances(source.read(), AUGUST).next_files.batches
+    assert Run(june, 8, 3).written
+
+
+def test_an_interrupted_cancellation_stops_all_orders_and_names_its_command(june):
+    cancellation = CancelDocument("2026-0001")
+    with (
+        patch.object(Office, "write", side_effect=KeyboardInterrupt),
+        pytest.raises(KeyboardInterrupt),
+    ):
+        apply(june, cancellation)
+    for action in (CreateBankFiles(), Remind(), SendReminders()):
+        problem = read_stop(june, action)
+        assert (problem.code, "community cancel" in str(problem)) == ("close_interrupted", True)
+    apply(june, cancellation)
+    assert apply(june, CreateBankFiles()).result.summaries
+
+
+def test_a_stopped_validator_takes_no_number_and_keeps_the_runs_approval(june):
+    before, pdf = issued_documents(june), june.folder / "documents/2026-06/2026-0001.pdf"
+    pdf.unlink()
+    with patch.multiple(submission, runs_by_itself=lambda _: True, ANSWER_S=0.01):
+        apply(june, ClosePeriod("2026-06"))
+        assert pdf.exists()
+        for action in (ClosePeriod("2026-07"), CancelDocument("2026-0001"), ApproveRun("2026-07")):
+            assert read_stop(june, action).code == "node_stopped"
+            assert issued_documents(Office.open(june.folder)) == before
+    apply(june, ContinueRun("2026-07"))
+    assert len(issued_documents(Office.open(june.folder))) == 2 * len(before)
+
+
+def test_an_invoice_paid_by_transfer_is_no_debt_while_its_debit_is_pending(june):
+    ada, ben = Run(june, 7, 3).entries()
+    path = statement(june.folder.parent, ("2026-0001", f"{ada[0] / 100:.2f}".replace(".", ",")))
+    path.write_text(re.sub(r"\d\d\.12\.2026", "05.07.2026", path.read_text("utf-8")), "utf-8")
+    apply(june, BookPayments([path]))
+    amounts = dues(Office.open(june.folder))
+    assert [due.cents for due in amounts if due.cents > 0] == [ada[0], ben[0]]
+    assert list_debts(amounts) == [ben[0]]

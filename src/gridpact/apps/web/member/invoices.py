@@ -199,6 +199,8 @@ def _describe_transfer(snapshot: Snapshot, row: InvoiceRow) -> Transfer | None:
     document, cents = repair_bics(row.document), row.state.transfer_cents
     if not cents or document.rehearsal:
         return None
+    if not any((snapshot.office.folder / DOCUMENTS).glob(f"[!.]*/{document.number}.pdf")):
+        return None  # Its issue is unfinished.
     payee, account = document.payee, iban.compact(snapshot.office.settings.sender.iban)
     if document.is_direct:
         seller = snapshot.people.get(row.bill.seller)

@@ -40,6 +40,7 @@ FIRST_PAUSE, PAUSE_MAX = timedelta(minutes=5), timedelta(hours=4)
 MAIL_ATTEMPTS_MAX = 24
 """Attempts to send, which span about three days. After them a person has to look."""
 DEFERRED = "mail_deferred"
+_TEMPORARY_STOPS = ("approval_waiting", "node_stopped")
 NOT_APPROVED = Message(
     "The documents differ from those that were approved, so the monthly run has stopped."
 )
@@ -126,7 +127,7 @@ def _issue(session: Session, run: Run, closing: Plan[list[ClosedBill]] | None) -
         is_begun = any(item.number in run.numbers for item in _list_documents(office, run))
         codes = {finding.code for finding in _list_errors(error)}
         # Numbers that are taken must reach the ledger, so only an untouched approval can lapse.
-        is_final = isinstance(error, InputError) and "approval_waiting" not in codes
+        is_final = isinstance(error, InputError) and codes.isdisjoint(_TEMPORARY_STOPS)
         if "not_approved" in codes or (is_final and not is_begun):
             save_run(office.folder, replace(run, pending=(), confirmed=(), is_withdrawn=True))
         else:

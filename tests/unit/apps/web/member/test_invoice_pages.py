@@ -87,6 +87,13 @@ def test_an_invoice_asks_for_the_open_amount_until_it_is_paid(office):
     assert "How to pay" not in text
 
 
+def test_an_invoice_whose_issue_is_unfinished_has_no_transfer_details(office):
+    (office.folder / "documents/2026-11/2026-0001.pdf").unlink()
+    with browse(office.folder) as client:
+        page = client.get("/me/invoices/2026-0001")
+    assert (page.status_code, list_copied(page)) == (200, [])
+
+
 def test_an_invoice_is_overdue_only_once_later_payments_are_known(office):
     path = statement(office.folder.parent, ("2026-0001", "28,00"))
     path.write_text(path.read_text("utf-8").replace("10.12.", "18.12."), "utf-8")
