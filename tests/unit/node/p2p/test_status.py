@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import time
 from types import SimpleNamespace
+from typing import Annotated
 
+import msgspec
 import pytest
 from tests.support.waiting import run_on_idle_clock
 from tests.unit.node.replica.engine_rig import turn
@@ -81,3 +83,24 @@ def test_a_malformed_status_is_rejected(data):
     with pytest.raises(LinkError):
         exchange.receive("b", data)
     assert not exchange.peers
+
+
+class ReleasedStatus(msgspec.Struct):
+    """The status of release bed4719a."""
+
+    wall_ms: Annotated[int, msgspec.Meta(ge=0, le=2**62)]
+    height: Annotated[int, msgspec.Meta(ge=0, le=2**62)]
+    software: Annotated[str, msgspec.Meta(pattern=r"^[0-9][0-9A-Za-z.+!_-]{0,39}\Z")]
+    rules: Annotated[int, msgspec.Meta(ge=0, le=2**62)]
+    dial_error: str = ""
+
+
+def test_the_previous_release_and_this_one_read_each_others_status():
+    exchange = StatusExchange(lambda: 7)
+    exchange.office_key = bytes(range(32))
+    released = msgspec.json.decode(exchange.encode("refused"), type=ReleasedStatus)
+    assert (released.height, released.dial_error) == (7, "refused")
+    for _ in range(2):  # The second status is compared with the first.
+        exchange.receive("b", msgspec.json.encode(released))
+    received = exchange.peers["b"].status
+    assert (received.height, received.office_key, received.is_silent) == (7, "", False)

@@ -43,10 +43,13 @@ from gridpact.node.office_copy.store import REPLACED, CopyStore
 from gridpact.node.p2p import probe
 from gridpact.node.replica import read_peers, read_settings
 from gridpact.node.replica.validator import ReplicaValidator
+from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.runtime.ports import free_ports
+from gridpact.node.signer.keyfile import public_key
 from gridpact.node.signer.recovery import Recovery
 from gridpact.operations.doctor import clocks, disk
-from gridpact.operations.doctor.facts import read_ledger_facts
+from gridpact.operations.doctor.facts import read_ledger_facts, read_validator_facts
+from gridpact.operations.doctor.ports import probe_peers
 from gridpact.operations.doctor.removal import detect_removal
 from gridpact.operations.overdue import report_overdue_work
 
@@ -182,6 +185,18 @@ def test_another_office_key_is_believed_from_two_peers_that_are_ahead(net, repor
         net.listen(name, AlteredStatus(office_key=keys[key], height=reported))
     detect_removal(net.home)
     assert CopyStore(net.home, b"").read_state(REPLACED, int) == height
+
+
+def test_a_running_validator_reports_the_offices_key(net):
+    net.running.append(net.run(ReplicaValidator.start(net.parent / B)))
+    own = read_validator_facts(net.home)
+
+    @starts_a_loop
+    def read_reported_key():
+        return probe_peers(own)[B].received.status.office_key
+
+    wait_until(read_reported_key)
+    assert read_reported_key() == public_key(net.parent / D / "office-key.json").hex()
 
 
 def test_a_silent_program_on_a_peers_port(net, monkeypatch):
