@@ -15,14 +15,16 @@ from gridpact.community.periods.differences import list_used_facts
 from gridpact.community.periods.issue_log import MemberDocument, issued_documents
 from gridpact.community.periods.series import BilledLine, Series
 from gridpact.community.views.books.input_vat import Deductions
-from gridpact.community.views.books.records import charges_vat
+from gridpact.community.views.books.records import charges_vat, sign_of
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
+from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
     from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.invoicing import Document
     from gridpact.community.office import Office
     from gridpact.community.periods.facts import BillingFacts
 
@@ -44,6 +46,8 @@ def check_correction(facts: BillingFacts, period: str, names: Collection[str]) -
             )
             yield Finding("erased_not_corrected", Level.WARNING, text)
     if "vat" in names:
+        own = [item.document for item in issued_documents(office) if item.period == period]
+        yield from _check_changing_status(office, period, own)
         deductions = _read_deductions(office)
         before_cents = deductions.sum_reclassified()
         is_allowed = any(charges_vat(office.settings, day) for day in facts.list_days(period))
@@ -58,6 +62,7 @@ def check_corrected_drafts(
     drafts = [MemberDocument(period, bill.member, d) for bill in bills for d in bill.documents]
     before, after = _read_deductions(office), _read_deductions(office, drafts)
     yield from _report_input_vat(office, after.sum_reclassified() - before.sum_reclassified())
+    yield from _check_changing_status(office, period, [item.document for item in drafts])
     if not (written_off := sum_write_offs(office)):
         return
     facts, settings = get_mode(office).read_facts(), office.settings
@@ -75,6 +80,27 @@ def check_corrected_drafts(
                 yield Finding(
                     "corrects_write_off", Level.CONFIRM, join_messages(" ", text, amounts)
                 )
+
+
+def _check_changing_status(
+    office: Office, period: str, documents: Sequence[Document]
+) -> Iterator[Finding]:
+    """Warn if the right to deduct changes within a period, whose credit notes are not split."""
+    days = days_between(*office.settings.days_of(period))
+    cents = sum(
+        sign_of(item) * (item.total_cents - item.net_cents)
+        for item in documents
+        if item.kind == "self_billed"
+    )
+    if cents and len({charges_vat(office.settings, day) for day in days}) > 1:
+        text = Message(
+            "The community's VAT status changes within {period}, but the books do not divide the "
+            "{amount} of VAT on its credit notes. Ask the accountant to deduct only the part for "
+            "the days with VAT.",
+            period=period,
+            amount=_to_money(office, cents),
+        )
+        yield Finding("input_vat_undivided", Level.WARNING, text)
 
 
 def _find_documents(facts: BillingFacts, series: Series, period: str) -> dict[str, BilledLine]:

@@ -224,3 +224,30 @@ def test_a_credit_that_is_written_off_has_the_corrected_rate(start, old, new, va
     assert books.close(DECEMBER)["Ada", "invoice"] < 0
     write_off_all(books)
     assert sum_output_vat(books) == vat_cents  # a sixth of Ada's 6.92, and 0.60 on Sun's fee
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "cost_cents"), [(SMALL, STANDARD, 24), (STANDARD, SMALL, 0)]
+)
+def test_input_vat_on_a_correction_follows_the_corrected_days(start, old, new, cost_cents):
+    books = start(old)
+    edit_settings(books.office, vat=f"{{2026-01-01 = {old}, 2026-12-01 = {new}}}")
+    books.apply(AddManualRow("Ada", 500, "Service"))
+    correct(books, "readings", {})
+    books.close(DECEMBER)
+    rows = [row for result in list_results(books) for row in result.rows]
+    assert -sum(row.cents for row in rows if row.account == "input_vat") == cost_cents
+    compare_with_books(books.folder, "ekr", 2027)
+
+
+def test_the_next_year_opens_with_the_result_after_lost_input_vat(start):
+    first, second = list_results(start(SMALL))
+    opening = {row.account: row.opening_cents for row in second.balances}
+    assert (opening["retained_result"], opening.get("input_vat", 0)) == (-first.result_cents, 0)
+
+
+def test_a_status_that_changes_within_a_period_is_reported(start):
+    books = start(f"{{2026-01-01 = {SMALL}, 2026-11-30 = {STANDARD}}}")
+    assert "input_vat_undivided" in books.codes
+    books.close(DECEMBER)
+    assert "input_vat_undivided" not in books.codes

@@ -47,6 +47,7 @@ class Deductions:
         self._credit_notes = [item for item in ordered if item.document.kind == "self_billed"]
         notes = {item.document.number: item for item in self._credit_notes}
         self._write_offs = [(notes[row.number], row) for row in write_offs if row.number in notes]
+        self._periods = {(item.first_day, item.last_day): name for name, _, item in ordered}
         self._history: dict[str, dict[date, bool]] = defaultdict(dict)
         self._trace([item for item in ordered if item.document.purpose == "invoice"])
 
@@ -97,21 +98,18 @@ class Deductions:
             is_allowed = self.is_allowed(period, day)
             before, lost = lost, Counter(() if is_allowed else totals)
             for other, part in parts.items():
-                # The document's period decides, unless it has no invoices or the other's status
-                # was corrected.
-                if not self._history.get(period) or self._is_corrected(other, day):
-                    lost.update(dict.fromkeys(part, is_allowed - self.is_allowed(other, day)))
+                lost.update(dict.fromkeys(part, is_allowed - self.is_allowed(other, day)))
             for total in {**before, **lost}:
                 change = lost[total] - before[total]
                 for _ in range(abs(change)):
                     yield LostDeduction(day, document, total.multiply(change // abs(change)), True)
 
-    def _is_corrected(self, period: str, day: date) -> bool:
-        history = self._history.get(period, {})
-        return len({value for start, value in history.items() if start <= day}) > 1
-
     def _find_period(self, document: Document, line: Line) -> str:
-        return self._settings.period(line.first_day or document.first_day)
+        """Return the period of a row's days, as it was named when they were invoiced."""
+        day = line.first_day or document.first_day
+        spans = ((document.first_day, document.last_day), *self._periods)
+        names = (self._periods[span] for span in spans if span[0] <= day <= span[1])
+        return next(names, None) or self._settings.period(day)
 
     def _trace(self, invoices: list[MemberDocument]) -> None:
         """Record each period's first status, and each day on which a member's VAT was corrected."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
@@ -105,8 +105,10 @@ def compute_result(records: Records, year: int) -> YearResult:
         for key in sorted(amounts, key=lambda key: (RESULT_ACCOUNTS.index(key[0]), key[1]))
         if amounts[key]
     ]
-    lost = Deductions(records.settings, records.own_documents, records.write_offs).list_lost()
-    if lost_cents := sum(item.total.vat_cents for item in lost if item.day.year == year):
+    lost = Counter[int]()
+    for item in Deductions(records.settings, records.own_documents, records.write_offs).list_lost():
+        lost[item.day.year] += item.total.vat_cents
+    if lost_cents := lost[year]:
         rows.append(ResultRow(Account.INPUT_VAT, "", -lost_cents))
     vat = _sum_vat(records, year)
     payable_cents = sum(row.vat_cents * (1 if row.side == "sales" else -1) for row in vat)
@@ -135,7 +137,7 @@ def compute_result(records: Records, year: int) -> YearResult:
         ),
         vat=vat,
         vat_payable_cents=payable_cents + lost_cents,
-        balances=_compute_balances(records, year),
+        balances=_compute_balances(records, year, sum(lost[key] for key in lost if key < year)),
     )
 
 
@@ -175,8 +177,10 @@ _OTHER_ACCOUNTS: tuple[tuple[Side, int, Account, Account], ...] = (
 )
 
 
-def _compute_balances(records: Records, year: int) -> list[AccountBalance]:
+def _compute_balances(records: Records, year: int, lost_cents: int) -> list[AccountBalance]:
     opening, debited, credited = (dict.fromkeys(Account, 0) for _ in range(3))
+    # Input VAT that earlier years could not deduct was their cost, and is no claim any more.
+    opening[Account.INPUT_VAT], opening[Account.RETAINED_RESULT] = -lost_cents, lost_cents
     for row in records.journal:
         if row.day.year < year:
             # Income and costs start each year at zero.
