@@ -307,10 +307,15 @@ class Matcher:
         for word in split_words(row.text):
             if len(namesakes := by_hint.get(word, [])) <= _COMMON_WORD_ITEMS:
                 pool.update(namesakes)
-        pool = {name for name in pool if self.items[name].open_cents * row.cents > 0}
+        if is_return := bool(row.reason) and row.cents < 0:  # Its invoice still counts as paid.
+            amounts = range(max(1, -row.net_cents - RETURN_FEE_MAX_CENTS), 1 - row.net_cents)
+            pool = {name for name in pool if any(paid in amounts for paid in self._booked[name])}
+        else:
+            pool = {name for name in pool if self.items[name].open_cents * row.cents > 0}
 
         def rank(item: OpenItem) -> tuple[float, int, str]:
-            return -self.score(row, item), abs(item.open_cents - row.net_cents), item.reference
+            cents = -item.paid_cents if is_return else item.open_cents
+            return -self.score(row, item), abs(cents - row.net_cents), item.reference
 
         items = (self.items[reference] for reference in pool.union(references))
         return tuple(nsmallest(CANDIDATES_MAX, items, key=rank))

@@ -9,7 +9,9 @@ from tests.unit.community.payments.test_mandates import return_adas_debit
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.banking import BankRow
 from gridpact.community.office import KEY
+from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.node.signer.keyfile import unlock
 
@@ -67,3 +69,10 @@ def test_a_return_counts_although_its_file_is_lost(june, reason, is_retried, cod
     assert (ADA_IBAN in Run(june, 7, 27).texts("DbtrAcct/Id/IBAN")) == is_retried
     edit_members(june, (ADA_IBAN, NEW_IBAN))
     assert (NEW_IBAN in Run(june, 7, 28).texts("DbtrAcct/Id/IBAN")) != is_retried
+
+
+def test_a_return_with_a_lost_reference_suggests_the_paid_invoice(june):
+    reference = issued_documents(june)[0].document.reference
+    book_entries(june, "2026-07-17", [(96, reference, ADA_IBAN)])
+    row = BankRow(date(2026, 7, 20), -396, f"Return {ADA_IBAN}", reason="AC04")
+    assert [item.reference for item in Reconciliation(june).matcher.suggest(row)] == [reference]

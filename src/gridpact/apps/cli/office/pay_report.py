@@ -75,7 +75,7 @@ class Printer:
                 yield f"  compare with {self.format_entry(similar)}"
                 yield _printable(f"    {similar.row.text}")
             if entry.row.reason and entry.row.cents < 0:
-                yield "  A return is booked after its direct debit. Book that one first."
+                yield "  Book this return on the invoice of its direct debit, after that debit."
             for batch in batches:
                 state = ", withdrawn" if batch.is_withdrawn else ""
                 yield f"  suggestion: batch {batch.id} of {batch.day}{state}"
