@@ -11,6 +11,7 @@ import msgspec
 import pytest
 from nacl.signing import SigningKey
 from tests.support.ledger_harness import Bench
+from tests.unit.apps.cli.small_run import call
 from tests.unit.node.replica.ledgers import block_of
 
 from gridpact.consensus.configuration import configuration_of
@@ -203,6 +204,13 @@ def test_another_chain_engine_or_file_proves_nothing(folder: Path, trusted: Trus
     for rubbish in (b"", b"{}", data[:-9], b"\xff"):
         with pytest.raises(ProofError, match="not a commit proof"):
             check_decision(rubbish, trusted)
+
+
+def test_a_pdf_with_validators_is_a_usage_error_and_no_invalid_proof(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr("gridpact.node.replica.trusted_by", lambda _: None)
+    invoice = tmp_path / "2026-0001.pdf"
+    invoice.write_bytes(b"%PDF-1.7")
+    assert call("verify", invoice, "--validators", tmp_path).code == 2
 
 
 def test_the_table_is_audited_where_there_is_one(folder: Path) -> None:

@@ -102,6 +102,9 @@ def verify(
     if validators is None and DECISION in data[: len(DECISION) * 4]:
         text = f"{proof} is a commit proof; verify it with --validators instead of --root"
         raise InputError([Problem("verify", text)])
+    if validators is not None and data.startswith(PAGE):
+        text = f"{proof} is a PDF; give its check code with --root instead of --validators"
+        raise InputError([Problem("verify", text)])
     try:
         if validators is not None:
             _verify_decision(data, validators, as_json=as_json)
