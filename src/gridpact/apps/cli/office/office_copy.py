@@ -159,8 +159,8 @@ def takeover(
     print_recovery_code(folder, result.code)
     typer.echo("Restart the node with this key's passphrase, unless GRIDPACT_PASSPHRASE gives it")
     typer.echo("that one already. Until then, the members' agents do not trade.")
-    typer.echo("If the former office's computer is lost, remove its validator and name a deputy;")
-    typer.echo("see `gridpact manual office-loss`.")
+    typer.echo("If a lost validator still has a seat, replace it. `gridpact validator doctor`")
+    typer.echo("shows whether a standby or a deputy is missing; see `gridpact manual office-loss`.")
 
 
 def _ask_code() -> str:
