@@ -12,7 +12,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.decisions import read_booked_payments, save_booked_payments
 from gridpact.community.database.opening_balances import OPENING_BALANCE
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.office import MARKET, Task
+from gridpact.community.office import LEDGER, MARKET, Task
 from gridpact.community.payments.approvals import (
     check_limit,
     find_excesses,
@@ -35,6 +35,7 @@ from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 from gridpact.ledger.supply.bills import parse_seller
 from gridpact.markets.sharing.rules import has_supply_contracts
+from gridpact.node.client.submission import require_node
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -93,10 +94,12 @@ def book_manually(
     """Let the caller store write-offs or opening balances, and then put them on the ledger.
 
     Raises:
-        InputError: they wait for an approval, so the caller has not stored them.
+        InputError: they wait for an approval or the node, so the caller has not stored them.
     """
     begin_tracking(office)
-    require_approval(office, key, plan_manual_bookings(office, cents, note))
+    if tasks := plan_manual_bookings(office, cents, note):
+        require_node(office.folder / LEDGER)  # Sent later, they would lack their label.
+    require_approval(office, key, tasks)
     yield
     office.write(plan_manual_bookings(office, cents, note), key)
     purpose = Purpose.WRITE_OFF if note == WRITTEN_OFF else Purpose.OPENING_BALANCE

@@ -15,7 +15,7 @@ from gridpact.apps.cli import app
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
-from gridpact.community.actions.payments import BookPayments, CreateBankFiles
+from gridpact.community.actions.payments import BookPayments, CreateBankFiles, WriteOff
 from gridpact.community.actions.reminders import Remind, SendReminders
 from gridpact.community.banking import BatchItem, batch_of
 from gridpact.community.database.batches import insert_batch
@@ -200,3 +200,13 @@ def test_an_invoice_paid_by_transfer_is_no_debt_while_its_debit_is_pending(june)
     amounts = dues(Office.open(june.folder))
     assert [due.cents for due in amounts if due.cents > 0] == [ada[0], ben[0]]
     assert list_debts(amounts) == [ben[0]]
+
+
+def test_a_write_off_that_counts_against_a_limit_waits_for_the_validator(june):
+    before = account_items(june)
+    with (
+        patch("gridpact.community.payments.ledger_balances.has_limit", return_value=True),
+        patch.multiple(submission, runs_by_itself=lambda _: True, ANSWER_S=0.01),
+    ):
+        assert read_stop(june, WriteOff(["2026-0001"])).code == "node_stopped"
+    assert account_items(june) == before

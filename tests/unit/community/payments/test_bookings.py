@@ -369,7 +369,7 @@ def test_a_return_needs_its_payment_and_never_exceeds_it(treasurer, reason, is_b
 def test_a_return_that_is_read_first_is_booked_with_its_debit(treasurer):
     treasurer.write("a.csv", f"16;;{treasurer.collect()};1,92")
     treasurer.write_camt("b.xml", (-396, remit("2026-0001", "AM04")))
-    assert "A return is booked after its direct debit" in treasurer.pay("b.xml")
+    assert "E1=INVOICE" in treasurer.pay("b.xml")
     assert "with a bank charge of €3.00" in treasurer.pay("a.csv")
     treasurer.check([96, 0, -160], suspense=0)
 
