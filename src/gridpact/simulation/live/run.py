@@ -30,7 +30,7 @@ from gridpact.simulation.live.meter_registers import MeterRegisters, register_at
 from gridpact.simulation.live.replay import WAITS, ReplayingEngine
 from gridpact.simulation.runner import DayTrader, genesis_of
 from gridpact.simulation.runner.standing_limits import TakesLimits
-from gridpact.simulation.scenario import homes_of, load_profiles, prices_of
+from gridpact.simulation.scenario import homes_of, import_mg_per_kwh, load_profiles, prices_of
 from gridpact.simulation.scenario.series_tables import check_series
 
 if TYPE_CHECKING:
@@ -59,6 +59,8 @@ class LiveRun:
         self.keys = SimulatedKeys(scenario.seed)
         wallet = Wallet(self.keys, engine.genesis_hash)
         self.trader = DayTrader(engine, scenario, profiles, wallet, clock)
+        if self.trader.carbon is not None:
+            self.trader.carbon.restore_intensities(engine.store)
         self.names = [member.participant_id for member in scenario.members]
         self.book = DayBook(scenario.market_id, self.names, profiles.slots)
         self.limits = LiveLimits()
@@ -198,6 +200,8 @@ def _load_from_day(scenario: Scenario, first_day: date) -> tuple[Scenario, Profi
     try:
         profiles = load_profiles(moved)
         homes_of(moved, profiles)  # checks that the temperatures reach that day too
+        if moved.carbon is not None:
+            import_mg_per_kwh(moved.carbon, [profiles.slots[-1].end_s - 1])
     except InputError:
         return scenario, load_profiles(scenario)
     return moved, profiles

@@ -13,13 +13,16 @@ from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
+from gridpact.core.codec import decode
 from gridpact.core.errors import invariant
-from gridpact.core.model import SlotCarbon
+from gridpact.core.model import CarbonStore, SlotCarbon
 from gridpact.core.model.assets import utc_text
 from gridpact.core.quantize import stack_rows
 from gridpact.core.units import MG_PER_KWH_MAX, UWH_PER_WH
 from gridpact.energy.carbon import TracingError
-from gridpact.ledger.rules.keys import slot_carbon_key
+from gridpact.ledger.kernel.envelope import Envelope
+from gridpact.ledger.rules.keys import carbon_store_key, slot_carbon_key
+from gridpact.ledger.rules.transactions import AllotSlotCarbon, Kind
 from gridpact.operations.carbon import SLOTS_PER_ALLOTMENT, SlotAllocation, build_allotment
 from gridpact.operations.carbon_tracing import SlotEnergies, SlotTracer
 from gridpact.simulation.runner.grid_operator import list_connections
@@ -33,7 +36,7 @@ if TYPE_CHECKING:
     from gridpact.core.model.grid import Network, PowerFlow
     from gridpact.core.quantize import IntArray
     from gridpact.energy.carbon.io.solved_flow_homes import HomeFlow
-    from gridpact.node import EnginePort
+    from gridpact.node import EnginePort, LedgerStore
     from gridpact.operations.carbon_tracing import Connections, TracedSlot
     from gridpact.operations.duty import Request
     from gridpact.simulation.runner.market_agents import PhysicalFlows
@@ -83,6 +86,27 @@ class CarbonRun:
         shape = (len(self.scenario.members), len(starts))
         self.import_share = np.full(shape, np.nan, dtype=np.float32)
         self.storage_share = np.full(shape, np.nan, dtype=np.float32)
+
+    def restore_intensities(self, store: LedgerStore) -> None:
+        """Use the import intensities of a resumed ledger for the slots that it has allotted.
+
+        The file may give other values by now, with which a replay would differ from the ledger.
+        """
+        indices = {slot.start_s: index for index, slot in enumerate(self.profiles.slots)}
+        # The state would lack the allotments that still wait for their day to become final.
+        for row in store.accepted_of_kinds([Kind.SLOT_CARBON], 0):
+            body = decode(AllotSlotCarbon, decode(Envelope, row.envelope).public)
+            starts_s = count(body.first_start_s, self.scenario.slot_length_s)
+            for start_s, slot in zip(starts_s, body.slots, strict=False):
+                if start_s in indices:
+                    self.imports_mg_per_kwh[indices[start_s]] = slot.import_mg_per_kwh
+
+    async def restore_storage(self, engine: EnginePort) -> None:
+        """Take the carbon in storage from the ledger, which rejects the release of more."""
+        market = self.scenario.market_id
+        keys = [carbon_store_key(member.participant_id, market) for member in self.scenario.members]
+        stores = await engine.values(keys)
+        self.held_ug = [store.held_ug if isinstance(store, CarbonStore) else 0 for store in stores]
 
     def trace(self, first: int, flow: PowerFlow, deliveries: Sequence[PhysicalFlows]) -> None:
         """Trace consecutive delivered slots, and skip those whose power flow did not converge."""

@@ -211,6 +211,9 @@ class DayTrader:
             day.append(await self._settle(cleared[-1], progress))
         # This call also lets a clock that observes the day see its last slot.
         await self.clock.until(slots[-1].end_s)
+        if self.resume_index is not None and self.carbon is not None and self.carbon.on_ledger:
+            # Without a replay, the simulation's earlier days can differ from the ledger's.
+            await self.carbon.restore_storage(self.outbox.engine)
         grids = self._observe(slots, cleared)
         delegates = await read_delegates(self.outbox.engine, self.scenario)  # before the election
         await self._end_day(number)

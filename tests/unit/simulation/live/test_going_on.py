@@ -21,11 +21,20 @@ from tests.support.searches import cases
 from tests.support.waiting import HANG_S
 from tests.unit.markets.microgrid.test_trading import cut
 from tests.unit.simulation.live.stepped_clock import Clocks, live
-from tests.unit.simulation.runner.small_day import STORING, run, scenario_in, with_feeder
+from tests.unit.simulation.runner.small_day import BATTERY, STORING, run, scenario_in, with_feeder
 from tests.unit.simulation.runner.test_blocks_day import WASHER
 
 from gridpact.core.errors import InputError, StoreError
-from gridpact.core.model import MeteringPolicy, Phase, Scenario, Settlement, SlotState
+from gridpact.core.model import (
+    CarbonPolicy,
+    CarbonRules,
+    MeteringPolicy,
+    Phase,
+    Scenario,
+    Settlement,
+    SlotCarbon,
+    SlotState,
+)
 from gridpact.markets.bilateral.agents.households import BilateralAgents
 from gridpact.markets.microgrid.io.days import microgrid_scenario
 from gridpact.node import LedgerStore, audit_ledger
@@ -188,6 +197,38 @@ def test_a_market_resumes_after_its_homes_were_edited(tmp_path: Path) -> None:
     assert audit_ledger(tmp_path / "live" / "before").ok
 
 
+def with_carbon_file(scenario: Scenario, folder: Path, half_past_mg: int) -> Scenario:
+    """Add half-hourly intensities from 7 March to the end of the run's last day in UTC."""
+    rows = (
+        f"2024-03-{day:02}T{hour:02}:{minute:02}Z,{half_past_mg if minute else 300_000}\n"
+        for day in range(7, scenario.first_day.day + scenario.days)
+        for hour in range(24)
+        for minute in (0, 30)
+    )
+    (folder / "carbon.csv").write_text("start,mg_per_kwh\n" + "".join(rows), encoding="utf-8")
+    return replace(scenario, carbon=CarbonPolicy(CarbonRules(0, 0), 0, folder / "carbon.csv"))
+
+
+def test_a_replay_keeps_the_recorded_carbon_intensities(tmp_path: Path) -> None:
+    scenario, folder = with_feeder(two_days(tmp_path), tmp_path, ampere=100), tmp_path / "live"
+    live(folder, with_carbon_file(scenario, tmp_path, 300_000), until_stopped)
+    live(folder, with_carbon_file(scenario, tmp_path, 500_000), until_over)
+    assert (folder / "before" / "waits.jsonl").exists(), "the replay was not given up"
+    with read_ledger(folder / "before") as view:
+        slots = view.scan("slot-carbon/", SlotCarbon).values()
+    assert [slot.import_mg_per_kwh for slot in slots] == [300_000] * 24 + [400_000] * 24
+
+
+def test_a_market_starts_again_when_its_carbon_file_ends(tmp_path: Path) -> None:
+    scenario = with_feeder(short_day(tmp_path, first_day=date(2024, 3, 8)), tmp_path, ampere=100)
+
+    async def watch(market: LiveMarket, clocks: Clocks) -> None:
+        await run_to_the_end(market, clocks)
+        assert not market.now().problem
+
+    live(tmp_path / "live", with_carbon_file(scenario, tmp_path, 300_000), watch)
+
+
 def test_a_market_resumes_under_the_older_rules_that_it_began_with(tmp_path: Path) -> None:
     scenario = scenario_in(tmp_path, slot_length_s=4 * HOUR_S, mechanism="bilateral")
 
@@ -288,4 +329,15 @@ def test_folder_of_another_market_is_rejected_until_put_aside(tmp_path: Path) ->
         assert (market.now().day, len(market.now().slots)) == ("2024-03-08", 1)
 
     live(tmp_path / "live", replace(scenario, seed=8), from_the_beginning)
+    assert audit_ledger(tmp_path / "live" / "before").ok
+
+
+def test_batteries_hold_the_recorded_carbon_without_a_replay(tmp_path: Path) -> None:
+    scenario = with_feeder(two_days(tmp_path), tmp_path, ampere=100)
+    scenario = replace(scenario, carbon=CarbonPolicy(CarbonRules(41_000, 0), 400_000))
+    fail_at(tmp_path / "live", scenario, [60])  # About noon of the first day.
+    home = replace(STORING, battery=replace(BATTERY, discharge_w=50))  # Still charged at midnight.
+    edited = replace(scenario, members=tuple(replace(m, home=home) for m in scenario.members))
+    with capture_logs():
+        live(tmp_path / "live", edited, run_to_the_end)
     assert audit_ledger(tmp_path / "live" / "before").ok
