@@ -17,6 +17,7 @@ from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.model import CertificatePolicy, RunResult, Scenario
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.registry import MARKETS, load
+from gridpact.energy.metering.import_warnings import is_about_missing_data
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.baseline import NETTING
@@ -202,5 +203,5 @@ def _read(
 
 def _warn_about_settings(result: RunResult) -> None:
     for remark in result.remarks:
-        if is_about_setting(remark) or NETTING in remark:
+        if is_about_setting(remark) or is_about_missing_data(remark) or NETTING in remark:
             warnings.warn(remark, SettingWarning, stacklevel=4)

@@ -18,6 +18,14 @@ OTHER = "other"
 """Technology name with which a member opts its plant out of certificates."""
 NAMES_MAX = 5
 """Maximum number of members named in a warning."""
+NO_POWER_FLOW = (
+    "no power flow solution: the network cannot carry their load, and voltages, losses and carbon "
+    "omit them"
+)
+_QUALITY_PHRASES = {
+    Quality.ESTIMATED: ("is an estimate", "are estimates"),
+    Quality.SUBSTITUTED: ("stands in for a missing one", "stand in for missing ones"),
+}
 
 
 def number_of(count: int, one: str, many: str) -> str:
@@ -54,13 +62,11 @@ def list_file_warnings(
 
 def list_quality_warnings(quality: IntArray) -> tuple[str, ...]:
     """Report how many slots are estimated or substituted, given the `Quality` of each."""
-    words = {
-        Quality.ESTIMATED: ("is an estimate", "are estimates"),
-        Quality.SUBSTITUTED: ("stands in for a missing one", "stand in for missing ones"),
-    }
-    counts = {code: int((quality == code).sum()) for code in words}
+    counts = {code: int((quality == code).sum()) for code in _QUALITY_PHRASES}
     return tuple(
-        number_of(count, *(f"of {quality.size:,} readings {verb}" for verb in words[code]))
+        number_of(
+            count, *(f"of {quality.size:,} readings {verb}" for verb in _QUALITY_PHRASES[code])
+        )
         for code, count in counts.items()
         if count
     )
@@ -113,3 +119,13 @@ def list_network_warnings(
 ) -> tuple[str, ...]:
     """Report the unsupported and the disconnected elements of a network."""
     return (*unsupplied, *(f"{reference}: left out: {what}" for what in unsupported))
+
+
+def list_collapse_warnings(slots: int) -> tuple[str, ...]:
+    """Report the number of slots without a power flow solution, if there are any."""
+    return (f"{number_of(slots, 'slot has', 'slots have')} {NO_POWER_FLOW}",) if slots else ()
+
+
+def is_about_missing_data(warning: str) -> bool:
+    """Return whether a warning says that a run lacks measured readings or power flows."""
+    return any(map(warning.endswith, [(NO_POWER_FLOW,), *_QUALITY_PHRASES.values()]))

@@ -11,6 +11,7 @@ import polars as pl
 from gridpact.core.text.amounts import energy_text
 from gridpact.core.text.times import zone_of
 from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.energy.metering.import_warnings import NO_POWER_FLOW
 from gridpact.simulation.comparison.statistics import compute_gini
 from gridpact.simulation.reports.baseline import compare_homes
 from gridpact.simulation.reports.export.columns import DELIVERED_WH
@@ -240,6 +241,8 @@ def differences(comparison: Comparison) -> Iterator[tuple[str, str]]:
         yield "day", note
     first = comparison.days[0]
     baseline_wh = first.net_wh if first.market == TARIFFS else None
+    if first.market == TARIFFS:
+        yield from (("no market", f"{text}.") for text in first.warnings if NO_POWER_FLOW in text)
     for day in comparison.markets:
         paired_wh = day.net_without_market_wh or baseline_wh or day.net_wh
         if other_wh := _sum_differences(paired_wh, baseline_wh or paired_wh):

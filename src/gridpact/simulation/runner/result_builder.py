@@ -35,9 +35,9 @@ from gridpact.core.model.certificates import DailyUse, Device
 from gridpact.core.model.preferences import NO_PREFERENCE, Preference, SellerChoice
 from gridpact.core.registry import MARKETS, Feature
 from gridpact.energy.metering.import_warnings import (
+    list_collapse_warnings,
     list_network_warnings,
     list_uncertified_warnings,
-    number_of,
 )
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.kernel import Account, owner_of
@@ -176,9 +176,7 @@ class ResultBuilder:
             if slot.grid is not None and slot.grid.vm_min_pu is None
         ]
         remarks = list_series_warnings(self.scenario)
-        if collapsed:
-            slots = number_of(len(collapsed), "slot has", "slots have")
-            remarks.append(f"{slots} no power flow solution: the network cannot carry their load")
+        remarks.extend(list_collapse_warnings(len(collapsed)))
         policy = self.scenario.certificates
         if policy is not None:
             remarks.extend(list_uncertified_warnings(self.scenario.members, policy.scheme))

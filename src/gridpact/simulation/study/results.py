@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import polars as pl
 
+from gridpact.energy.metering.import_warnings import is_about_missing_data
 from gridpact.simulation.reports.baseline import UNPRICED
 from gridpact.simulation.reports.export.carbon_columns import CARBON_SLOTS
 from gridpact.simulation.reports.export.columns import GRID_SLOTS, HOMES, SLOTS
@@ -75,7 +76,7 @@ class Study:
     why_other_gains: str
     """Explanation if the market's report shows other gains than the bills; otherwise empty."""
     warnings: tuple[str, ...]
-    """Warnings about settings that had no effect."""
+    """Warnings about missing readings or power flows, and about settings."""
     elapsed_s: float
     """Run time in seconds, excluding the loading of the market's solvers."""
     homes_without_market: pl.DataFrame = field(default_factory=lambda: build_frame([], HOMES))
@@ -160,6 +161,9 @@ def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
         transaction_bytes=result.sizes["envelopes"] + result.sizes["payloads"],
         rules=report.rules,
         why_other_gains=" ".join(filter(None, (other_gains, describe_off_bill_money(result)))),
-        warnings=tuple(filter(is_about_setting, result.remarks)),
+        warnings=(
+            *filter(is_about_missing_data, result.remarks),
+            *filter(is_about_setting, result.remarks),
+        ),
         elapsed_s=elapsed_s(result) - result.timings_s.get("compilation", 0.0),
     )

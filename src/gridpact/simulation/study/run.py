@@ -13,6 +13,7 @@ import polars as pl
 
 from gridpact.core.model import SlotResult
 from gridpact.core.registry import MARKETS, load
+from gridpact.energy.metering.import_warnings import is_about_missing_data, list_collapse_warnings
 from gridpact.ledger.rules.paths import SetRoutes
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.settlement.carbon import contractual_ug
@@ -116,12 +117,13 @@ class _ArrayStudy:
         paid_nano, received_nano = (int(amounts.sum()) for amounts in baseline.without_market)
         transactions, transaction_bytes = self._counter.compute_totals()
         series_remarks = (text for series in scenario.tariff.series for text in series.remarks)
+        grid_slots = self._grid_slots.finish()
         return Study(
             scenario=scenario,
             engine=ARRAYS,
             reasons=(),
             slots=self._slots.finish().with_columns(net_without_market_wh=alone_wh),
-            grid_slots=self._grid_slots.finish(),
+            grid_slots=grid_slots,
             carbon_slots=carbon_slots,
             homes=build_frame(self._loop.population.homes(), HOMES),
             homes_without_market=build_frame(paired.homes_without_market, HOMES),
@@ -141,6 +143,8 @@ class _ArrayStudy:
             rules=load(MARKETS[scenario.mechanism].report).describe_rules(scenario),
             why_other_gains="",
             warnings=(
+                *filter(is_about_missing_data, profiles.remarks),
+                *list_collapse_warnings(grid_slots["vm_min_pu"].null_count()),
                 *list_ineffective_settings(scenario, MEMORY, 1),
                 *filter(is_about_setting, profiles.remarks),
                 *filter(is_about_setting, series_remarks),

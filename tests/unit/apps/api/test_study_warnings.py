@@ -7,12 +7,14 @@ from dataclasses import replace
 import polars as pl
 import pytest
 from tests.unit.apps.api.test_comparison import here
+from tests.unit.simulation.runner.small_day import scenario_in, with_feeder
 
 import gridpact
 from gridpact.apps.api import comparison
 from gridpact.apps.api.runs import choose_scenario
 from gridpact.apps.api.sweep_warnings import describe_violations, list_setting_warnings
 from gridpact.core.errors import InputError, SettingWarning
+from gridpact.energy.metering.import_warnings import NO_POWER_FLOW
 from gridpact.simulation.comparison.rows import measures_of
 from gridpact.simulation.comparison.sentences import headline, lead_of, list_comparison_notes
 from gridpact.simulation.comparison.summary import comparison_json
@@ -149,3 +151,23 @@ def test_membership_dates_with_simbench_are_rejected_with_the_reason(home):
     with pytest.raises(InputError, match="profiles from files") as caught:
         gridpact.run(home)
     assert len(caught.value.problems) == 1
+
+
+def test_runs_and_sweeps_warn_of_substituted_readings(home):
+    rows = (home / "hours.csv").read_text().splitlines(keepends=True)
+    (home / "hours.csv").write_text("".join(rows[:-5] + rows[-2:]))
+    (home / "scenario.toml").write_text(HOME.replace('"kwh"', '"kwh", gaps = "substitute"'))
+    with pytest.warns(SettingWarning, match="3 of 192"):
+        gridpact.run(home, engine="memory")
+    runs = gridpact.sweep(home, {"market": ["auction", "sharing"]}, jobs=1)
+    assert runs["warnings"].str.starts_with("3 of ").all()
+
+
+def test_studies_warn_of_slots_without_a_power_flow(tmp_path):
+    scenario = with_feeder(scenario_in(tmp_path), tmp_path, ampere=100)
+    (lines,) = tmp_path.rglob("lines.csv")
+    pl.read_csv(lines).with_columns(length_km=100, r_ohm_per_km=5).write_csv(lines)
+    arrays, memory = run_study(scenario), run_study(replace(scenario, sealed_deposit_micro=1000))
+    assert (arrays.engine, memory.engine) == ("arrays", "memory")
+    assert arrays.warnings == memory.warnings
+    assert NO_POWER_FLOW in arrays.warnings[0]
