@@ -130,7 +130,9 @@ def named_cells(
             missing = [name for name in required if name not in header]
             if missing:
                 message = f"has no column {', '.join(missing)}; allowed: {', '.join(columns)}"
-                raise InputError([Problem(f"{path.name}:1", f"{message}; add it")])
+                is_unsplit = len(header) == 1 and missing[0] in header[0]
+                remedy = "separate the columns with commas" if is_unsplit else "add it"
+                raise InputError([Problem(f"{path.name}:1", f"{message}; {remedy}")])
             at = [header.index(name) if name in header else -1 for name in columns]
             for row in reader:
                 if any(row):

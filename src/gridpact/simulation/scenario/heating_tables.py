@@ -168,5 +168,7 @@ def _find_step_s(starts_s: Sequence[int], lines: Sequence[int], log: ProblemLog)
     for line, (earlier, later) in zip(lines[1:], pairwise(starts_s), strict=True):
         if later - earlier != step_s:
             gap = f"no rows from {utc_text(earlier + step_s)} to {utc_text(later)}"
-            log.note(line, f"{gap}, in a file with a row every {step_s} s; add the missing rows")
+            is_uneven = (later - earlier) % step_s
+            remedy = "space the rows evenly in UTC" if is_uneven else "add the missing rows"
+            log.note(line, f"{gap}, in a file with a row every {step_s} s; {remedy}")
     return step_s

@@ -119,7 +119,7 @@ def _parse_intensity(text: str, line: int, problem_log: ProblemLog) -> int | Non
     if text.isascii() and text.isdigit() and len(text) < 20 and int(text) <= MG_PER_KWH_MAX:
         return int(text)
     message = f"mg_per_kwh {shown(text)} is not allowed; allowed: a whole number from 0 to"
-    problem_log.note(line, f"{message} {MG_PER_KWH_MAX}; 400 g/kWh is 400000")
+    problem_log.note(line, f"{message} {MG_PER_KWH_MAX}, in digits only; 400 g/kWh is 400000")
     return None
 
 
@@ -134,4 +134,6 @@ def _note_gaps(starts: list[int], lines: list[int], problem_log: ProblemLog) -> 
             problem_log.note(line, f"{message}, each time once")
         elif 0 < step != later - earlier:
             gap = f"no rows from {start_text(earlier + step)} to {start_text(later)}"
-            problem_log.note(line, f"{gap}, in a file of {step} s slots; add the missing rows")
+            is_uneven = (later - earlier) % step
+            remedy = "space the rows evenly in UTC" if is_uneven else "add the missing rows"
+            problem_log.note(line, f"{gap}, in a file of {step} s slots; {remedy}")
