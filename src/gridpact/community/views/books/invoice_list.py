@@ -128,6 +128,8 @@ def _find_open_state(document: Document, parts: Sequence[Due], today: date) -> S
     if parts[0].carried_from:
         return "open"
     item = parts[0].item
-    if item.open_cents * item.owed_cents <= 0:
+    # A smaller replacement of a settled credit note asks the producer for the difference.
+    is_requested = item.open_cents > 0 and document.sign * document.due_cents > 0
+    if item.open_cents * item.owed_cents <= 0 and not is_requested:
         return "overpaid"
     return "overdue" if document.due < today else "open"
