@@ -27,6 +27,8 @@ from gridpact.community.actions.types import Session
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.books.input_vat import Deductions
+from gridpact.community.views.books.records import read_records
 from gridpact.community.views.corrections import list_differences, list_waiting_rows
 
 RATES = {"small_business": 0, "standard": Fraction(1, 5)}
@@ -186,6 +188,11 @@ class Mistakes:
         for row in issued_documents(Office.open(self.folder)):
             assert broken_rules(write_xml(row.document)) == [], row.document.number
         compare_with_books(self.folder, "ekr", 2026)
+        records = read_records(Office.open(self.folder))
+        deductions = Deductions(records.settings, records.own_documents, ())
+        for month in {day.month for day in self.days}:
+            is_allowed = deductions.is_allowed(f"2026-{month:02}", date.max)
+            assert is_allowed == (self.facts[month]["vat"] == "standard"), "wrong input VAT"
 
 
 class SharingMistakes(Mistakes, Sequence):

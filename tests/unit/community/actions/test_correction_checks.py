@@ -19,6 +19,7 @@ from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod, LockYear
 from gridpact.community.actions.payments import RecordCashPayment, UndoBookings, WriteOff
+from gridpact.community.actions.reminders import Remind
 from gridpact.community.payments.balances import account_items
 from gridpact.community.views.books.accountant.bookings import list_bookings
 from gridpact.community.views.books.records import read_records
@@ -251,3 +252,36 @@ def test_a_status_that_changes_within_a_period_is_reported(start):
     assert "input_vat_undivided" in books.codes
     books.close(DECEMBER)
     assert "input_vat_undivided" not in books.codes
+
+
+def test_a_taxed_correction_does_not_make_an_exempt_period_deductible(start):
+    books = start(STANDARD)
+    edit_settings(books.office, vat=f"{{2026-01-01 = {STANDARD}, 2026-12-01 = {SMALL}}}")
+    books.apply(AddManualRow("Sun", 500, "Rent", on_credit_note=True))
+    correct(books, "readings", {})
+    books.close(DECEMBER)
+    assert [row.cents for row in list_results(books)[1].rows if row.account == "input_vat"] == [
+        -100
+    ]
+    compare_with_books(books.folder, "ekr", 2027)
+
+
+def test_the_debt_from_a_smaller_replacement_of_a_credit_note_is_reminded(start):
+    books = start(STANDARD)
+    for item in books.new:
+        books.apply(RecordCashPayment(item.number, item.total_cents, date(2027, 2, 3)))
+    books.apply(CancelDocument(books.new[-1].number))
+    correct(books, "readings", {})
+    books.close(NOVEMBER)
+    letters = Remind().plan(books.office, date(2027, 4, 1)).preview.letters
+    assert [letter.cents for letter in letters] == [48]
+
+
+def test_input_vat_follows_invoices_that_are_replaced_on_their_own_day(start, monkeypatch):
+    books = start(STANDARD)
+    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2026, 12, 3))
+    for invoice in books.new[:2]:
+        books.apply(CancelDocument(invoice.number))
+    edit_settings(books.office, vat=SMALL)
+    books.close(NOVEMBER)
+    assert list_results(books)[0].vat_payable_cents == 0

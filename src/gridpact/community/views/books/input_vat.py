@@ -117,12 +117,8 @@ class Deductions:
         was_taxed: dict[tuple[str, str], bool] = {}
         for day, issued in groupby(invoices, lambda item: item.document.issued):
             billed: dict[str, set[str]] = defaultdict(set)
-            for period, member, document in issued:
+            for _, member, document in issued:
                 for line in document.lines:
-                    if not (line.adjustment and line.adjustment.period not in ("", period)):
-                        history = self._history[period]
-                        if min(history, default=day) == day:
-                            history[day] = history.get(day, False) or line.vat.category == "S"
                     if line.adjustment and line.adjustment.is_untaxed:
                         continue
                     owner = self._find_period(document, line)
@@ -137,7 +133,8 @@ class Deductions:
                     # Amounts that were taken back in full tell nothing about the status.
                     if net_cents[period, member, True] or net_cents[period, member, False]
                 }
-                if any(was_taxed.get(key, value) != value for key, value in taxed.items()):
+                is_changed = any(was_taxed.get(key, value) != value for key, value in taxed.items())
+                if is_changed or (taxed and not self._history[period]):
                     self._history[period][day] = any(taxed.values())
                 was_taxed |= taxed
 
