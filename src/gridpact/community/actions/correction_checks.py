@@ -60,7 +60,8 @@ def check_corrected_drafts(
 ) -> Iterator[Finding]:
     """Yield the findings on the corrections that the drafts of a period bill."""
     drafts = [MemberDocument(period, bill.member, d) for bill in bills for d in bill.documents]
-    before, after = _read_deductions(office), _read_deductions(office, drafts)
+    invoices = [item for item in drafts if item.document.kind == "invoice"]  # They show the status.
+    before, after = _read_deductions(office), _read_deductions(office, invoices)
     yield from _report_input_vat(office, after.sum_reclassified() - before.sum_reclassified())
     yield from _check_changing_status(office, period, [item.document for item in drafts])
     if not (written_off := sum_write_offs(office)):

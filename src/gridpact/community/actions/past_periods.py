@@ -25,7 +25,7 @@ from gridpact.community.periods.differences import (
     name_vat_fact,
 )
 from gridpact.community.periods.issue_log import require_issued
-from gridpact.community.periods.office_rows import OfficeRows
+from gridpact.community.periods.office_rows import OfficeRows, describe_unsplittable
 from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import describe_waiting_days
@@ -149,12 +149,7 @@ class CorrectPeriod(Action[PeriodCorrection, list[Difference]]):
             for item in rows.list_unsplittable(series, self.period)
         }
         if numbers:
-            text = Message(
-                "The VAT changes within the days of a row, which only a replacement can split. "
-                "Afterwards, cancel these documents and close their periods again: {numbers}.",
-                numbers=", ".join(sorted(numbers)),
-            )
-            yield Finding("replacement_needed", Level.CONFIRM, text)
+            yield Finding("replacement_needed", Level.CONFIRM, describe_unsplittable(numbers))
 
 
 def _compare_amounts(before: BillingFacts, after: BillingFacts) -> Iterator[Finding]:

@@ -127,7 +127,8 @@ def save_settings(
     # Tariffs and certificates take effect through the members' registration on the ledger.
     if (old.tariffs, old.certificates) != (office.settings.tariffs, office.settings.certificates):
         update = plan_refresh(office)
-        if update.changes or list(warn_about_ended_prices(office, update.people)):
+        ended = list(warn_about_ended_prices(office, update.people))
+        if update.changes or ended:
             message = Message("This would change invoiced days. Give the price a later first day.")
             raise InputError([Problem("tariffs", message)])
     people, shared = read_people(office.folder), []

@@ -175,6 +175,8 @@ class BillingFacts:
             item
             for item in reversed(self.lines.get(series, ()))
             if first_day <= item.first_day <= last_day and item.is_taxed_as_sale
+            # A fee or a manual row has one rate, even if the VAT changes within its days.
+            if item.line.is_on_ledger or self._has_one_rate(series, item, facts)
         ]
         if not lines:
             return vat
@@ -205,6 +207,10 @@ class BillingFacts:
         )
         settings = self.office.settings
         return settings.tax.get_vat(seller, buyer, day, settings.language)
+
+    def _has_one_rate(self, series: Series, item: BilledLine, facts: PeriodFacts) -> bool:
+        first = self.apply_statuses(series, item.first_day, facts.statuses)
+        return first == self.apply_statuses(series, item.last_day, facts.statuses)
 
     def _infer(self, period: str) -> PeriodFacts:
         """Return the facts that the documents of a period show, which version 0.2 has closed."""

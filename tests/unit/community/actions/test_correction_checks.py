@@ -236,6 +236,7 @@ def test_input_vat_on_a_correction_follows_the_corrected_days(start, old, new, c
     books.apply(AddManualRow("Ada", 500, "Service"))
     correct(books, "readings", {})
     books.close(DECEMBER)
+    assert "input_vat_changed" not in books.codes
     rows = [row for result in list_results(books) for row in result.rows]
     assert -sum(row.cents for row in rows if row.account == "input_vat") == cost_cents
     compare_with_books(books.folder, "ekr", 2027)
@@ -285,3 +286,24 @@ def test_input_vat_follows_invoices_that_are_replaced_on_their_own_day(start, mo
     edit_settings(books.office, vat=SMALL)
     books.close(NOVEMBER)
     assert list_results(books)[0].vat_payable_cents == 0
+
+
+@pytest.mark.parametrize(("old", "new"), [(SMALL, STANDARD), (STANDARD, SMALL)])
+def test_a_replacement_keeps_a_status_that_changed_within_the_period(start, old, new):
+    books = start(f"{{2026-01-01 = {old}, 2026-11-30 = {new}}}")
+    original = books.new[0]
+    assert books.list_facts() == []
+    books.apply(CancelDocument(ADA))
+    books.close(NOVEMBER)
+    assert books.new[0].vat_totals == original.vat_totals
+
+
+def test_closing_names_the_replacements_that_a_correction_still_needs(start):
+    books = start(SMALL)
+    correct(books, "vat", {"vat": f"{{2026-01-01 = {SMALL}, 2026-11-30 = {STANDARD}}}"})
+    books.close(DECEMBER)
+    assert "replacement_needed" in books.codes
+    books.apply(CancelDocument(ADA))
+    books.close(NOVEMBER)
+    books.close("2027-01")
+    assert "replacement_needed" not in books.codes

@@ -14,7 +14,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.periods.differences import adopt_settings, compare_prices, split_differences
 from gridpact.community.periods.facts import BillingFacts
-from gridpact.community.periods.office_rows import OfficeRows
+from gridpact.community.periods.office_rows import OfficeRows, describe_unsplittable
 from gridpact.community.periods.series import Series
 from gridpact.core.text.translation import Message, join_messages
 
@@ -98,6 +98,7 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
             Message("If that was a mistake, first choose “Corrections” on the Billing page.")
         )
         yield Finding("setting_differs", Level.CONFIRM, join_messages(" ", text, remedy))
+    yield from _check_replacements(facts)
     for name in facts.list_unfinished():
         if accepted := sorted(facts.get(name).accepted & facts.people.keys()):
             text = Message(
@@ -107,3 +108,18 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
                 names=", ".join(facts.people[member].member.name for member in accepted),
             )
             yield Finding("fees_accepted", Level.NOTE, text)
+
+
+def _check_replacements(facts: BillingFacts) -> Iterator[Finding]:
+    """Name the documents whose corrected VAT is still unbilled, because it needs a replacement."""
+    rows = OfficeRows(facts)
+    numbers = {
+        item.document.number
+        for period, recorded in facts.stored.items()
+        for series in (facts.lines if recorded.corrected_sellers else ())
+        if series.parties[0] in recorded.corrected_sellers and facts.has_parties(series)
+        for item in rows.list_unsplittable(series, period)
+        if item.line.is_on_ledger
+    }
+    if numbers:
+        yield Finding("replacement_needed", Level.WARNING, describe_unsplittable(numbers))
