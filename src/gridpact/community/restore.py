@@ -71,6 +71,10 @@ LOST_DECISIONS = (
         "Passwords, passkeys, authenticator apps and connected devices that were changed or "
         "removed. The earlier ones work again, so their owners must change them again."
     ),
+    Message(
+        "Write-offs and locked years. Repeat them. A write-off gets a new date, so tell the "
+        "accountant, or its VAT may be reclaimed twice."
+    ),
     Message("Members who were erased, and members' choices about e-mails."),
 )
 """The decisions since a backup that a restored folder cannot know, the most urgent first."""
