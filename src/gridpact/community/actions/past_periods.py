@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.actions.bookings import list_unmatched
 from gridpact.community.actions.correction_checks import check_correction
 from gridpact.community.actions.corrections import corrections
+from gridpact.community.actions.issuance.period_facts import describe_unsplittable
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.period_facts import FEES, PRICES, PeriodFacts, save_period_facts
@@ -25,7 +26,7 @@ from gridpact.community.periods.differences import (
     name_vat_fact,
 )
 from gridpact.community.periods.issue_log import require_issued
-from gridpact.community.periods.office_rows import OfficeRows, describe_unsplittable
+from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import describe_waiting_days

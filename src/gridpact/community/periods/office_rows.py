@@ -158,15 +158,6 @@ class OfficeRows:
                 yield _build_lump_sum(new_text, cents, span, vat, adjustment)
 
 
-def describe_unsplittable(numbers: set[str]) -> Message:
-    """Return the remedy for documents with a row in whose days the corrected VAT changes."""
-    return Message(
-        "The VAT changes within the days of a row, which only a replacement can split. "
-        "Afterwards, cancel these documents and close their periods again: {numbers}.",
-        numbers=", ".join(sorted(numbers)),
-    )
-
-
 def _build_lump_sum(
     text: str, cents: int, span: tuple[date | None, date | None], vat: Vat, adjustment: Adjustment
 ) -> Row:

@@ -14,7 +14,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.periods.differences import adopt_settings, compare_prices, split_differences
 from gridpact.community.periods.facts import BillingFacts
-from gridpact.community.periods.office_rows import OfficeRows, describe_unsplittable
+from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.periods.series import Series
 from gridpact.core.text.translation import Message, join_messages
 
@@ -108,6 +108,15 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
                 names=", ".join(facts.people[member].member.name for member in accepted),
             )
             yield Finding("fees_accepted", Level.NOTE, text)
+
+
+def describe_unsplittable(numbers: set[str]) -> Message:
+    """Return the remedy for documents with a row in whose days the corrected VAT changes."""
+    return Message(
+        "The VAT changes within the days of a row, which only a replacement can split. "
+        "Afterwards, cancel these documents and close their periods again: {numbers}.",
+        numbers=", ".join(sorted(numbers)),
+    )
 
 
 def _check_replacements(facts: BillingFacts) -> Iterator[Finding]:
