@@ -60,7 +60,7 @@ def find_problems(name, record):
 
 
 def test_every_release_has_a_record():
-    assert {"6c60bda", "583b1d35", "bed4719a"} <= {path.parent.name for path in RECORDS}
+    assert {"6c60bda", "583b1d35", "bed4719a", "4b147aeb"} <= {path.parent.name for path in RECORDS}
 
 
 @pytest.mark.parametrize("path", RECORDS, ids=lambda path: path.parent.name)

@@ -74,7 +74,11 @@ def assert_sound(ledger: Path, stays: Stays) -> None:
 
 def test_the_readme_lists_every_release() -> None:
     commits = {release.commit for release in list_releases()}
-    assert {path.parent.name for path in FOLDERS} == commits >= {"6c60bda", "583b1d35", "bed4719a"}
+    assert (
+        {path.parent.name for path in FOLDERS}
+        == commits
+        >= {"6c60bda", "583b1d35", "bed4719a", "4b147aeb"}
+    )
 
 
 # The first release has no ledgers of accepted transactions.
