@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.connection import read_database
+from gridpact.community.database.period_facts import read_period_facts
 from gridpact.community.database.write_offs import select_write_off_vat
 from gridpact.community.findings import Finding, Level
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
@@ -145,15 +146,16 @@ def _report_input_vat(office: Office, cost_cents: int) -> Iterator[Finding]:
     )
     scope = Message(
         "The books and the files for DATEV and BMD have this on the date of the correcting "
-        "documents."
+        "invoices. For a period without sales, they have it on the day of the correction."
     )
     yield Finding("input_vat_changed", Level.WARNING, join_messages(" ", change, scope))
 
 
 def _read_deductions(office: Office, drafts: Sequence[MemberDocument] = ()) -> Deductions:
     own = (item for item in (*issued_documents(office), *drafts) if not item.document.organiser)
+    facts = read_period_facts(office.folder)
     with read_database(office.folder) as db:
-        return Deductions(office.settings, own, select_write_off_vat(db))
+        return Deductions(office.settings, own, select_write_off_vat(db), facts)
 
 
 def _to_money(office: Office, cents: int) -> Money:

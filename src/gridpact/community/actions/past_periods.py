@@ -9,7 +9,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.actions.bookings import list_unmatched
 from gridpact.community.actions.correction_checks import check_correction
 from gridpact.community.actions.corrections import corrections
-from gridpact.community.actions.issuance.period_facts import describe_unsplittable
+from gridpact.community.actions.issuance.period_facts import (
+    describe_unsplittable,
+    store_inferred_facts,
+)
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.period_facts import FEES, PRICES, PeriodFacts, save_period_facts
@@ -25,7 +28,7 @@ from gridpact.community.periods.differences import (
     list_differences,
     name_vat_fact,
 )
-from gridpact.community.periods.issue_log import require_issued
+from gridpact.community.periods.issue_log import read_closed_bills, require_issued
 from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.settlement import plan_settlement
@@ -80,7 +83,7 @@ class CorrectPeriod(Action[PeriodCorrection, list[Difference]]):
         tasks, findings = self._plan_prices(office) if PRICES in self.facts else ([], [])
         corrected = None
         if self.period in facts.closed:
-            corrected = adopt_settings(facts, self.period, self.facts)
+            corrected = adopt_settings(facts, self.period, self.facts, today)
             after = get_mode(office).read_facts()
             after.changed[self.period] = corrected
             findings += [*_compare_amounts(facts, after), *self._check_rows(after)]
@@ -229,6 +232,8 @@ class LockYear(Action[None, None]):
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the lock."""
+        # Inferred facts follow the settings, which must no longer change this year's books.
+        store_inferred_facts(session.office, read_closed_bills(session.office))
         with write_database(session.office.folder) as db:
             save_locked_year(db, self.year if self.is_locked else self.year - 1)
         year = str(self.year)

@@ -62,6 +62,13 @@ class PeriodFacts(msgspec.Struct, frozen=True):
     """Whether fees have stopped following the member table, as the period's energy has."""
     cancelled: CancelledState | None = None
     """Set from a cancellation until its replacement."""
+    replaced_statuses: dict[date, str | dict[date, str]] = {}
+    """The community's earlier VAT statuses, by the day on which a correction replaced them."""
+
+    def get_own_status(self, day: date) -> str | dict[date, str]:
+        """Return the community's VAT status in this period, as it was recorded on a day."""
+        later = [end for end in self.replaced_statuses if day < end]
+        return self.replaced_statuses[min(later)] if later else self.statuses[""]
 
 
 @cache_query

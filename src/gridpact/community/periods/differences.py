@@ -165,11 +165,17 @@ def _compare_vat(facts: BillingFacts, period: str) -> Iterator[Difference]:
             yield Difference(name_vat_fact(seller), subject, billed, present)
 
 
-def adopt_settings(facts: BillingFacts, period: str, names: Collection[str]) -> PeriodFacts:
+def adopt_settings(
+    facts: BillingFacts, period: str, names: Collection[str], today: date
+) -> PeriodFacts:
     """Return a closed period's facts with the present fees or VAT statuses in place of some."""
     recorded, present = facts.get(period), facts.get_present(period)
     if FEES in names:
         recorded = replace(recorded, fees=present.fees, accepted=frozenset(), are_fees_final=False)
+    if VAT in names:
+        # Of several corrections on one day, the first has replaced the status of the days before.
+        replaced = {today: recorded.statuses[""]} | recorded.replaced_statuses
+        recorded = replace(recorded, replaced_statuses=replaced)
     sellers = {party for party in ("", *facts.people) if name_vat_fact(party) in names}
     own = {party: present.statuses[party] for party in sellers & present.statuses.keys()}
     statuses, days = recorded.statuses | own, facts.list_days(period)

@@ -61,7 +61,7 @@ def write_community(folder: Path, days: int, members: int, today: date) -> None:
 
 def _invoice(office: Office, period: str, key: SigningKey, today: date) -> None:
     """Close a period, and book a bank statement in which most members settle their accounts."""
-    facts = plan_facts(office, period).changed
+    facts = plan_facts(office, period, today).changed
     record_bills(office, period, preview_closed_bills(office, period, today), key, facts)
     end_days(office, key, today)
     rows = (

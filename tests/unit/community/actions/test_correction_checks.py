@@ -20,6 +20,7 @@ from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod, LockYear
 from gridpact.community.actions.payments import RecordCashPayment, UndoBookings, WriteOff
 from gridpact.community.actions.reminders import Remind
+from gridpact.community.database.connection import write_database
 from gridpact.community.payments.balances import account_items
 from gridpact.community.views.books.accountant.bookings import list_bookings
 from gridpact.community.views.books.records import read_records
@@ -307,3 +308,50 @@ def test_closing_names_the_replacements_that_a_correction_still_needs(start):
     books.close(NOVEMBER)
     books.close("2027-01")
     assert "replacement_needed" not in books.codes
+
+
+def bill_only_a_credit_note(books, monkeypatch):
+    """Close December in 2027 with 1.00 of VAT on a rent and no sales, and move on to 2028."""
+    books.apply(AddManualRow("Sun", 500, "Rent", on_credit_note=True))
+    assert books.close(DECEMBER) == {("Sun", "self_billed"): 600}
+    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2028, 2, 3))
+
+
+def list_payable(books):
+    return [
+        compute_result(read_records(books.office), year).vat_payable_cents for year in (2027, 2028)
+    ]
+
+
+@pytest.mark.parametrize("has_facts", [True, False])
+@pytest.mark.parametrize(
+    ("old", "new", "first_cents", "change_cents"),
+    [(STANDARD, SMALL, -100, 100), (SMALL, STANDARD, 0, -100)],
+)
+def test_input_vat_of_a_period_without_sales_changes_only_on_the_day_of_a_correction(
+    start, monkeypatch, old, new, first_cents, change_cents, has_facts
+):
+    bill_only_a_credit_note(books := start(old), monkeypatch)
+    if not has_facts:  # Version 0.2 stored none.
+        with write_database(books.folder) as db:
+            db.execute("DROP TABLE period_facts")
+    books.apply(LockYear(2027))
+    edit_settings(books.office, vat=new)
+    assert list_payable(books) == [first_cents, 0]
+    receipt = books.apply(CorrectPeriod(DECEMBER, ["vat"]))
+    assert list_cents(receipt, "input_vat_changed", "amount") == [100]
+    assert list_payable(books) == [first_cents, change_cents]
+    for year in (2027, 2028):
+        compare_with_books(books.folder, "ekr", year)
+    edit_settings(books.office, vat=old)
+    books.apply(CorrectPeriod(DECEMBER, ["vat"]))
+    assert list_payable(books) == [first_cents, 0]
+
+
+def test_the_first_sales_of_a_corrected_period_leave_its_earlier_year_alone(start, monkeypatch):
+    bill_only_a_credit_note(books := start(STANDARD), monkeypatch)
+    edit_settings(books.office, vat=SMALL)
+    books.apply(CorrectPeriod(DECEMBER, ["vat"]))
+    books.apply(AddManualRow("Ada", 500, "Service", period=DECEMBER))
+    books.close("2027-01")
+    assert list_payable(books) == [-100, 100]

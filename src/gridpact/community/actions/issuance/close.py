@@ -97,7 +97,7 @@ def close(
         bills = drafted
     else:
         bills = preview_closed_bills(office, period, today, issue_date)
-    facts = plan_facts(office, period).changed if bills else {}
+    facts = plan_facts(office, period, issue_date or today).changed if bills else {}
     if bills:
         office.write(plan_fee_declaration(office), key)
     paths = issue_bills(office, period, bills, key, progress, facts)
@@ -153,7 +153,7 @@ def preview_closed_bills(
     # A running node adds blocks, but all proofs and the check code must be of the same one.
     with office.ledger() as store, store.one_moment():
         index = BillLines(store, office, closed, projected)
-        rows = OfficeRows(plan_facts(office, period))
+        rows = OfficeRows(plan_facts(office, period, issue_date))
         if is_closed:
             bills = draft_replacements(index, rows, closed, period, issue_date)
         else:

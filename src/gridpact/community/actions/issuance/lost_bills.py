@@ -164,7 +164,7 @@ def _draft_documents(
     office: Office, ledger: LedgerBills, step: Step, issue_date: date
 ) -> tuple[list[ClosedBill], dict[str, PeriodFacts]]:
     period, closed = step.period, read_closed_bills(office)
-    rows = OfficeRows(plan_facts(office, period))
+    rows = OfficeRows(plan_facts(office, period, issue_date))
     with office.ledger() as store, store.one_moment():
         if step.kind == "replaced":
             closed[period] = read_bills(office, period)

@@ -19,29 +19,30 @@ from gridpact.community.periods.series import Series
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
     from datetime import date
 
     from gridpact.community.office import Office
 
 
-def plan_facts(office: Office, period: str) -> BillingFacts:
+def plan_facts(office: Office, period: str, issue_date: date) -> BillingFacts:
     """Return the facts for closing a period. Their `changed` ones are stored with its bills."""
     facts = get_mode(office).read_facts()
     if period not in facts.closed:
         facts.changed[period] = facts.get_present(period)
     elif facts.get(period).cancelled:
         adopted, _ = split_differences(facts, period)
-        corrected = adopt_settings(facts, period, [item.fact for item in adopted])
+        corrected = adopt_settings(facts, period, [item.fact for item in adopted], issue_date)
         facts.changed[period] = replace(corrected, cancelled=None)
     facts.list_unfinished()  # This infers the facts that an earlier release has not stored.
     return facts
 
 
-def store_inferred_facts(office: Office) -> None:
-    """Store the facts of periods that an earlier release has closed, before any member changes."""
+def store_inferred_facts(office: Office, periods: Iterable[str] = ()) -> None:
+    """Store the facts that version 0.2 did not record, for unfinished periods and for `periods`."""
     facts = get_mode(office).read_facts()
-    facts.list_unfinished()
+    for period in (*facts.list_unfinished(), *periods):
+        facts.get(period)
     if facts.changed:
         with write_database(office.folder) as db:
             save_period_facts(db, facts.changed)

@@ -8,11 +8,13 @@ from datetime import date
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.views.books.records import charges_vat, sign_of
+from gridpact.community.settings import get_status_on
+from gridpact.community.views.books.records import is_taxed_status, sign_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Mapping
 
+    from gridpact.community.database.period_facts import PeriodFacts
     from gridpact.community.database.write_offs import WriteOffVat
     from gridpact.community.invoicing.types import Document, Line, VatTotal
     from gridpact.community.periods.issue_log import MemberDocument
@@ -33,7 +35,8 @@ class Deductions:
     """The right to deduct input VAT by period and day, as the community's own documents show it.
 
     The settings may no longer have a period's status. A correction counts from the date of the
-    invoices that bill it, so it never reaches a locked year.
+    invoices that bill it, so it never reaches a locked year. Until a period has invoiced sales, its
+    recorded facts decide, and a correction counts from the day on which it was made.
     """
 
     def __init__(
@@ -41,8 +44,9 @@ class Deductions:
         settings: Settings,
         documents: Iterable[MemberDocument],
         write_offs: Iterable[WriteOffVat],
+        facts: Mapping[str, PeriodFacts],
     ) -> None:
-        self._settings = settings
+        self._settings, self._facts = settings, facts
         ordered = sorted(documents, key=lambda item: item.document.issued)
         self._credit_notes = [item for item in ordered if item.document.kind == "self_billed"]
         notes = {item.document.number: item for item in self._credit_notes}
@@ -53,9 +57,11 @@ class Deductions:
 
     def is_allowed(self, period: str, day: date) -> bool:
         """Return whether a period's input VAT is deductible, as far as it is known on a day."""
-        if not (history := self._history.get(period)):
-            return charges_vat(self._settings, self._settings.days_of(period)[1])
-        return history[max((start for start in history if start <= day), default=min(history))]
+        history, settings = self._history[period], self._settings
+        if starts := [start for start in history if start <= day]:
+            return history[max(starts)]
+        status = self._facts[period].get_own_status(day) if period in self._facts else settings.vat
+        return is_taxed_status(settings, get_status_on(status, settings.days_of(period)[1]))
 
     def assume_correction(self, period: str, *, is_allowed: bool) -> None:
         """Add a correction of a period's status that no invoice has billed yet."""
@@ -93,7 +99,7 @@ class Deductions:
         """Yield the changes of a purchase, whose `parts` are its rows on other periods' days."""
         lost: Counter[VatTotal] = Counter(() if self.is_allowed(period, start) else totals)
         yield from (LostDeduction(start, document, total, False) for total in lost.elements())
-        days = {day for name in (period, *parts) for day in self._history.get(name, ())}
+        days = {day for name in (period, *parts) for day in self._list_changes(name)}
         for day in sorted({start} | {day for day in days if day > start}):
             is_allowed = self.is_allowed(period, day)
             before, lost = lost, Counter(() if is_allowed else totals)
@@ -103,6 +109,11 @@ class Deductions:
                 change = lost[total] - before[total]
                 for _ in range(abs(change)):
                     yield LostDeduction(day, document, total.multiply(change // abs(change)), True)
+
+    def _list_changes(self, period: str) -> list[date]:
+        """Return the days on which a period's right to deduct may have changed."""
+        facts = self._facts.get(period)
+        return [*self._history[period], *(facts.replaced_statuses if facts else ())]
 
     def _find_period(self, document: Document, line: Line) -> str:
         """Return the period of a row's days, as it was named when they were invoiced."""

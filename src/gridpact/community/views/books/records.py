@@ -11,6 +11,7 @@ from gridpact.community.database.cache import cache_query
 from gridpact.community.database.invoices import select_documents, select_owners
 from gridpact.community.database.journal import select_journal
 from gridpact.community.database.other_entries import select_vouchers
+from gridpact.community.database.period_facts import PeriodFacts, read_period_facts
 from gridpact.community.database.write_offs import WriteOffVat, select_write_off_vat
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import Vat
@@ -57,6 +58,8 @@ class Records:
     """The documents that were recovered without all their rows."""
     write_offs: list[WriteOffVat]
     """The journal's VAT of write-offs, by document and rate."""
+    facts: dict[str, PeriodFacts]
+    """The fees and VAT statuses with which periods were invoiced."""
 
     @property
     def own_documents(self) -> list[MemberDocument]:
@@ -130,6 +133,7 @@ def read_records(office: Office) -> Records:
         len(list_unrecorded(office)),
         list_incomplete(office),
         list(write_offs),
+        read_period_facts(office.folder),
     )
 
 
@@ -155,5 +159,9 @@ def sign_of(document: Document) -> int:
 def charges_vat(settings: Settings, day: date | None = None) -> bool:
     """Return whether the community charges and deducts VAT on a day, or else on any day."""
     days = [day] if day else list(settings.vat) if isinstance(settings.vat, dict) else [date.max]
-    statuses = (get_status_on(settings.vat, day) for day in days)
-    return any(settings.general_profile.get_status(name).category == "S" for name in statuses)
+    return any(is_taxed_status(settings, get_status_on(settings.vat, day)) for day in days)
+
+
+def is_taxed_status(settings: Settings, status: str) -> bool:
+    """Return whether a community with this VAT status charges and deducts VAT."""
+    return settings.general_profile.get_status(status).category == "S"

@@ -106,7 +106,10 @@ def compute_result(records: Records, year: int) -> YearResult:
         if amounts[key]
     ]
     lost = Counter[int]()
-    for item in Deductions(records.settings, records.own_documents, records.write_offs).list_lost():
+    deductions = Deductions(
+        records.settings, records.own_documents, records.write_offs, records.facts
+    )
+    for item in deductions.list_lost():
         lost[item.day.year] += item.total.vat_cents
     if lost_cents := lost[year]:
         rows.append(ResultRow(Account.INPUT_VAT, "", -lost_cents))

@@ -91,7 +91,9 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
     for row in records.journal:
         if first_day <= row.day <= last_day:
             vouchers[row.day, row.voucher].append(row)
-    deductions = Deductions(records.settings, records.own_documents, records.write_offs)
+    deductions = Deductions(
+        records.settings, records.own_documents, records.write_offs, records.facts
+    )
     write_offs = defaultdict(list)
     for day, voucher, number, total in records.write_offs:
         period, _, supply = records.documents[number]
