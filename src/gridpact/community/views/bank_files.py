@@ -11,22 +11,30 @@ from gridpact.community.banking.mentions import BATCH_DELAY_MAX
 from gridpact.community.findings import Finding, Level
 from gridpact.community.membership.change_requests import list_pending_requests
 from gridpact.community.membership.directory import read_people
-from gridpact.community.payments.balances import Due, batches_of, dues, read_owners
+from gridpact.community.payments.balances import FOLDER, Due, batches_of, dues, read_owners
 from gridpact.community.payments.batches import list_restored_files
 from gridpact.community.payments.statement_balances import covers_days
 from gridpact.community.payments.unexecuted import count_unexecuted
+from gridpact.community.views.office_copy import list_held_back, read_status
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Container, Iterator
     from datetime import date
+    from pathlib import Path
 
     from gridpact.community.banking.items import BatchItem
     from gridpact.community.member_types import Member
     from gridpact.community.office import Office
 
-__all__ = ["FILE_RESTORED", "check_files", "count_unexecuted", "list_missed_payments"]
+__all__ = [
+    "FILE_RESTORED",
+    "check_files",
+    "count_unexecuted",
+    "list_earlier_files",
+    "list_missed_payments",
+]
 
 FILE_RESTORED = "file_restored"
 _RESTORED = Message(
@@ -37,29 +45,23 @@ _RESTORED = Message(
 
 def check_files(office: Office) -> dict[str, list[Finding]]:
     """Return by name the files without a booked payment that must not simply be uploaded."""
+    if not (files := _find_unbooked_files(office)):
+        return {}
     sent, rest_cents = {}, Counter[str]()
     for due in dues(office):
         if due.sent:
             sent[due.file, due.item.reference] = due
         else:
             rest_cents[due.item.reference] = due.cents
-    files: dict[str, list[BatchItem]] = defaultdict(list)
-    names = {name for name, _ in sent if name}
-    for batch in batches_of(office):
-        if batch.file in names:
-            files[batch.file] += batch.items
-    untouched = [name for name in files if all((name, i.reference) in sent for i in files[name])]
-    if not untouched:
-        return {}
     members = {person.id: person.member for person in read_people(office.folder)}
     asking = {r.member_id for r in list_pending_requests(office.folder) if r.kind == "bank"}
     cancelled = {due.item.reference for due in dues(office) if due.waits_for}
     owners, restored = read_owners(office), list_restored_files(office)
     findings = defaultdict(list)
-    for name in untouched:
+    for name, items in files.items():
         if name in restored:
             findings[name].append(Finding(FILE_RESTORED, Level.CONFIRM, _RESTORED))
-        for item in files[name]:
+        for item in items:
             owner, reasons = owners[item.reference], []
             if item.reference in cancelled:
                 reasons.append(("payment_cancelled", Message("The document was cancelled.")))
@@ -75,6 +77,42 @@ def check_files(office: Office) -> dict[str, list[Finding]]:
                 for code, reason in reasons
             ]
     return {name: own for name, own in findings.items() if own}
+
+
+def list_earlier_files(office: Office, written: Container[Path]) -> list[Finding]:
+    """Name the released files without a booked payment, apart from those just `written`.
+
+    Only an office with partners gets this list. Its files may have been held back when they were
+    written, and any later action releases them, so their names may never have been shown.
+    """
+    if read_status(office.folder) is None:
+        return []
+    unbooked, warnings, findings = _find_unbooked_files(office), check_files(office), []
+    paths = [office.folder / FOLDER / name for name in unbooked]
+    paths = [path for path in paths if path not in written and path.exists()]
+    for path in sorted(set(paths).difference(list_held_back(office.folder, paths))):
+        text = Message(
+            "{file} was written earlier, and is on no statement yet. Send it to the bank only if "
+            "the bank does not have it already.",
+            file=str(path),
+        )
+        findings += [Finding("file_not_booked", Level.NOTE, text), *warnings.get(path.name, ())]
+    return findings
+
+
+def _find_unbooked_files(office: Office) -> dict[str, list[BatchItem]]:
+    """Return the payments of each file of which nothing is booked, by the file's name."""
+    sent = {(due.file, due.item.reference) for due in dues(office) if due.sent}
+    files: dict[str, list[BatchItem]] = defaultdict(list)
+    names = {name for name, _ in sent if name}
+    for batch in batches_of(office):
+        if batch.file in names:
+            files[batch.file] += batch.items
+    return {
+        name: items
+        for name, items in files.items()
+        if all((name, item.reference) in sent for item in items)
+    }
 
 
 def list_missed_payments(office: Office, today: date) -> list[Due]:

@@ -40,6 +40,7 @@ from gridpact.community.office import KEY, MARKET, Office
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.restore import mark_as_backup, read_restore
+from gridpact.community.views.bank_files import list_earlier_files
 from gridpact.community.views.office_copy import list_held_back, open_store, read_status
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import SlotOrders
@@ -357,7 +358,10 @@ def test_a_script_gets_no_sepa_file_and_sends_no_reminder_without_a_copy(partner
     assert call("community", "remind", office).code == 2
     assert list_codes("copy", office, "--release") == {"double_debit_risk"}
     assert sorted(office.glob("payments/*")) == files
-    run("community", "pay", office)
+    assert "file_not_booked" in list_codes("pay", office)
+    for path in files:
+        run("community", "bank", "withdraw", office, path)
+    assert list_earlier_files(Office.open(office), ()) == []
 
 
 @pytest.mark.parametrize("options", [["--release"], []])
@@ -418,7 +422,9 @@ def test_a_held_sepa_file_gets_its_name_once_a_partner_has_it(
         partners.adopt("--hand-over")
         run("community", "takeover", office := partners.deputy)
         partners.exchange()
-    run("community", "pay", office)
+    printed = run("community", "pay", office)
+    assert all(name in printed for name in held)
+    assert ("file_restored" in list_codes("pay", office)) == is_office_lost
     assert {path.name: path.read_bytes() for path in office.glob("payments/*")} == held
     assert list_held_back(office) == []
 
