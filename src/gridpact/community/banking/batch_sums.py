@@ -6,6 +6,7 @@ from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from gridpact.community.banking.attempts import trace_attempts
 from gridpact.community.banking.items import Payment
 
 if TYPE_CHECKING:
@@ -38,7 +39,7 @@ class BatchSums:
     def match(self, row: BankRow) -> Payment | None:
         """Divide a row that is a batch's total, or that names the batch of its late payments."""
         for batch in self._scanner.find_batches(row):
-            if batch.id not in self._totals:
+            if batch.id not in self._totals and not self._is_booked_singly(row, batch):
                 return _pay_total(row, batch)
         named = self._scanner.scan(row).batches
         late = (batch for batch in self._list_late(row) if batch.id in named)
@@ -47,7 +48,9 @@ class BatchSums:
     def suggest(self, row: BankRow) -> list[Batch]:
         """Return the unbooked batches, or parts of them, with a row's amount; the best first."""
         named = self._list_named(row)
-        batches = [*self._list_totals(row), *self._list_late(row)]
+        totals = self._list_totals(row)
+        batches = [batch for batch in totals if not self._is_booked_singly(row, batch)]
+        batches += self._list_late(row)
         if named:  # A row may carry the id of its file, which is that of the file's first batch.
             batches = [batch for batch in batches if batch.file in {own.file for own in named}]
         elif not self._scanner.is_anonymous(row):
@@ -110,6 +113,24 @@ class BatchSums:
                 late = replace(late, items=tuple(i for i in late.items if i.cents == row.net_cents))
             if late.items and late.cents == row.net_cents:  # Two equal ones cannot be told apart.
                 yield late
+
+    def _is_booked_singly(self, row: BankRow, batch: Batch) -> bool:
+        """Return whether other rows have booked all payments of a batch that a row would total.
+
+        A row with the batch's id outweighs rows without it, which may be members' own transfers.
+        """
+        payments = {id(paid): paid for i in batch.items for paid in self._payments[i.reference]}
+        evidence = list(payments.values())
+        if batch.id in self._scanner.scan(row).batches:
+            evidence = [paid for paid in evidence if self._scanner.scan(paid.row).batches]
+        if not evidence:
+            return False
+        attempts = trace_attempts(self._scanner.batches.values(), evidence)
+        # Compared by identity, because a retry's item equals the first one.
+        return all(
+            any(attempt.item is item and attempt.is_booked for attempt in attempts[item.reference])
+            for item in batch.items
+        )
 
     def _is_booked(self, batch: Batch, item: BatchItem) -> bool:
         return any(

@@ -66,3 +66,17 @@ def test_a_known_batch_is_not_lost(june, planned):
 def test_a_wrong_creditor_identifier_does_not_stop_an_import(june, planned):
     office = configure(june, creditor_id='""')
     assert find_lost_batches(office, [row(192, planned[1].id)], TODAY) == []
+
+
+@pytest.mark.parametrize("day", [22, 25])  # Up to the 22nd, the amount alone identifies a batch.
+@pytest.mark.parametrize("is_transfer", [False, True])
+def test_a_batch_whose_items_are_booked_takes_no_other_sum(june, planned, day, is_transfer):
+    debits = replace(planned[1], day=date(2026, 7, 17))
+    books = Reconciliation(june, [debits])
+    items = [row(96, name, is_transfer=is_transfer) for name in (ADA_JUNE, BEN_JUNE)]
+    books.match(books.read(items))
+    books.match(books.read([other := row(192, "Donation", day)]))
+    # The members' own transfers leave the debits pending.
+    paid_cents = 192 if is_transfer and day == 22 else 96
+    assert books.matcher.items[ADA_JUNE].paid_cents == paid_cents
+    assert books.matcher.list_open_batches(other) == ([debits] if is_transfer and day > 22 else [])
