@@ -53,12 +53,15 @@ class OpenSums(NamedTuple):
     """The amount that the member is owed."""
     is_being_checked: bool
     """Whether a bank entry that the office has not assigned yet may pay a part of the transfer."""
+    excess_cents: int
+    """The amount that pending direct debits collect beyond what the member owes."""
 
 
 def sum_open_amounts(snapshot: Snapshot, member: str) -> OpenSums:
     """Divide a member's open amounts. Those that wait for a later document are left out."""
     summary = snapshot.money.summarize(member)
-    cents: Counter[str] = Counter()
+    excess_cents = sum(snapshot.money.excess_debits.get(member, {}).values())
+    cents = Counter({"debit": -excess_cents})
     for due in snapshot.list_dues(member):
         if due.waits_for or due.carried_from or (due.cents > 0 and due.item.is_sales_account):
             cents["later" if due.cents > 0 else "later credit"] += abs(due.cents)
@@ -74,6 +77,7 @@ def sum_open_amounts(snapshot: Snapshot, member: str) -> OpenSums:
         cents["returned"],
         summary.credit_cents - cents["later credit"],
         bool(cents["transfer"]) and member in snapshot.possible_payers,
+        excess_cents,
     )
 
 
@@ -85,7 +89,9 @@ def describe_payment(snapshot: Snapshot, member: str, document: Document) -> Pay
     if document.is_direct:
         return _describe_direct(snapshot.direct_items[document.reference], document)
     # The open amount of a cancelled invoice and its replacements is shown on the last one.
-    dues = (due for due in snapshot.dues if due.item.documents[-1] == document.number)
+    dues = [due for due in snapshot.dues if due.item.documents[-1] == document.number]
+    if dues and (cents := snapshot.money.excess_debits.get(member, {}).get(document.reference)):
+        return _describe_excess_debit(snapshot, member, document, dues, cents)
     states = [_describe_due(snapshot, member, document, due) for due in dues]
     if not states:
         return _describe_settled(snapshot, document)
@@ -200,6 +206,25 @@ def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due)
     else:
         detail = Message("You get {amount} by {day}", amount=amount, day=due.item.due)
     return PaymentState(_PAYOUT, "wait", [detail])
+
+
+def _describe_excess_debit(
+    snapshot: Snapshot, member: str, document: Document, dues: list[Due], excess_cents: int
+) -> PaymentState:
+    """Describe an invoice of which less is open than its pending direct debit collects."""
+    debit, rest = dues[0], dues[-1]
+    if open_cents := rest.item.open_cents:
+        due = debit if open_cents > 0 else rest._replace(cents=open_cents)
+        state = _describe_due(snapshot, member, document, due)
+    else:
+        state = _describe_settled(snapshot, document)
+    note = Message(
+        "The direct debit on {day} includes {amount} that you no longer owe. If the bank collects "
+        "it, that amount is refunded or set off.",
+        day=debit.sent,
+        amount=_to_money(excess_cents, document),
+    )
+    return state._replace(details=[*state.details, note])
 
 
 def _describe_debit(due: Due, amount: Money, returns: list[date]) -> PaymentState:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import replace
 from datetime import date, timedelta
 from fractions import Fraction
@@ -61,10 +61,12 @@ class MoneyView:
             text = Message("The last day is before the first, {day}. Swap them.", day=first)
             raise InputError([Problem(str(last), text)])
         open_cents, payments = (amounts.get(member, ()) for amounts in (self._open, self._payments))
+        # The open amounts have such a debit twice: as a debt, and as its later refund.
+        excess_cents = sum(self.excess_debits.get(member, {}).values())
         return MoneySummary(
             member,
-            owed_cents=sum(cents for _, cents in open_cents if cents > 0),
-            credit_cents=-sum(cents for _, cents in open_cents if cents < 0),
+            owed_cents=sum(cents for _, cents in open_cents if cents > 0) - excess_cents,
+            credit_cents=-sum(cents for _, cents in open_cents if cents < 0) - excess_cents,
             paid_cents=sum(cents for day, cents in payments if first <= day <= last),
             saving=self.sum_saving(member, first, last),
         )
@@ -228,6 +230,21 @@ class MoneyView:
         own = ((due.item.reference, due.item.due, due.cents) for due in dues(self._office))
         direct = ((item, item.document.due, item.open_cents) for item in self._direct_items)
         return self._group(own, direct)
+
+    @cached_property
+    def excess_debits(self) -> dict[str, dict[str, int]]:
+        """The cents of pending direct debits that are no longer owed, by member and reference."""
+        amounts, owners, sent_cents = dues(self._office), read_owners(self._office), Counter[str]()
+        for due in amounts:
+            if due.sent:
+                sent_cents[due.item.reference] += due.cents
+        excess: dict[str, dict[str, int]] = defaultdict(dict)
+        for due in amounts:
+            reference = due.item.reference
+            cents = min(sent_cents[reference], -due.cents)
+            if cents > 0 and not (due.sent or due.waits_for):
+                excess[owners[reference]][reference] = cents
+        return dict(excess)
 
     @cached_property
     def _payments(self) -> dict[str, list[tuple[date, int]]]:

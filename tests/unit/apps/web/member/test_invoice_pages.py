@@ -17,7 +17,7 @@ from tests.unit.apps.web.office_client import words_of
 from tests.unit.community.invoicing import test_switzerland as swiss
 
 from gridpact.apps.web.member import invoices
-from gridpact.apps.web.member.payment_state import describe_payment
+from gridpact.apps.web.member.payment_state import describe_payment, sum_open_amounts
 from gridpact.community.actions.bookings import book, write_off
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
@@ -181,6 +181,26 @@ def test_a_debit_needs_no_transfer_until_the_mandate_ends(tmp_path):
         assert "How to pay Overdue €0.96" in words_of(page)
         assert len(list_copied(page)) == 2
         assert "transfer €0.96 in total. A payment is overdue" in words_of(client.get("/me"))
+
+
+@pytest.mark.parametrize(
+    ("cents", "owed_cents", "credit_cents", "label"),
+    [(40, 56, 0, "Direct debit"), (96, 0, 0, "Paid"), (100, 0, 4, "Payout pending")],
+)
+def test_a_pending_debit_is_not_owed_after_a_transfer(
+    tmp_path, cents, owed_cents, credit_cents, label
+):
+    office = sepa_office.build_office(tmp_path)
+    sepa_office.close_month(office, 6)
+    sepa_office.Run(office, 7, 10)
+    transfer = cents, "2026-0001", sepa_office.ADA_IBAN
+    sepa_office.book_entries(office, "2026-07-13", [transfer], family="RCDT")
+    snapshot = CommunitySource(office.folder).read()
+    summary, sums = snapshot.money.summarize("m1"), sum_open_amounts(snapshot, "m1")
+    assert (summary.owed_cents, summary.credit_cents) == (owed_cents, credit_cents)
+    assert (sums.transfer_cents, sums.debit_cents) == (0, owed_cents)
+    assert sums.excess_cents == 96 - owed_cents
+    assert describe(office, 1).startswith(label)
 
 
 def test_a_payment_that_waits_for_the_office_is_not_asked_for_again(office):
