@@ -163,6 +163,9 @@ class LedgerStore(LedgerTables):
         path = folder / GENESIS
         if not path.is_file() or not (folder / DATABASE).is_file():
             text = f"holds no ledger ({GENESIS} and {DATABASE} expected); {_NO_LEDGER_HINT}"
+            # A run without a ledger has its own folder, and lacks only the subfolder.
+            if not (folder.parent if folder.name == "ledger" else folder).is_dir():
+                text = "holds no ledger, because there is no such folder; check the path"
             raise InputError([Problem(str(folder), text)])
         with store_errors(folder), contextlib.ExitStack() as stack:
             connection = _connect(folder / DATABASE, "rw" if writable else "ro")

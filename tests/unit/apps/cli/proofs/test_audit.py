@@ -255,3 +255,9 @@ def test_verify_needs_the_base_dependencies_only(bill: Path, root: str) -> None:
     )
     assert done.returncode == 0, done.stderr
     assert "proof ok" in done.stdout
+
+
+def test_a_wrong_path_is_not_blamed_on_the_engine(tmp_path):
+    for name, may_be_a_run in (("typo", False), ("typo/ledger", False), ("ledger", True)):
+        done = call("ledger", "audit", tmp_path / name, "--scenario", "rural-day")
+        assert (done.code, "embedded" in done.err) == (2, may_be_a_run)
