@@ -115,6 +115,8 @@ class Sequence:
         """Cents that members paid in cash, by reference."""
         self.written_off = Counter()
         """Cents that were written off, by reference."""
+        self.moved = Counter()
+        """Cents that corrections have moved from written-off references to their own."""
         self.released = set()
         """The references whose payout the treasurer has confirmed at some time."""
         self.uploaded_files, self.mandates, self.returned = set(), {}, []
@@ -535,6 +537,7 @@ class Sequence:
                 amounts.subtract(transaction.parts)
         amounts.subtract(self.cash)
         amounts.subtract(self.written_off)
+        amounts.update(self.moved)
         return amounts
 
     def read_documents(self):
@@ -551,10 +554,25 @@ class Sequence:
         assert list(by_number) == sorted(numbers), "numbers have a gap"
         assert {number: by_number[number] for number in self.documents} == self.documents
         assert {path.stem for path in self.folder.glob("documents/*/*.pdf")} == set(by_number)
-        for number in by_number.keys() - self.documents.keys():
+        for number in sorted(by_number.keys() - self.documents.keys()):
             if by_number[number]["cancels"]:  # A cancellation undoes a write-off.
                 self.written_off.pop(by_number[number]["reference"], None)
+            self.lower_write_offs(by_number[number])
         self.documents = by_number
+
+    def lower_write_offs(self, document):
+        """A correction withholds no more than is written off, and its cancellation restores it."""
+        sign = 1 if document["kind"] == "invoice" else -1
+        for item in document.get("write_off_reductions", ()):
+            reference, cents = item["reference"], sign * item["cents"]
+            if document["cancels"]:
+                cents = -cents
+            else:
+                assert 0 < item["cents"] <= sign * self.written_off[reference], "not written off"
+            self.moved.update({document["reference"]: cents, reference: -cents})
+            if reference in self.written_off:
+                self.written_off[reference] -= cents
+            self.counts["lowered write-offs"] += 1
 
     def check_energy(self, last_day):
         """Every Wh is billed exactly once, to its member and at the price of its day."""

@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.period_facts import read_period_facts
 from gridpact.community.database.write_offs import select_write_off_vat
 from gridpact.community.findings import Finding, Level
-from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
-from gridpact.community.modes.lookup import get_mode
-from gridpact.community.payments.balances import sum_write_offs, trace_carried
+from gridpact.community.payments.balances import read_latest_documents
+from gridpact.community.payments.write_off_reductions import WrittenOffAmounts
 from gridpact.community.periods.differences import list_used_facts
 from gridpact.community.periods.issue_log import MemberDocument, issued_documents
-from gridpact.community.periods.series import BilledLine, Series
+from gridpact.community.periods.series import Series
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import charges_vat, sign_of
 from gridpact.core.text.translation import Message, Money, join_messages
@@ -32,14 +30,16 @@ if TYPE_CHECKING:
 
 def check_correction(facts: BillingFacts, period: str, names: Collection[str]) -> Iterator[Finding]:
     """Yield the findings on correcting some facts of a closed period."""
-    office, written_off = facts.office, sum_write_offs(facts.office)
+    office, written_off = facts.office, WrittenOffAmounts(facts.office)
     for series in facts.lines:
         if not list_used_facts([series]) & set(names):
             continue
-        if facts.has_parties(series):
-            for text in _describe_write_offs(facts, series, period, written_off):
-                yield Finding("corrects_write_off", Level.CONFIRM, text)
-        elif documents := _find_documents(facts, series, period):
+        documents = _find_documents(facts, series, period)
+        if documents and facts.has_parties(series):
+            for unpaid in written_off.find_unpaid(next(iter(documents.values())), period):
+                text = _describe_write_off(office, unpaid, period, written_off)
+                yield Finding("corrects_write_off", Level.NOTE, text)
+        elif documents:
             text = Message(
                 "The correction leaves out the documents of an erased member: {numbers}. If their "
                 "VAT is wrong, the accountant must correct it.",
@@ -65,23 +65,13 @@ def check_corrected_drafts(
     before, after = _read_deductions(office), _read_deductions(office, invoices)
     yield from _report_input_vat(office, after.sum_reclassified() - before.sum_reclassified())
     yield from _check_changing_status(office, period, [item.document for item in drafts])
-    if not (written_off := sum_write_offs(office)):
+    if not (reductions := [x for item in drafts for x in item.document.write_off_reductions or ()]):
         return
-    facts, settings = get_mode(office).read_facts(), office.settings
-    for bill, draft in ((item, draft) for item in bills for draft in item.documents):
-        series = Series(bill.member, draft.kind, bill.seller)
-        owners = [settings.period(line.first_day or draft.first_day) for line in draft.lines]
-        for earlier in sorted(set(owners) - {period}):
-            lines = (x for x, owner in zip(draft.lines, owners, strict=True) if owner == earlier)
-            if (cents := replace(draft, lines=tuple(lines)).total_cents) >= 0:
-                continue  # A further charge is a debt of its own.
-            amounts = Message(
-                "The new document lowers that period by {credit}.", credit=_to_money(office, -cents)
-            )
-            for text in _describe_write_offs(facts, series, earlier, written_off):
-                yield Finding(
-                    "corrects_write_off", Level.CONFIRM, join_messages(" ", text, amounts)
-                )
+    written_off, documents = WrittenOffAmounts(office), read_latest_documents(office)
+    for item in reductions:
+        text = _describe_write_off(office, documents[item.reference], item.period, written_off)
+        change = Message("The write-off falls by {credit}.", credit=_to_money(office, item.cents))
+        yield Finding("corrects_write_off", Level.NOTE, join_messages(" ", text, change))
 
 
 def _check_changing_status(
@@ -105,34 +95,27 @@ def _check_changing_status(
         yield Finding("input_vat_undivided", Level.WARNING, text)
 
 
-def _find_documents(facts: BillingFacts, series: Series, period: str) -> dict[str, BilledLine]:
-    """Return by number a line of each valid document of a series that bills days of a period."""
+def _find_documents(facts: BillingFacts, series: Series, period: str) -> dict[str, Document]:
+    """Return by number each valid document of a series that bills days of a period."""
     first_day, last_day = facts.office.settings.days_of(period)
     return {
-        item.document.number: item
+        item.document.number: item.document
         for item in facts.lines.get(series, ())
         if item.is_valid and first_day <= item.first_day <= last_day
     }
 
 
-def _describe_write_offs(
-    facts: BillingFacts, series: Series, period: str, written_off: dict[str, int]
-) -> Iterator[Message]:
-    """Yield the remedy for each written-off document of a series that bills days of a period."""
-    for number, item in _find_documents(facts, series, period).items():
-        references = trace_carried(facts.office, item.document.reference) if written_off else ()
-        lost_cents = abs(sum(written_off.get(reference, 0) for reference in references))
-        # A member who left only a remainder has paid the amounts that a correction takes back.
-        if (cents := min(lost_cents, abs(item.document.total_cents))) > REMAINDER_MAX_CENTS:
-            yield Message(
-                "{amount} of {number} ({name}) was written off. If a correction lowers it, the "
-                "next document is reduced by money that was never paid. To avoid that, first "
-                "cancel {number}, close {period} again, and write off the replacement.",
-                amount=_to_money(facts.office, cents),
-                number=number,
-                name=item.document.member.name,
-                period=item.period,
-            )
+def _describe_write_off(
+    office: Office, document: Document, period: str, written_off: WrittenOffAmounts
+) -> Message:
+    return Message(
+        "{amount} of {number} ({name}) was written off. A credit for {period} lowers that "
+        "write-off before anything is refunded.",
+        amount=_to_money(office, written_off.unpaid_cents[document.reference]),
+        number=document.number,
+        name=document.member.name,
+        period=period,
+    )
 
 
 def _report_input_vat(office: Office, cost_cents: int) -> Iterator[Finding]:

@@ -176,7 +176,8 @@ class Matcher:
         self._credits = {
             document.reference
             for document in documents
-            if not document.cancels and (document.kind == "invoice") == (document.owed_cents < 0)
+            if not document.cancels
+            and (document.kind == "invoice") == (document.owed_cents + document.withheld_cents < 0)
         } | {item.reference for item in sales_accounts}
         self._open_by_hint: dict[str | int, list[str]] | None = None
         self._set_offs = dict(set_offs)

@@ -26,7 +26,6 @@ from gridpact.community.periods.documents import (
 )
 from gridpact.community.periods.issue_log import Numbering, name_bill
 from gridpact.community.periods.office_rows import OfficeRows
-from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.community.periods.series import Series
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
@@ -94,7 +93,6 @@ def draft_seller_bills(
             documents.append(
                 replace(draft, number=number, reference=make_reference(number), check_code=code)
             )
-        documents = apply_payment_terms(documents, office.settings)
         name = name_bill(period, seller)
         yield ClosedBill(buyer, sequence, documents, msgspec.json.encode(proof), name)
     if problems:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import astuple, dataclass, fields
+from dataclasses import astuple, dataclass, fields, replace
 from datetime import date
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any
@@ -12,7 +12,11 @@ from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.database.journal import REVERSAL, Account, post
 from gridpact.community.database.sales import credit_sellers, select_seller
 from gridpact.community.database.versions import has_table
-from gridpact.community.database.write_offs import register_write_off, update_write_off_vat
+from gridpact.community.database.write_offs import (
+    is_taxed,
+    register_write_off,
+    update_write_off_vat,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -90,7 +94,7 @@ CREATE TABLE IF NOT EXISTS bank_transfers (
 _COLUMNS = ["id", "state", "settled_batch", "similar_id", *_ROW_COLUMNS]
 _NAMES, _MARKS = ", ".join(_COLUMNS), ", ".join("?" * len(_COLUMNS))
 _UPDATES = ", ".join(f"{name} = excluded.{name}" for name in _COLUMNS[1:])
-_UPSERT = f"INSERT INTO bank_entries ({_NAMES}) VALUES ({_MARKS}) ON CONFLICT (id) DO UPDATE SET {_UPDATES}"  # noqa: E501, S608 - no input in it
+_UPSERT = f"INSERT INTO bank_entries ({_NAMES}) VALUES ({_MARKS}) ON CONFLICT (id) DO UPDATE SET {_UPDATES}"  # noqa: S608 - no input in it
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,7 +164,7 @@ def save_entry(
 
     Args:
         with_vat: whether a write-off takes back the VAT that it contains.
-        today: the day on which a write-off is reversed, if that is later than its own.
+        today: the day on which a write-off is changed or reversed, if that is later than its own.
     """
     day, *values, is_transfer = astuple(new.row)
     header = new.id, new.state, new.payment.batch or None, new.similar_id
@@ -169,7 +173,7 @@ def save_entry(
         db.execute(_TRANSFERS)
         db.execute("INSERT OR IGNORE INTO bank_transfers VALUES (?)", (new.id,))
     postings = _list_postings(new)
-    if old and _list_postings(old) == postings:
+    if old and (_list_postings(old), old.payment.parts) == (postings, new.payment.parts):
         return
     # A confirmed refund holds only for the balance that the person saw.
     changed = new.payment.parts + (old.payment.parts if old else ())
@@ -190,6 +194,26 @@ def save_entry(
                 register_write_off(db, new.id, reference)
     credit_sellers(db, dict(changed), day, new.id)
     update_write_off_vat(db, dict(changed), day, new.id)
+
+
+def lower_write_offs(db: Connection, reference: str, cents: int, sign: int, day: date) -> None:
+    """Lower what is written off on a reference, as far as there is any; negative cents raise it.
+
+    An entry that falls to zero stays a write-off, so that it can be raised again.
+
+    Args:
+        sign: 1 for the member's debts, and -1 for the community's.
+    """
+    for old in reversed(select_entries(db).values()):
+        parts = dict(old.payment.parts)
+        if old.state is not State.WRITE_OFF or sign * parts.get(reference, -sign) < 0:
+            continue
+        if change_cents := min(cents, sign * parts[reference]):
+            cents -= change_cents
+            parts[reference] -= sign * change_cents
+            payment = Payment(replace(old.row, cents=sum(parts.values())), tuple(parts.items()))
+            new = replace(old, payment=payment)
+            save_entry(db, old, new, with_vat=is_taxed(db, old.id), today=day)
 
 
 def _reverse_postings(db: Connection, entry_id: int, day: date) -> None:

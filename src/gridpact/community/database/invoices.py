@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from gridpact.community.database.bank import lower_write_offs
 from gridpact.community.database.journal import Account, post
 from gridpact.community.database.sales import credit_sellers
 from gridpact.community.database.write_offs import update_write_off_vat
@@ -224,6 +225,7 @@ def insert_bill(db: Connection, period: str, bill: ClosedBill) -> None:
             ),
         )
         _post_document(db, document)
+        _change_write_offs(db, document, 1)
 
 
 def replace_content(db: Connection, old: Document, new: Document) -> None:
@@ -233,6 +235,15 @@ def replace_content(db: Connection, old: Document, new: Document) -> None:
     if not old.organiser and (old.lines, old.netted_cents) != (new.lines, new.netted_cents):
         _post_own_document(db, old, -1)
         _post_document(db, new)
+    if old.write_off_changes != new.write_off_changes:
+        _change_write_offs(db, old, -1)
+        _change_write_offs(db, new, 1)
+
+
+def _change_write_offs(db: Connection, document: Document, factor: int) -> None:
+    for amount in document.write_off_changes:
+        cents = factor * document.sign * amount.cents
+        lower_write_offs(db, amount.reference, cents, document.sign, document.issued)
 
 
 def _post_for_seller(db: Connection, document: Document) -> None:

@@ -64,6 +64,12 @@ def register_write_off(db: Connection, entry_id: int, reference: str) -> None:
     )
 
 
+def is_taxed(db: Connection, entry_id: int) -> bool:
+    """Return whether a write-off takes back VAT, unlike those of versions before 0.3."""
+    query = "SELECT 1 FROM taxed_write_offs WHERE entry_id = ?"
+    return has_table(db, "taxed_write_offs") and bool(db.execute(query, (entry_id,)).fetchone())
+
+
 def update_write_off_vat(
     db: Connection, references: Iterable[str], day: date, entry_id: int | None = None
 ) -> None:

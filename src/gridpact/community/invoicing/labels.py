@@ -56,7 +56,8 @@ def name_amount_due(document: Document, payment: Payment) -> Message:
         return Message("You would receive") if payment == "receive" else Message("You would pay")
     if document.purpose == "penalties" and payment == "receive":
         return Message("You receive by {day}", day=document.due)
-    if payment == "receive" and document.total_cents * document.due_cents < 0:
+    own_cents = document.total_cents + document.withheld_cents
+    if payment == "receive" and own_cents * document.due_cents < 0:
         return Message("You get back")
     return {
         "pay": Message("To pay by {day}", day=document.due),
@@ -135,9 +136,13 @@ def list_prepayments(document: Document, translator: Translator) -> list[tuple[s
     is_invoice = document.kind == "invoice"
     label = name_set_off(document)
     set_off = [(translator.render(label), document.set_off_cents)] if label else []
+    if document.withheld_cents:
+        numbers = dict.fromkeys(item.number for item in document.write_off_reductions or ())
+        label = Message("Correction deducted from unpaid {numbers}", numbers=", ".join(numbers))
+        set_off.append((translator.render(label), -document.withheld_cents))
     if document.account_cents:
         label = Message("Set off against other amounts")
-        if document.account_cents * document.total_cents < 0:
+        if document.account_cents * (document.total_cents + document.withheld_cents) < 0:
             label = Message("Brought forward")
         set_off.append((translator.render(label), document.account_cents))
     return set_off + [

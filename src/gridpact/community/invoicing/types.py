@@ -201,6 +201,19 @@ class CarriedAmount:
     """Positive if the member owes it."""
 
 
+@dataclass(frozen=True, slots=True)
+class WriteOffReduction:
+    """A correction's credit that lowers a written-off amount, and is therefore not refunded."""
+
+    number: str
+    """The written-off document."""
+    reference: str
+    period: str
+    """The corrected period."""
+    cents: int
+    """The amount with VAT, which is positive."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Document:
     """An invoice, a self-billed credit note, or the cancellation of either."""
@@ -271,6 +284,8 @@ class Document:
     """Set if a payment by the member is requested with a Swiss QR-bill."""
     qr_iban: str | UnsetType = UNSET
     """The QR-IBAN of the payee's account, if the QR-bill names it in place of the IBAN."""
+    write_off_reductions: tuple[WriteOffReduction, ...] | UnsetType = UNSET
+    """The credits within the total that are not refunded. A cancellation reverses them."""
 
     @property
     def sign(self) -> int:
@@ -308,6 +323,18 @@ class Document:
         if self.replaces:
             return 0
         return self.set_off_cents if self.kind == "invoice" else -self.set_off_cents
+
+    @property
+    def withheld_cents(self) -> int:
+        """The credits that lower written-off amounts instead of the amount due."""
+        return 0 if self.cancels else sum(item.cents for item in self.write_off_reductions or ())
+
+    @property
+    def write_off_changes(self) -> list[CarriedAmount]:
+        """The amounts that stop being written off, and move onto this document's reference."""
+        sign = -self.sign if self.cancels else self.sign
+        reductions = self.write_off_reductions or ()
+        return [CarriedAmount(item.reference, sign * item.cents) for item in reductions]
 
     @property
     def uses_sepa(self) -> bool:
@@ -395,7 +422,7 @@ class Document:
     @property
     def due_cents(self) -> int:
         """The amount owed, less what was set off, paid or sent to the bank."""
-        settled_cents = self.set_off_cents + (self.account_cents or 0)
+        settled_cents = self.set_off_cents + (self.account_cents or 0) - self.withheld_cents
         return self.owed_cents - settled_cents - self.paid_cents - self.sent_cents
 
 

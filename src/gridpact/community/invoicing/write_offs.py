@@ -40,7 +40,9 @@ def split_write_offs(
         if lost_cents > REMAINDER_MAX_CENTS:
             # A correction has taken back its own VAT. While its credit is unused, it covers a
             # part of the debt, whose VAT would otherwise be taken back twice.
-            credited_cents = sum(max(0, -item.total_cents) for item in side.values())
+            credited_cents = sum(
+                max(0, -item.total_cents - item.withheld_cents) for item in side.values()
+            )
             lost_cents -= min(lost_cents, credited_cents, max(0, -sign * balance_cents))
         if lost_cents > 0:
             yield from _split_debts(side, losses, lost_cents)
@@ -52,7 +54,7 @@ def _list_losses(
     documents: Mapping[str, Document], written_off: Mapping[str, int]
 ) -> dict[str, int]:
     """Return the cents that the seller loses, without overpayments and opening balances."""
-    billed = {reference: document.total_cents for reference, document in documents.items()}
+    billed = {name: item.total_cents + item.withheld_cents for name, item in documents.items()}
     losses = {}
     for reference, document in documents.items():
         for amount in document.brought_forward or ():

@@ -148,6 +148,7 @@ def derive_transfers(office: Office, drafts: Sequence[Document] = ()) -> list[Tr
     items = open_items([*issued, *drafts], payments)
     moves = list_brought_forward(issued)
     items |= {name: items[name].after(cents) for name, cents in sum_transfers(moves).items()}
+    items |= {name: items[name].after(-d.sign * d.withheld_cents) for name, d in drafted.items()}
     held = to_replace(office).keys() - drafted.keys()
     attempts, postings = trace_attempts(batches_of(office), payments), _read_postings(office.folder)
     written_off, positions = sum_write_offs(office), []
@@ -426,12 +427,17 @@ def list_write_off_labels(office: Office, reference: str) -> list[str]:
 def trace_carried(office: Office, reference: str) -> set[str]:
     """Return a payment reference, and the later ones onto which its amount was brought forward."""
     references = {reference}
-    for move in _read_moves(office):
-        if move.debt in references:
-            references.add(move.credit)
+    for earlier, later in _read_moves(office):
+        if earlier in references:
+            references.add(later)
     return references
 
 
 @cache_accounts
-def _read_moves(office: Office) -> list[Transfer]:
-    return list_brought_forward(issued.document for issued in issued_documents(office))
+def _read_moves(office: Office) -> list[tuple[str, str]]:
+    """Return each reference whose amount was carried forward, with the one that took it over."""
+    return [
+        (amount.reference, document.reference)
+        for _, _, document in issued_documents(office)
+        for amount in document.brought_forward or ()
+    ]

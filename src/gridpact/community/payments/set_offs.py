@@ -50,7 +50,7 @@ def list_brought_forward(documents: Iterable[Document]) -> list[Transfer]:
     return [
         Transfer(amount.reference, document.reference, amount.cents, document.issued)
         for document in documents
-        for amount in document.brought_forward or ()
+        for amount in (*(document.brought_forward or ()), *document.write_off_changes)
     ]
 
 

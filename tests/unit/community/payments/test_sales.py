@@ -229,6 +229,15 @@ def test_an_overpayment_goes_back_to_the_buyer_and_a_write_off_is_the_sellers_lo
     check_books(market, Ben=192)
 
 
+def test_a_correction_of_a_written_off_invoice_lowers_the_sellers_loss(market):
+    write_off(market, [BEN_TO_SOL], key_of(market), date(2026, 12, 19))
+    import_all(market, Ben=0.5)
+    close(market, "2026-12", key_of(market), LATER)
+    lost_cents = compute_sales_statements(market, "2026", "m5")[0].written_off[BEN_TO_SOL]
+    assert lost_cents == 48  # Ben has used a quarter of the energy that was billed at 1.92.
+    check_books(market, Ada=288)
+
+
 def test_a_smaller_replacement_refunds_the_buyer_at_the_sellers_expense(market):
     debit_ada(market)
     assert pay_out(market, 18) == [288]

@@ -26,6 +26,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task, command_line
 from gridpact.community.payments.announcements import announce_accounts
 from gridpact.community.payments.blocked_debits import DebitForecast
+from gridpact.community.payments.write_off_reductions import WrittenOffAmounts
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.issue_log import (
@@ -172,6 +173,9 @@ def preview_closed_bills(
 
 def complete_drafts(office: Office, bills: Sequence[ClosedBill]) -> None:
     """Add the members' accounts and ways to pay, tax notes and the design to numbered drafts."""
+    WrittenOffAmounts(office).reduce(bills)  # This can turn a payout into a debit, so it is first.
+    for bill in bills:
+        bill.documents[:] = apply_payment_terms(bill.documents, office.settings)
     announce_accounts(office, bills)
     DebitForecast(office).request_transfers(bills)
     design = read_design(office.folder)
@@ -317,7 +321,6 @@ def draft_bills(
                     document, number=number, reference=make_reference(number), check_code=code
                 )
             )
-        documents = apply_payment_terms(documents, office.settings)
         # A bill is closed even without documents, as all its lines may be on another period's.
         marks_period = needs_empty_bills and account_key(member) in office.entries
         if documents or obsolete[member] or own_key in office.entries or marks_period:

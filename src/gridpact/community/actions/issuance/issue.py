@@ -20,7 +20,13 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, MARKET, Task, command_line
 from gridpact.community.payments.approvals import has_limit, require_approval, withdraw_requests
 from gridpact.community.payments.ledger_balances import begin_tracking, update_ledger_balances
-from gridpact.community.periods.issue_log import DOCUMENTS, PLAN, exclude_forgotten, read_bills
+from gridpact.community.periods.issue_log import (
+    DOCUMENTS,
+    PLAN,
+    exclude_forgotten,
+    issued_documents,
+    read_bills,
+)
 from gridpact.community.periods.pdf_files import stage_pdfs
 from gridpact.core.codec import sha256
 from gridpact.core.errors import Problem
@@ -100,7 +106,9 @@ def record_bills(
     office.write(plan_issue(office, period, ()), key)
     billed = {bill.member for bill in new_bills for item in bill.documents if not item.cancels}
     withdraw_requests(office, key, Purpose.DOCUMENT, sorted(billed))
-    if get_mode(office).issuer == "seller":  # No payment is ever booked for a direct invoice.
+    issued = (document for name, _, document in issued_documents(office) if name == period)
+    # No payment is ever booked for a direct invoice, and none may follow a changed write-off.
+    if get_mode(office).issuer == "seller" or any(item.write_off_reductions for item in issued):
         update_ledger_balances(office, key)
 
 

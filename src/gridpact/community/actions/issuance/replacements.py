@@ -16,7 +16,6 @@ from gridpact.community.payments.balances import paid_and_sent
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.issue_log import Numbering, list_unreplaced, name_bill
 from gridpact.community.periods.office_rows import OfficeRows
-from gridpact.community.periods.payment_terms import apply_payment_terms
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -112,7 +111,6 @@ def _draft(
             for draft in drafts
             if draft.purpose == old.purpose
         ]
-        documents = apply_payment_terms(documents, office.settings)
         for document in documents:  # a payout may have become a repayment, which needs an IBAN
             check_document(document, office.settings.tax)
         name = f"{name_bill(period, seller)}.replaced-{old.number}"
