@@ -28,7 +28,8 @@ from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.members import EraseMember
-from gridpact.community.actions.payments import BookPayments
+from gridpact.community.actions.opening_balances import SetOpeningBalances
+from gridpact.community.actions.payments import BookPayments, WriteOff
 from gridpact.community.actions.unrecorded import RecoverDocuments, ReverseEntries
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.versions import DATABASE, REVISION
@@ -78,8 +79,17 @@ def built(tmp_path_factory):
     return build_consortium(tmp_path_factory.mktemp("consortium"))
 
 
+@pytest.fixture(scope="module")
+def built_with_limit(tmp_path_factory):
+    return build_consortium(tmp_path_factory.mktemp("limited"), rules=7)
+
+
+with_limit = pytest.mark.parametrize("folder", ["built_with_limit"], indirect=True)
+
+
 @pytest.fixture
-def folder(built, tmp_path, monkeypatch):
+def folder(request, tmp_path, monkeypatch):
+    built = request.getfixturevalue(getattr(request, "param", "built"))
     monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     return shutil.copytree(built, tmp_path / "c")
 
@@ -302,6 +312,40 @@ def test_a_pdf_brings_back_rows_that_the_backup_does_not_know(folder, monkeypatc
         do(office, AddManualRow("m1", 100, "Another reminder"))
         bill_july(office)
     assert read_money(restored)[1] == read_money(folder)[1]
+
+
+@with_limit
+@pytest.mark.parametrize(
+    "action", [WriteOff(["2026-0001"]), SetOpeningBalances("m1;10", date(2026, 6, 1))]
+)
+def test_a_manual_booking_that_is_repeated_after_a_restore_is_on_the_ledger_once(folder, action):
+    do(folder, ClosePeriod("2026-06"))
+    backup = back_up(folder)
+    do(folder, action)
+    do(restored := restore(backup, folder), action)
+    assert (read_money(restored), list_ids(restored)) == (read_money(folder), [])
+
+
+@with_limit
+@pytest.mark.parametrize("steps", ["recover", "write_off recover", "recover write_off"])
+def test_a_recovered_correction_lowers_its_write_off_again(folder, real_pdfs, steps):
+    do(folder, ClosePeriod("2026-06"))
+    write_off = WriteOff(["2026-0001"])
+    if steps == "recover":
+        do(folder, write_off)
+    backup = back_up(folder)
+    do(folder, write_off)
+    import_day(folder, JUNE, sun=0.5)
+    import_day(folder, JULY)
+    do(folder, ClosePeriod("2026-07"))
+    issued = issued_documents(Office.open(folder))
+    (number,) = [item.number for _, _, item in issued if item.write_off_reductions]
+    recovery = RecoverDocuments(read_pdfs(folder, number[-4:]))
+    restored = restore(backup, folder)
+    for step in steps.split():
+        do(restored, recovery if step == "recover" else write_off)
+    assert (read_money(restored)[:2], list_ids(restored)) == (read_money(folder)[:2], [])
+    assert read_balances(restored) == read_balances(folder)
 
 
 def test_a_file_that_is_no_document_changes_nothing(folder):

@@ -80,11 +80,16 @@ def plan_manual_bookings(office: Office, cents: Mapping[str, int], note: str) ->
 
     They are labelled so that they count against the limit. Without one, they need no own tasks.
     """
-    return [
-        _make_task(office, member, amount * NANO_PER_CENT, note)
-        for member, amount in (cents.items() if has_limit(office) else ())
-        if amount and account_key(member) in office.entries
-    ]
+    if not (cents and has_limit(office)):
+        return []
+    foreign, tasks = sum_foreign_bookings(office), []
+    for member, amount_cents in cents.items():
+        nano, booked_nano = amount_cents * NANO_PER_CENT, foreign.get(member, 0)
+        if nano * booked_nano > 0:  # After a restore, the ledger has a repeated booking already.
+            nano -= min(nano, booked_nano, key=abs)
+        if nano and account_key(member) in office.entries:
+            tasks.append(_make_task(office, member, nano, note))
+    return tasks
 
 
 @contextmanager
@@ -101,7 +106,7 @@ def book_manually(
         require_node(office.folder / LEDGER)  # Sent later, they would lack their label.
     require_approval(office, key, tasks)
     yield
-    office.write(plan_manual_bookings(office, cents, note), key)
+    office.write(tasks, key)
     purpose = Purpose.WRITE_OFF if note == WRITTEN_OFF else Purpose.OPENING_BALANCE
     withdraw_requests(office, key, purpose, cents)
 
