@@ -94,7 +94,7 @@ CREATE TABLE IF NOT EXISTS bank_transfers (
 _COLUMNS = ["id", "state", "settled_batch", "similar_id", *_ROW_COLUMNS]
 _NAMES, _MARKS = ", ".join(_COLUMNS), ", ".join("?" * len(_COLUMNS))
 _UPDATES = ", ".join(f"{name} = excluded.{name}" for name in _COLUMNS[1:])
-_UPSERT = f"INSERT INTO bank_entries ({_NAMES}) VALUES ({_MARKS}) ON CONFLICT (id) DO UPDATE SET {_UPDATES}"  # noqa: S608 - no input in it
+_UPSERT = f"INSERT INTO bank_entries ({_NAMES}) VALUES ({_MARKS}) ON CONFLICT (id) DO UPDATE SET {_UPDATES}"  # noqa: E501, S608 - no input in it
 
 
 @dataclass(frozen=True, slots=True)

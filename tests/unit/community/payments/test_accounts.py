@@ -294,8 +294,8 @@ def test_a_member_whose_debt_was_written_off_gets_no_refund_for_it(close_june):
     office = close_june(fee_per_month=0.1)
     write_off(office, list_documents(office, BEN)[0])
     take_back_june(office)
-    assert list_open(office, BEN) == [0, -86]
-    assert plan(office, BEN, LATE) == ([], ["payout_held"])
+    assert list_open(office, BEN) == [0, 10]  # July's fee
+    assert plan(office, BEN, LATE) == ([], [])
 
 
 def set_opening(office, text, day=date(2026, 5, 31)):

@@ -113,7 +113,8 @@ def test_only_the_part_of_a_credit_that_was_paid_is_refunded(close_june, paid_ce
     (june,) = list_documents(office := close_june(fee_per_month=5), BEN)
     pay_cash(office, june.number, paid_cents)
     write_off(office, june.number)
-    assert read_state(office := lower_fee(office, 3), BEN) == state
+    office = lower_fee(office, 3)
+    assert read_state(office, BEN) == state
     cancel(office, list_documents(office, BEN)[1].number, unlock(office.folder / KEY), LATE)
     assert read_state(office, BEN) == (596 - paid_cents, [0, 0])
 

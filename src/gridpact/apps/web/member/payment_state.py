@@ -153,7 +153,7 @@ def _describe_settled(snapshot: Snapshot, document: Document) -> PaymentState:
         return PaymentState(Message("Nothing to pay"), "", [])
     entries = snapshot.entries_by_reference.get(document.reference, [])
     written_off = [cents for entry, cents in entries if entry.state is State.WRITE_OFF]
-    if written_off:
+    if any(written_off):  # A correction may have lowered it to zero.
         amount = _to_money(abs(sum(written_off)), document)
         return PaymentState(_SETTLED, "ok", [Message("{amount} was written off", amount=amount)])
     # Set-offs and amounts that were brought forward make the payment differ from the total.
