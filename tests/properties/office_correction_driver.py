@@ -189,7 +189,7 @@ class Mistakes:
             assert broken_rules(write_xml(row.document)) == [], row.document.number
         compare_with_books(self.folder, "ekr", 2026)
         records = read_records(Office.open(self.folder))
-        deductions = Deductions(records.settings, records.own_documents, ())
+        deductions = Deductions(records.settings, records.own_documents, (), records.facts)
         for month in {day.month for day in self.days}:
             is_allowed = deductions.is_allowed(f"2026-{month:02}", date.max)
             assert is_allowed == (self.facts[month]["vat"] == "standard"), "wrong input VAT"
