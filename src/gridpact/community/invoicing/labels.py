@@ -136,10 +136,11 @@ def list_prepayments(document: Document, translator: Translator) -> list[tuple[s
     is_invoice = document.kind == "invoice"
     label = name_set_off(document)
     set_off = [(translator.render(label), document.set_off_cents)] if label else []
-    if document.withheld_cents:
-        numbers = dict.fromkeys(item.number for item in document.write_off_reductions or ())
-        label = Message("Correction deducted from unpaid {numbers}", numbers=", ".join(numbers))
-        set_off.append((translator.render(label), -document.withheld_cents))
+    if not document.cancels:
+        set_off += (
+            (translator.gettext("Credited to unpaid {number}", number=item.number), -item.cents)
+            for item in document.write_off_reductions or ()
+        )
     if document.account_cents:
         label = Message("Set off against other amounts")
         if document.account_cents * (document.total_cents + document.withheld_cents) < 0:
