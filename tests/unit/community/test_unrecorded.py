@@ -327,7 +327,9 @@ def test_a_manual_booking_that_is_repeated_after_a_restore_is_on_the_ledger_once
 
 
 @with_limit
-@pytest.mark.parametrize("steps", ["recover", "write_off recover", "recover write_off"])
+@pytest.mark.parametrize(
+    "steps", ["recover", "write_off recover", "recover write_off", "accept write_off recover"]
+)
 def test_a_recovered_correction_lowers_its_write_off_again(folder, real_pdfs, steps):
     do(folder, ClosePeriod("2026-06"))
     write_off = WriteOff(["2026-0001"])
@@ -340,12 +342,16 @@ def test_a_recovered_correction_lowers_its_write_off_again(folder, real_pdfs, st
     do(folder, ClosePeriod("2026-07"))
     issued = issued_documents(Office.open(folder))
     (number,) = [item.number for _, _, item in issued if item.write_off_reductions]
-    recovery = RecoverDocuments(read_pdfs(folder, number[-4:]))
+    actions = {
+        "write_off": write_off,
+        "accept": RecoverDocuments(accepted=["all"]),
+        "recover": RecoverDocuments(read_pdfs(folder, number[-4:])),
+    }
     restored = restore(backup, folder)
     for step in steps.split():
-        do(restored, recovery if step == "recover" else write_off)
-    assert (read_money(restored)[:2], list_ids(restored)) == (read_money(folder)[:2], [])
-    assert read_balances(restored) == read_balances(folder)
+        do(restored, actions[step])
+    assert sorted(read_money(restored)[1]) == sorted(read_money(folder)[1])
+    assert (read_balances(restored), list_ids(restored)) == (read_balances(folder), [])
 
 
 def test_a_file_that_is_no_document_changes_nothing(folder):

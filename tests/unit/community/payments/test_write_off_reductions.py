@@ -30,8 +30,9 @@ from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.labels import list_prepayments
 from gridpact.community.office import KEY, Office
-from gridpact.community.payments.balances import sum_write_offs
+from gridpact.community.payments.balances import entries_of, sum_write_offs
 from gridpact.community.views.books.records import read_records
+from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Translator
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.signer.keyfile import unlock
@@ -106,6 +107,8 @@ def test_an_invoice_with_a_negative_total_is_debited_and_can_be_returned(close_j
     for day, cents, open_cents in (("2026-08-17", 96, 0), ("2026-08-20", -99, 96)):
         book_entries(office, day, [(cents, f"For {july.reference}", july.member.iban)])
         assert read_state(office, ADA) == (96, [0, open_cents])
+    with pytest.raises(InputError):  # The return is no payout, so it needs its debit.
+        bookings.undo(office, ["E2"], unlock(office.folder / KEY), LATE)
 
 
 @pytest.mark.parametrize(("paid_cents", "state"), [(300, (96, [0, 396])), (550, (0, [0, 242]))])
@@ -125,7 +128,7 @@ def test_a_write_off_that_has_fallen_to_zero_can_be_undone(close_june):
     write_off(office, june.number)
     bookings.undo(office := lower_fee(office, 3), ["E2"], unlock(office.folder / KEY), LATE)
     cancel(office, list_documents(office, BEN)[1].number, unlock(office.folder / KEY), LATE)
-    assert (read_state(office, BEN), sum_write_offs(office)) == ((0, [46, 0]), {})
+    assert (read_state(office, BEN), entries_of(office)[2].payment.parts) == ((0, [46, 0]), ())
 
 
 @pytest.mark.parametrize("is_paid_first", [False, True])
@@ -171,7 +174,24 @@ def test_a_producer_does_not_repay_what_was_never_paid_out(close_june):
 
 def test_the_credit_is_not_also_set_off_against_another_debt(office):
     Community(office.folder).apply(SetOpeningBalances("Ben Kern;10", date(2026, 6, 1)))
-    assert list_documents(lower_fee(office, 0), BEN)[1].due_cents == 115 + 1000
+    july = list_documents(lower_fee(office, 0), BEN)[1]
+    assert (july.due_cents, [item.cents for item in july.brought_forward]) == (1115, [1000])
+
+
+def test_an_overpayment_of_the_correcting_invoice_leaves_the_vat_of_the_write_off(office):
+    july = list_documents(office := lower_fee(office, 0), BEN)[1]
+    book_entries(office, "2026-08-10", [(200, f"For {july.reference}", july.member.iban)])
+    assert (read_state(office, BEN), sum_vat_taken_back(office)) == ((115, [0, -85]), 19)
+
+
+def test_corrections_of_two_periods_leave_no_cent_to_pay_out(close_june):
+    close_month(office := close_june(fee_per_month=2.03, vat='"standard"'), 7)
+    key = unlock(office.folder / KEY)
+    bookings.write_off(office, [item.number for item in list_documents(office, BEN)], key, LATE)
+    for period in (JUNE, JULY):
+        Community(configure(office, fee_per_month=0).folder).apply(CorrectPeriod(period, ["fees"]))
+    close(Office.open(office.folder), "2026-08", key, LATE)
+    assert read_state(office, BEN) == (2 * 359 - 487, [0, 0, 0])
 
 
 def test_a_write_off_of_another_period_or_an_opening_balance_is_left_alone(close_june):
