@@ -568,7 +568,7 @@ class Sequence:
             if document["cancels"]:
                 cents = -cents
             else:
-                assert 0 < item["cents"] <= sign * self.written_off[reference], "not written off"
+                assert 0 < cents / (self.written_off[reference] or -cents) <= 1, "not written off"
             self.moved.update({document["reference"]: cents, reference: -cents})
             if reference in self.written_off:
                 self.written_off[reference] -= cents

@@ -70,7 +70,9 @@ def check_corrected_drafts(
     written_off, documents = WrittenOffAmounts(office), read_latest_documents(office)
     for item in reductions:
         text = _describe_write_off(office, documents[item.reference], item.period, written_off)
-        change = Message("The write-off falls by {credit}.", credit=_to_money(office, item.cents))
+        change = Message(
+            "The write-off falls by {credit}.", credit=_to_money(office, abs(item.cents))
+        )
         yield Finding("corrects_write_off", Level.NOTE, join_messages(" ", text, change))
 
 
@@ -109,9 +111,9 @@ def _describe_write_off(
     office: Office, document: Document, period: str, written_off: WrittenOffAmounts
 ) -> Message:
     return Message(
-        "{amount} of {number} ({name}) was written off. A credit for {period} lowers that "
-        "write-off before anything is refunded.",
-        amount=_to_money(office, written_off.unpaid_cents[document.reference]),
+        "{amount} of {number} ({name}) was written off. If a correction of {period} goes the "
+        "other way, it lowers that write-off before any money moves.",
+        amount=_to_money(office, abs(written_off.unpaid_cents[document.reference])),
         number=document.number,
         name=document.member.name,
         period=period,

@@ -9,7 +9,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
 from gridpact.community.banking.items import BankRow, Payment
-from gridpact.community.database.journal import REVERSAL, Account, post
+from gridpact.community.database.journal import CORRECTION, REVERSAL, Account, post
 from gridpact.community.database.sales import credit_sellers, select_seller
 from gridpact.community.database.versions import has_table
 from gridpact.community.database.write_offs import (
@@ -184,9 +184,10 @@ def save_entry(
     db.executemany("INSERT INTO bookings VALUES (?, ?, ?)", parts)
     if old and old.state is State.WRITE_OFF:  # Its month may have been declared or locked since.
         day = max(day, today)
-    _reverse_postings(db, new.id, day)
+    text = CORRECTION if old and old.state is new.state is State.WRITE_OFF else ""
+    _reverse_postings(db, new.id, day, text or REVERSAL)
     for debit, credit, cents, reference in postings:
-        post(db, day, debit, credit, cents, reference=reference, source=new.id)
+        post(db, day, debit, credit, cents, reference=reference, source=new.id, text=text)
         if debit is Account.WRITE_OFFS and reference:
             if select_seller(db, reference):  # The loss is the seller's.
                 post(db, day, Account.SELLERS, Account.WRITE_OFFS, cents, source=new.id)
@@ -216,7 +217,7 @@ def lower_write_offs(db: Connection, reference: str, cents: int, sign: int, day:
             save_entry(db, old, new, with_vat=is_taxed(db, old.id), today=day)
 
 
-def _reverse_postings(db: Connection, entry_id: int, day: date) -> None:
+def _reverse_postings(db: Connection, entry_id: int, day: date, text: str) -> None:
     """Post the opposite of all that an entry has left in the journal, including its VAT."""
     query = (
         "SELECT min(debit, credit), max(debit, credit), reference,"
@@ -228,7 +229,7 @@ def _reverse_postings(db: Connection, entry_id: int, day: date) -> None:
         " AND min(debit, credit) IN ('input_vat', 'output_vat')) GROUP BY 1, 2, 3"
     )
     for debit, credit, reference, cents in db.execute(query, (entry_id,)).fetchall():
-        post(db, day, credit, debit, cents, reference=reference, source=entry_id, text=REVERSAL)
+        post(db, day, credit, debit, cents, reference=reference, source=entry_id, text=text)
 
 
 def _list_postings(entry: Entry) -> list[tuple[Account, Account, int, str | None]]:

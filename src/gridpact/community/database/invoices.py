@@ -241,9 +241,11 @@ def replace_content(db: Connection, old: Document, new: Document) -> None:
 
 
 def _change_write_offs(db: Connection, document: Document, factor: int) -> None:
-    for amount in document.write_off_changes:
-        cents = factor * document.sign * amount.cents
-        lower_write_offs(db, amount.reference, cents, document.sign, document.issued)
+    """Apply a document's reductions of write-offs, or take them back if `factor` is -1."""
+    for item in document.write_off_reductions or ():
+        cents = abs(item.cents) * (-factor if document.cancels else factor)
+        sign = document.sign if item.cents > 0 else -document.sign
+        lower_write_offs(db, item.reference, cents, sign, document.issued)
 
 
 def _post_for_seller(db: Connection, document: Document) -> None:

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 
 REVERSAL = "reversal"
 """The text of a row that takes back an earlier booking of its bank entry."""
+CORRECTION = "correction"
+"""The text of the rows by which a document changes a write-off. They change no open amount."""
 
 
 class Account(StrEnum):
@@ -141,7 +143,9 @@ def select_latest_postings(db: Connection) -> dict[tuple[str, bool], tuple[int, 
     """Return the id and day of each reference's latest debit (True) and latest credit (False)."""
     rows = db.execute(
         "SELECT reference, debit = 'members', max(id), day FROM journal"
-        " WHERE reference IS NOT NULL AND 'set_offs' NOT IN (debit, credit) GROUP BY 1, 2"
+        " WHERE reference IS NOT NULL AND 'set_offs' NOT IN (debit, credit) AND text != ?"
+        " GROUP BY 1, 2",
+        (CORRECTION,),
     )
     return {
         (reference, bool(is_debit)): (row_id, date.fromisoformat(day))

@@ -138,7 +138,7 @@ def list_prepayments(document: Document, translator: Translator) -> list[tuple[s
     set_off = [(translator.render(label), document.set_off_cents)] if label else []
     if not document.cancels:
         set_off += (
-            (translator.gettext("Credited to unpaid {number}", number=item.number), -item.cents)
+            (translator.gettext("Set off against unpaid {number}", number=item.number), -item.cents)
             for item in document.write_off_reductions or ()
         )
     if document.account_cents:

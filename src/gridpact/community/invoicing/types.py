@@ -203,7 +203,7 @@ class CarriedAmount:
 
 @dataclass(frozen=True, slots=True)
 class WriteOffReduction:
-    """A correction's credit that lowers a written-off amount, and is therefore not refunded."""
+    """The part of a correction that lowers a written-off amount, and so moves no money."""
 
     number: str
     """The written-off document."""
@@ -211,7 +211,7 @@ class WriteOffReduction:
     period: str
     """The corrected period."""
     cents: int
-    """The amount with VAT, which is positive."""
+    """The amount with VAT; positive if the buyer owed it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -285,7 +285,7 @@ class Document:
     qr_iban: str | UnsetType = UNSET
     """The QR-IBAN of the payee's account, if the QR-bill names it in place of the IBAN."""
     write_off_reductions: tuple[WriteOffReduction, ...] | UnsetType = UNSET
-    """The credits within the total that are not refunded. A cancellation reverses them."""
+    """The corrections within the total that move no money. A cancellation reverses them."""
 
     @property
     def sign(self) -> int:
@@ -326,7 +326,7 @@ class Document:
 
     @property
     def withheld_cents(self) -> int:
-        """The credits that lower written-off amounts instead of the amount due."""
+        """The credits that lower write-offs instead of the amount due, less any such charges."""
         return 0 if self.cancels else sum(item.cents for item in self.write_off_reductions or ())
 
     @property

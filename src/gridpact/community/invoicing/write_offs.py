@@ -59,8 +59,8 @@ def _list_losses(
     for reference, document in documents.items():
         for amount in document.brought_forward or ():
             cents = document.sign * amount.cents
-            billed[reference] += _limit(cents, billed.get(amount.reference, 0))
-        if cents := _limit(document.sign * written_off.get(reference, 0), billed[reference]):
+            billed[reference] += limit_cents(cents, billed.get(amount.reference, 0))
+        if cents := limit_cents(document.sign * written_off.get(reference, 0), billed[reference]):
             losses[reference] = cents
     return losses
 
@@ -154,9 +154,9 @@ def _split_by_rate(
             yield document, VatTotal(Vat("S", rate), part_cents - vat_cents, vat_cents)
 
 
-def _limit(cents: int, limit_cents: int) -> int:
+def limit_cents(cents: int, bound_cents: int) -> int:
     """Return the part of an amount that lies between zero and a limit of either sign."""
-    return sorted((0, cents, limit_cents))[1]
+    return sorted((0, cents, bound_cents))[1]
 
 
 def _round(numerator: int, denominator: int) -> int:

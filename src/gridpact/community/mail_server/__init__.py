@@ -250,16 +250,18 @@ def _open_connection(mail: Mail, password: str, own_name: str) -> SMTP:
     Raises:
         OSError: the connection or the login failed. The errors of smtplib are of this kind too.
     """
-    tls, encrypted = create_default_context(), mail.port == ENCRYPTED_PORT
+    encrypted = mail.port == ENCRYPTED_PORT
     server = (
-        SMTP_SSL(mail.server, mail.port, own_name, timeout=TIMEOUT_S, context=tls)
+        SMTP_SSL(
+            mail.server, mail.port, own_name, timeout=TIMEOUT_S, context=create_default_context()
+        )
         if encrypted
         else SMTP(mail.server, mail.port, own_name, TIMEOUT_S)
     )
     with ExitStack() as on_failure:
         on_failure.enter_context(closing(server))
         if not encrypted and mail.server not in LOCAL_HOSTS:
-            server.starttls(context=tls)
+            server.starttls(context=create_default_context())
         if mail.user:
             _log_in(server, mail.user, password)
         server.ehlo_or_helo_if_needed()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections import defaultdict
 from dataclasses import replace
 from datetime import date, timedelta
@@ -33,6 +32,7 @@ from gridpact.community.payments.set_offs import (
     Position,
     Transfer,
     compute_free_cents,
+    find_posting,
     list_brought_forward,
     set_off,
     sum_transfers,
@@ -158,8 +158,7 @@ def derive_transfers(office: Office, drafts: Sequence[Document] = ()) -> list[Tr
         if not cents or reference in held:
             continue
         document = latest[reference]
-        posting = None if reference in drafted else postings.get((reference, cents > 0))
-        rank, day = posting or (math.inf, document.issued)
+        rank, day = find_posting({} if reference in drafted else postings, document, cents)
         positions.append((rank, Position(reference, cents, document, day)))
     positions.sort(key=lambda pair: pair[0])
     return [*moves, *set_off(position for _, position in positions)]

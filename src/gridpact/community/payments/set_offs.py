@@ -7,6 +7,7 @@ undone or returned takes its set-off with it.
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.invoicing.references import parse_issuer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Mapping
 
     from gridpact.community.invoicing.types import Document
 
@@ -62,6 +63,19 @@ def compute_free_cents(open_cents: int, sent_cents: int, written_off_cents: int)
         return 0
     # A debt that was written off was never received, and so pays nothing.
     return cents if cents > 0 else min(0, cents + max(0, written_off_cents))
+
+
+def find_posting(
+    postings: Mapping[tuple[str, bool], tuple[int, date]], document: Document, cents: int
+) -> tuple[float, date]:
+    """Return the id and day of the posting by which an open amount last grew; a draft's is last.
+
+    Args:
+        postings: the latest debit (True) and credit (False) of each reference.
+    """
+    # A document that lowers a write-off can be due although all its postings are credits.
+    keys = (document.reference, cents > 0), (document.reference, cents < 0)
+    return postings.get(keys[0]) or postings.get(keys[1]) or (math.inf, document.issued)
 
 
 def set_off(positions: Iterable[Position]) -> list[Transfer]:

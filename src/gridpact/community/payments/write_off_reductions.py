@@ -1,4 +1,4 @@
-"""The credits of corrections that lower a written-off amount instead of the next payment."""
+"""The corrections that lower a written-off amount instead of changing the next payment."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from msgspec import UNSET
 
 from gridpact.community.invoicing.types import WriteOffReduction
+from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS, limit_cents
 from gridpact.community.payments.balances import account_items, sum_write_offs, trace_carried
 from gridpact.community.payments.set_offs import find_account
 from gridpact.community.periods.issue_log import issued_documents
@@ -24,21 +25,21 @@ if TYPE_CHECKING:
 class WrittenOffAmounts:
     """The amounts that were written off and are still unpaid, with the documents that billed them.
 
-    The buyer has not paid such an amount, so a correction that lowers it has nothing to refund.
+    Nobody has paid such an amount, so a correction that lowers it has nothing to refund.
     """
 
     def __init__(self, office: Office) -> None:
         self._office = office
         documents = {item.reference: item for _, _, item in issued_documents(office)}
         self.unpaid_cents: dict[str, int] = {}
-        """By payment reference. Each amount is positive, and owed by its document's buyer."""
+        """By payment reference. An amount is positive if its document's buyer owed it."""
         written_off = sum_write_offs(office)
         for item in account_items(office) if written_off else ():
-            if document := documents.get(item.reference):
-                # A payment after the write-off shows as an overpayment.
-                late_cents = max(0, -document.sign * item.open_cents)
-                if (cents := document.sign * written_off.get(item.reference, 0) - late_cents) > 0:
-                    self.unpaid_cents[item.reference] = cents
+            lost_cents = written_off.get(item.reference, 0)
+            # A payment after the write-off shows as an open amount in the other direction.
+            cents = limit_cents(lost_cents + item.open_cents, lost_cents)
+            if cents and (document := documents.get(item.reference)):
+                self.unpaid_cents[item.reference] = document.sign * cents
         accounts = {find_account(documents[name]) for name in self.unpaid_cents}
         self._valid: dict[tuple[str, str], list[Document]] = defaultdict(list)
         for document in documents.values():
@@ -46,21 +47,28 @@ class WrittenOffAmounts:
                 self._valid[account].append(document)
 
     def find_unpaid(self, sample: Document, period: str) -> list[Document]:
-        """Return the written-off documents that asked for the payment of a period's rows.
+        """Return the written-off documents that a period's correction may lower, its own first.
+
+        Other periods count too, because their corrections may have settled this one's rows.
 
         Args:
-            sample: any document with the parties and the purpose of those rows.
+            sample: any document with the parties and the kind of the correction.
         """
-        own = self._valid[find_account(sample)]
-        references = {
+        valid = self._valid[find_account(sample)]
+        own = {
             reference
-            for document in own
-            if document.purpose == sample.purpose
-            and document.total_cents > self._drop_period(document, period).total_cents
+            for document in valid
+            if document.kind == sample.kind
+            and any(self._find_period(document, line) == period for line in document.lines)
             for reference in trace_carried(self._office, document.reference)
         }
-        unpaid = references & self.unpaid_cents.keys()
-        return [item for item in own if item.reference in unpaid and item.sign == sample.sign]
+        unpaid = (
+            item
+            for item in valid
+            if item.kind == sample.kind and (cents := self.unpaid_cents.get(item.reference))
+            if item.reference in own or abs(cents) > REMAINDER_MAX_CENTS
+        )
+        return sorted(unpaid, key=lambda item: item.reference not in own)
 
     def reduce(self, bills: Sequence[ClosedBill]) -> None:
         """State on each numbered draft by how much its corrections lower written-off amounts."""
@@ -75,18 +83,14 @@ class WrittenOffAmounts:
         for period in sorted(periods - {self._office.settings.period(draft.first_day)}):
             # VAT is rounded per document. With a difference of totals, the amount due is exactly
             # that of a document without these corrections.
-            rest = self._drop_period(draft, period)
+            lines = (line for line in draft.lines if self._find_period(draft, line) != period)
+            rest = replace(draft, lines=tuple(lines))
             credit_cents = rest.total_cents - draft.total_cents
             for unpaid in self.find_unpaid(draft, period):
-                if (cents := min(credit_cents, self.unpaid_cents[unpaid.reference])) > 0:
+                if cents := limit_cents(credit_cents, self.unpaid_cents[unpaid.reference]):
                     self.unpaid_cents[unpaid.reference] -= cents
                     draft, credit_cents = rest, credit_cents - cents
                     yield WriteOffReduction(unpaid.number, unpaid.reference, period, cents)
-
-    def _drop_period(self, document: Document, period: str) -> Document:
-        """Return a document without the rows for the days of a period."""
-        lines = (line for line in document.lines if self._find_period(document, line) != period)
-        return replace(document, lines=tuple(lines))
 
     def _find_period(self, document: Document, line: Line) -> str:
         return self._office.settings.period(line.first_day or document.first_day)

@@ -233,8 +233,9 @@ def test_a_correction_of_a_written_off_invoice_lowers_the_sellers_loss(market):
     write_off(market, [BEN_TO_SOL], key_of(market), date(2026, 12, 19))
     import_all(market, Ben=0.5)
     close(market, "2026-12", key_of(market), LATER)
-    lost_cents = compute_sales_statements(market, "2026", "m5")[0].written_off[BEN_TO_SOL]
-    assert lost_cents == 48  # Ben has used a quarter of the energy that was billed at 1.92.
+    # Ben has used a quarter of the energy that was billed at 1.92.
+    assert compute_sales_statements(market, "2026", "m5")[0].written_off == {BEN_TO_SOL: 48}
+    assert not any(any(row[1:3]) for row in figures(market, "m5")[0].values())
     check_books(market, Ada=288)
 
 

@@ -30,8 +30,9 @@ from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.labels import list_prepayments
 from gridpact.community.office import KEY, Office
-from gridpact.community.payments.balances import entries_of, sum_write_offs
+from gridpact.community.payments.balances import entries_of, read_set_offs, sum_write_offs
 from gridpact.community.views.books.records import read_records
+from gridpact.community.views.books.year_end import sum_set_offs
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Translator
 from gridpact.core.units import NANO_PER_CENT
@@ -194,16 +195,61 @@ def test_corrections_of_two_periods_leave_no_cent_to_pay_out(close_june):
     assert read_state(office, BEN) == (2 * 359 - 487, [0, 0, 0])
 
 
-def test_a_write_off_of_another_period_or_an_opening_balance_is_left_alone(close_june):
+def bill_row(office, cents, period, closed, day=LATE):
+    Community(office.folder).apply(AddManualRow("Ben Kern", cents, "Correction", period=period))
+    close(office := Office.open(office.folder), closed, unlock(office.folder / KEY), day)
+    return office
+
+
+@pytest.mark.parametrize(("unpaid_cents", "lowered"), [(100, [596]), (101, [596, 101])])
+def test_a_credit_reaches_another_period_last_and_spares_its_remainder(
+    close_june, unpaid_cents, lowered
+):
     close_month(office := close_june(fee_per_month=5), 7)
-    (june, july), community = list_documents(office, BEN), Community(office.folder)
-    pay_cash(office, june.number, 596)
-    community.apply(SetOpeningBalances("Ben Kern;10", date(2026, 6, 1)))
-    community.apply(AddManualRow("Ben Kern", -200, "Refund", period=JUNE))
+    june, july = list_documents(office, BEN)
+    pay_cash(office, june.number, 596 - unpaid_cents)
+    Community(office.folder).apply(SetOpeningBalances("Ben Kern;10", date(2026, 7, 1)))
     office, key = Office.open(office.folder), unlock(office.folder / KEY)
-    bookings.write_off(office, [july.number, "opening-m3"], key, LATE)
-    close(office, "2026-08", key, LATE)
-    assert sum(sum_write_offs(office).values()) == 1596
+    bookings.write_off(office, [june.number, july.number, "opening-m3"], key, LATE)
+    august = list_documents(bill_row(office, -900, JULY, "2026-08"), BEN)[2]
+    assert [item.cents for item in august.write_off_reductions] == lowered
+
+
+def test_nobody_repays_a_refund_that_was_written_off(close_june):
+    (june,) = list_documents(office := close_june(fee_per_month=0, vat='"standard"'), BEN)
+    pay_cash(office, june.number, 115)
+    office = bill_row(office, -596, JUNE, JULY)
+    key = unlock(office.folder / KEY)
+    bookings.write_off(office, [list_documents(office, BEN)[1].number], key, LATE)
+    office = bill_row(office, 596, JUNE, "2026-08")
+    assert (read_state(office, BEN), sum_vat_taken_back(office)) == ((0, [0, 0, 115]), 0)
+    cancel(office, list_documents(office, BEN)[2].number, key, LATE)
+    assert (read_state(office, BEN), sum_vat_taken_back(office)) == ((-600, [0, 0, 0]), -100)
+
+
+def test_a_lowered_write_off_moves_no_earlier_set_off(close_june):
+    close_month(office := close_june(fee_per_month=5), 7)
+    office = bill_row(office, 100, "", "2026-08")
+    june, _, august = list_documents(office, BEN)
+    book_entries(office, "2026-09-01", [(300, f"For {august.reference}", june.member.iban)])
+    bookings.write_off(office, [june.number], unlock(office.folder / KEY), LATE)
+    office = bill_row(office, -150, JUNE, "2026-09", date(2026, 10, 1))
+    assert read_state(office, BEN) == (246, [0, 596, 0, 0])
+    assert sum_set_offs(read_records(office), 2026) == read_set_offs(office)
+
+
+def test_a_negative_invoice_that_is_due_keeps_its_set_off(close_june):
+    (june,) = list_documents(office := close_june(), BEN)
+    office = bill_row(office, 900, "", JULY, date(2026, 8, 3))
+    bookings.write_off(
+        office, [list_documents(office, BEN)[1].number], unlock(office.folder / KEY), LATE
+    )
+    Community(office.folder).apply(AddManualRow("Ben Kern", 200, "Service"))
+    office = bill_row(office, -900, JULY, "2026-08")
+    pay(office, BEN, june.total_cents + 200, "2026-09-01")
+    office = bill_row(office, 300, "", "2026-09", date(2026, 10, 1))
+    assert read_state(office, BEN) == (96, [0, 0, 0, 300])
+    assert sum_set_offs(read_records(office), 2026) == read_set_offs(office)
 
 
 def test_two_periods_share_the_write_off_onto_which_they_were_carried(close_june):

@@ -221,7 +221,7 @@ def _describe_excess_debit(
     note = Message(
         "The direct debit on {day} includes {amount} that you no longer owe. If the bank collects "
         "it, that amount is refunded or set off.",
-        day=debit.sent,
+        day=debit.sent or debit.item.due,
         amount=_to_money(excess_cents, document),
     )
     return state._replace(details=[*state.details, note])

@@ -5,7 +5,7 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.journal import REVERSAL, Account
+from gridpact.community.database.journal import CORRECTION, REVERSAL, Account
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.tables import Cell, Cents, Table
 from gridpact.community.views.unrecorded import describe_unknown_rows
@@ -30,8 +30,8 @@ def tabulate_journal(records: Records, year: int) -> Table:
             entry, member = records.entries.get(row.voucher), records.parties.get(row.member)
             accounts = labels.ACCOUNTS[row.debit], labels.ACCOUNTS[row.credit]
             texts = (entry.category, entry.text) if entry else ("", row.text)
-            if entry and row.text == REVERSAL:
-                texts = entry.category, f"{REVERSAL}: {entry.text}"
+            if entry and row.text in (REVERSAL, CORRECTION):
+                texts = entry.category, f"{row.text}: {entry.text}"
             party = row.member, member.name if member else "", row.reference
             rows.append([row.day, row.voucher, *accounts, Cents(row.cents), *party, *texts])
     header = (

@@ -25,7 +25,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from gridpact.community.invoicing.types import Document
     from gridpact.community.office import Office
@@ -118,6 +118,7 @@ def compute_sales_statements(office: Office, period: str, seller: str = "") -> l
     with read_database(office.folder) as db:
         for member in [seller] if seller else sellers:
             collected = select_collected(db, member, set_offs)
+            _exclude_write_off_changes(collected, (d for _, _, d in sellers.get(member, ())))
             reference = make_sales_reference(member)
             received = marked_cents | {name: amount.cents for name, amount in collected.items()}
             losses = _find_losses(journal, collected, reference)
@@ -135,6 +136,15 @@ def compute_sales_statements(office: Office, period: str, seller: str = "") -> l
                     SalesStatement(member, period, sales, held_cents, reference, lost)
                 )
     return statements
+
+
+def _exclude_write_off_changes(collected: dict[str, Amount], documents: Iterable[Document]) -> None:
+    """Remove the amounts that corrections have moved from write-offs, since nobody paid them."""
+    for document in documents:
+        for item in document.write_off_changes:
+            for name, cents in ((item.reference, -item.cents), (document.reference, item.cents)):
+                if old := collected.get(name):  # A document with a total of zero has no posting.
+                    collected[name] = old._replace(cents=old.cents + cents)
 
 
 def _find_losses(

@@ -6,10 +6,11 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.attempts import sum_underway, trace_attempts
-from gridpact.community.database.journal import Account
+from gridpact.community.database.journal import CORRECTION, Account
 from gridpact.community.payments.set_offs import (
     Position,
     compute_free_cents,
+    find_posting,
     list_brought_forward,
     set_off,
     sum_transfers,
@@ -32,8 +33,8 @@ def sum_set_offs(records: Records, year: int) -> dict[str, int]:
     for row in sorted(row for row in records.journal if row.reference and row.day.year <= year):
         open_cents[row.reference] += row.change_of(Account.MEMBERS)
         written_off[row.reference] += row.change_of(Account.WRITE_OFFS)
-        if not row.change_of(Account.SET_OFFS):
-            postings[row.reference, row.debit == Account.MEMBERS] = row.id
+        if not row.change_of(Account.SET_OFFS) and row.text != CORRECTION:
+            postings[row.reference, row.debit == Account.MEMBERS] = row.id, row.day
     attempts = trace_attempts(
         (batch for batch in records.batches if (batch.created or batch.day).year <= year),
         (payment for payment in records.payments if payment.row.day.year <= year),
@@ -44,5 +45,5 @@ def sum_set_offs(records: Records, year: int) -> dict[str, int]:
         cents = compute_free_cents(open_cents[reference], sent_cents, written_off[reference])
         if cents and not document.cancels:
             positions.append(Position(reference, cents, document, document.issued))
-    positions.sort(key=lambda item: postings.get((item.reference, item.cents > 0), float("inf")))
+    positions.sort(key=lambda item: find_posting(postings, item.document, item.cents)[0])
     return sum_transfers([*moves, *set_off(positions)])
