@@ -99,7 +99,9 @@ class InThisProcess:
 @pytest.fixture(autouse=True)
 def quick_checks(monkeypatch: pytest.MonkeyPatch) -> None:
     """Avoid starting a worker for each of a thousand audits, which would dominate the run time."""
-    monkeypatch.setattr("gridpact.node.verification.audit.VerifierProcess", InThisProcess)
+    monkeypatch.setattr(
+        "gridpact.node.verification.audit.VerifierProcess", lambda _: InThisProcess()
+    )
 
 
 def rejected_transactions(load: Workload) -> list[Signed]:

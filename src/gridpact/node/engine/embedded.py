@@ -21,11 +21,9 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.engine.clock import is_stepped, read_header_time_s
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.engine.local import LiveLedger, LocalEngine, ResidentState
-from gridpact.node.engine.verifier import VerifierProcess
+from gridpact.node.engine.verifier import INLINE_CHECKS, VerifierProcess
 from gridpact.node.storage.store import LedgerStore
 
-INLINE_CHECKS = 300
-"""Number of signatures checked in this process. Starting a worker takes longer than these."""
 CHECKED_AT_ONCE = 32
 """Signatures per batch for the worker, which verifies while senders sign the next ones."""
 BLOCK_MIN = 1_000

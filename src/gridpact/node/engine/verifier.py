@@ -15,6 +15,8 @@ from typing import NamedTuple, cast
 
 from gridpact.node.engine import signature_worker
 
+INLINE_CHECKS = 300
+"""Number of signatures checked in this process. Starting a worker takes longer than these."""
 PIPE_BYTES = 2**20
 """Pipe capacity, which keeps the worker busy while this process executes a block."""
 

@@ -40,7 +40,7 @@ from gridpact.ledger.rules.statements import check_lines, line_count
 from gridpact.ledger.succession.types import HANDOVER, IMPORT
 from gridpact.node.engine.identity import engine_state, stored_engine
 from gridpact.node.engine.signature_worker import verify_signature
-from gridpact.node.engine.verifier import VerifierProcess
+from gridpact.node.engine.verifier import INLINE_CHECKS, VerifierProcess
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.storage.archive_check import open_archive
 from gridpact.node.storage.base_state import check_base
@@ -176,7 +176,7 @@ class _Replay:
         height, base = self.store.height(), self.store.base()
         known = self.store.writers()
         self.report.written_by = [writer for writer in known if writer.first_height <= height]
-        verifier = VerifierProcess()
+        verifier = VerifierProcess(INLINE_CHECKS)
         try:
             if since is not None:
                 if not self._resume_from(since, base):

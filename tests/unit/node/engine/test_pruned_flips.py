@@ -66,7 +66,9 @@ class InThisProcess:
 
 @pytest.fixture(autouse=True)
 def quick_checks(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("gridpact.node.verification.audit.VerifierProcess", InThisProcess)
+    monkeypatch.setattr(
+        "gridpact.node.verification.audit.VerifierProcess", lambda _: InThisProcess()
+    )
 
 
 def lively(folder: Path) -> WrittenBench:
