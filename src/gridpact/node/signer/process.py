@@ -12,8 +12,6 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import IO, Any, cast
 
-import structlog
-
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.core.errors import GridpactError, invariant
 from gridpact.core.log import get_logger
@@ -161,6 +159,8 @@ class SignerProcess:
 
 def main(arguments: Sequence[str]) -> int:
     """`python -m gridpact.node.signer FOLDER`; returns the exit code."""
+    import structlog  # The package imports this module before `tune_process` can keep rich out.
+
     parser = argparse.ArgumentParser(prog="gridpact.node.signer")
     parser.add_argument("folder", type=Path, help="folder of the signer")
     parser.add_argument("--passphrase-file", type=Path, help="only its owner may read it")

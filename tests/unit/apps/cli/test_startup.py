@@ -52,6 +52,11 @@ def test_a_small_run_imports_neither_numba_nor_another_command(tmp_path):
     assert imported & set(MODULES.values()) == {MODULES["run"]}
 
 
+def test_a_signer_imports_structlog_only_after_it_has_excluded_rich():
+    code = "import sys, gridpact.node.signer; sys.exit('structlog' in sys.modules)"
+    assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
+
+
 def test_a_command_of_a_group_imports_no_other():
     imported = list_imports("community", "bank", "list", "--help")
     assert imported & set(MODULES.values()) == {MODULES["community bank list"]}
