@@ -14,7 +14,7 @@ from gridpact.core.model import Clock, Party, Role
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
 from gridpact.ledger.kernel import Entry, State
 from gridpact.ledger.rules.genesis import Genesis
-from gridpact.ledger.rules.keys import CLOCK, of_kind, party_key
+from gridpact.ledger.rules.keys import CLOCK, of_kind, of_zone, party_key
 from gridpact.ledger.rules.transactions import Claim, Kind
 from gridpact.node.storage.store import LedgerStore
 
@@ -119,9 +119,11 @@ class StateView(EntriesView):
 
     def keys(self, prefix: str) -> list[str]:
         """Return the keys that start with a prefix, from the namespace's index if it has one."""
-        name, slash, _ = prefix.partition("/")
-        if slash and LEAVES[name].group is of_kind:
-            return sorted(key for key in self._state.group(name) if key.startswith(prefix))
+        name, slash, rest = prefix.partition("/")
+        group_of = LEAVES[name].group if slash else None
+        if group_of is of_kind or (group_of is of_zone and rest.count("/") == 1):
+            group = name if group_of is of_kind else of_zone(prefix)
+            return sorted(key for key in self._state.group(group) if key.startswith(prefix))
         return super().keys(prefix)
 
 

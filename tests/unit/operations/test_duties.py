@@ -20,7 +20,9 @@ from tests.support.trading_community import day, found
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, Office
 from gridpact.core.codec import decode
 from gridpact.core.model import Phase, Quality, SlotState, Verdict
+from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, ReportDay
+from gridpact.ledger.kernel import State
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.timetable import Lapse, Schedule, lapse_key, schedule_key
@@ -31,7 +33,7 @@ from gridpact.node.duty_key import open_duty_author
 from gridpact.node.signer.keyfile import unlock_with
 from gridpact.operations import metering, roles
 from gridpact.operations.overdue import read_overdue_work
-from gridpact.operations.view import read_ledger
+from gridpact.operations.view import EntriesView, StateView, read_ledger
 
 ONLY_ACCEPTED = {Verdict.ACCEPTED}
 
@@ -211,3 +213,12 @@ def test_a_day_of_short_slots_is_settled_in_several_blocks(tmp_path):
     assert list(settled.values()) == [100, 44]
     assert read_phase(folder, at(1)) == Phase.FINAL
     assert set(count_verdicts(folder)) == ONLY_ACCEPTED
+
+
+def test_the_index_of_zones_gives_the_same_keys_as_a_scan():
+    state = State(LEAVES.values())
+    for key in ("zone/a/y", "zone/a/x", "zone/ab/x"):
+        state.put(key, None)
+    indexed, scanned = StateView(None, state), EntriesView(None, state.entries)
+    for prefix in ("zone", "zone/", "zone/a", "zone/a/", "zone/a/x", "zone/a/x/", "zone/b/"):
+        assert indexed.keys(prefix) == scanned.keys(prefix)
