@@ -11,7 +11,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.core.codec import Natural, Wire
-from gridpact.core.errors import invariant
+from gridpact.core.errors import InvariantError
 from gridpact.core.units import PERMILLE, floor_divide
 
 POINT_MICRO = 1_000_000
@@ -97,10 +97,8 @@ def score_micro(parts: ScoreParts, factors: Factors) -> int:
     Source: [XIONG23], eq. (8)-(13). Ours: participants without a quota, which the paper omits.
     """
     total_permille = factors.sum_permille
-    invariant(
-        total_permille <= PERMILLE,
-        f"factors sum to {total_permille} thousandths; at most {PERMILLE}",
-    )
+    if total_permille > PERMILLE:
+        raise InvariantError(f"factors sum to {total_permille} thousandths; at most {PERMILLE}")
     counted = total_permille - (factors.carbon_permille if parts.carbon_micro is None else 0)
     if counted == 0:
         return 0

@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from gridpact.core.errors import invariant
+from gridpact.core.errors import InvariantError, invariant
 from gridpact.core.units import PERMILLE, floor_divide
 from gridpact.ledger.settlement.score_parts import POINT_MICRO, SCORE_MAX_MICRO, ScoreParts
 
@@ -131,9 +131,13 @@ def after_trades(
     counts: dict[str, int] = {}
     for deal in deals:
         metered = (deal.given_wh, deal.taken_wh)
-        invariant(min(deal.contracted_wh, *metered) >= 0, f"energy below 0 in {deal}")
-        invariant(deal.seller in board and deal.buyer in board, f"no score for a party of {deal}")
-        invariant(deal.seller != deal.buyer, f"one party on both sides of {deal}")
+        # `invariant` would format its message for every deal, which costs more than the scores.
+        if min(deal.contracted_wh, *metered) < 0:
+            raise InvariantError(f"energy below 0 in {deal}")
+        if deal.seller not in board or deal.buyer not in board:
+            raise InvariantError(f"no score for a party of {deal}")
+        if deal.seller == deal.buyer:
+            raise InvariantError(f"one party on both sides of {deal}")
         if deal.contracted_wh == 0:
             continue
         counts[deal.seller] = counts.get(deal.seller, 0) + 1

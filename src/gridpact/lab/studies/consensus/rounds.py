@@ -27,6 +27,7 @@ WIDE_US = (10_000, 50_000)
 FLEXIBLE_ACKNOWLEDGEMENTS = 13
 """Commit quorum among 30 members, including the leader; the election quorum is then 18."""
 EQUAL = dict.fromkeys(NAMES, 1)
+_FACTORS = {name: factors_of(name) for name in NAMES}
 
 Weigh = Callable[[Mapping[str, ScoreParts], dict[str, int], int], dict[str, int]]
 """Maps (score components, participation scores, round number) to that round's voting weights."""
@@ -81,8 +82,7 @@ def decide_round(
 
 def by_score(board: Mapping[str, ScoreParts], earned: dict[str, int], k: int) -> dict[str, int]:
     """Return the paper's weights: the current scores, with a minimum of 1."""
-    factors = {name: factors_of(name) for name in board}
-    return {name: max(1, score) for name, score in scores_of(dict(board), earned, factors).items()}
+    return {name: max(1, score) for name, score in scores_of(dict(board), earned, _FACTORS).items()}
 
 
 def by_endowment(board: Mapping[str, ScoreParts], earned: dict[str, int], k: int) -> dict[str, int]:
@@ -127,8 +127,7 @@ class ByEpoch:
         """Return the weights of round `k`, and update them at the end of an epoch."""
         current = self._next
         if k % EPOCH_ROUNDS == 0:
-            factors = {name: factors_of(name) for name in board}
-            scores = scores_of(dict(board), earned, factors)
+            scores = scores_of(dict(board), earned, _FACTORS)
             self._next = epoch_weights(current, scores, self._faulty, Faults.CRASH)
         return current
 
