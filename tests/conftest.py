@@ -9,7 +9,7 @@ from __future__ import annotations
 import gc
 import os
 from collections.abc import Callable, Generator, Iterator
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 import pytest
@@ -83,7 +83,10 @@ def _log_as_at_first() -> Iterator[None]:
 
 @pytest.fixture(scope="session", autouse=True)
 def _cheap_argon2() -> Iterator[None]:
-    """Use Argon2id at its lowest cost, which saves 0.1 s for a password and a second for a key."""
+    """Use Argon2id at its lowest cost, which saves 0.1 s for a password and a second for a key.
+
+    Keys of earlier releases and of other processes have the full cost, and are derived only once.
+    """
     from nacl.pwhash import argon2id
 
     from gridpact.node.signer import keyfile
@@ -92,6 +95,7 @@ def _cheap_argon2() -> Iterator[None]:
     effort = keyfile.Effort(argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(argon2id, "str", cheap)
+        patch.setattr(argon2id, "kdf", cache(argon2id.kdf))
         patch.setattr(keyfile, "Effort", lambda: effort)
         yield
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 import sys
 import warnings
 from copy import deepcopy
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -64,7 +64,11 @@ MORE_NAMES = (
 
 @cache
 def _build_once(build: Any) -> Any:
-    return build()
+    # mv_oberrhein ends with a power flow, for which pandapower would compile its solver.
+    with pytest.MonkeyPatch.context() as patch:
+        module = sys.modules[networks.mv_oberrhein.__module__]
+        patch.setattr(module, "runpp", partial(pandapower.runpp, numba=False))
+        return build()
 
 
 def build_network(build: Any) -> Any:
@@ -82,6 +86,10 @@ def solve(net: Any) -> None:
 def built_in_network(scenario: Scenario) -> Network:
     assert scenario.network is not None
     return load_network(scenario.network.reference, scenario.network.folder)
+
+
+def build_built_in_grid() -> Any:
+    return pandapower_net(built_in_network(builtin_scenario()))
 
 
 def assert_same(flow: Any, net: Any, row: int = 0) -> None:
@@ -219,7 +227,7 @@ def test_the_built_in_grid_through_its_day() -> None:
     network = built_in_network(scenario)
     p_w, q_var = load_of(scenario, network)
     flow = GridModel(network).flow(p_w, q_var)
-    net = pandapower_net(network)
+    net = build_network(build_built_in_grid)
     for row in range(0, len(p_w), 12):
         net.load["p_mw"], net.load["q_mvar"] = p_w[row] / 1e6, q_var[row] / 1e6
         solve(net)
@@ -231,7 +239,7 @@ def test_the_built_in_grid_at_its_nominal_load() -> None:
     network = load_network("simbench:1-LV-rural2--0-sw", Path())
     p_w, q_var, _ = nominal_load(network)
     flow = power_flow(network, p_w, q_var)
-    net = pandapower_net(network)
+    net = build_network(build_built_in_grid)
     net.load["p_mw"], net.load["q_mvar"] = p_w[0] / 1e6, q_var[0] / 1e6
     solve(net)
     assert_same(flow, net)
@@ -261,7 +269,7 @@ def test_both_fail_beyond_the_same_load() -> None:
     scenario = builtin_scenario()
     network = built_in_network(scenario)
     p_w, q_var = (values[[30]] * 40 for values in load_of(scenario, network))
-    model, net = GridModel(network), pandapower_net(network)
+    model, net = GridModel(network), build_network(build_built_in_grid)
     for share, converges in ((0.86, True), (1.1, False)):
         net.load["p_mw"], net.load["q_mvar"] = share * p_w[0] / 1e6, share * q_var[0] / 1e6
         assert model.flow(share * p_w, share * q_var).converged[0] == converges

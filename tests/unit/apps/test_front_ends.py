@@ -4,6 +4,7 @@ import inspect
 import re
 from dataclasses import replace
 from datetime import UTC, date, datetime
+from functools import cache
 from pathlib import Path
 from shutil import copytree
 from unittest.mock import patch
@@ -564,17 +565,17 @@ def list_actions(base=Action):
             yield kind
 
 
-def is_offered(kind, channel):
+@cache
+def read_source_words(channel):
     folder = Path(gridpact.apps.__file__).with_name({"command": "cli", "web": "web"}[channel])
-    return any(
-        re.search(rf"\b{kind.__name__}\b", path.read_text("utf-8")) for path in folder.rglob("*.py")
-    )
+    texts = (path.read_text("utf-8") for path in folder.rglob("*.py"))
+    return {word for text in texts for word in re.findall(r"\w+", text)}
 
 
 def check_channels(user):
     """Check that a user fell back on Python only for actions that its front end does not have."""
     for action, used in user.steps:
-        assert used == user.channel or not is_offered(type(action), user.channel)
+        assert used == user.channel or type(action).__name__ not in read_source_words(user.channel)
 
 
 def compare_results(results):
