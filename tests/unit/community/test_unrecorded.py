@@ -26,9 +26,10 @@ from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.bookings import book
-from gridpact.community.actions.manual_rows import AddManualRow
+from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
 from gridpact.community.actions.members import EraseMember
 from gridpact.community.actions.opening_balances import SetOpeningBalances
+from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.payments import BookPayments, WriteOff
 from gridpact.community.actions.unrecorded import RecoverDocuments, ReverseEntries
 from gridpact.community.database.connection import write_database
@@ -38,6 +39,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, MARKET, Office, send_with_shared_keys
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.periods.issue_log import issued_documents, read_bills
 from gridpact.community.periods.mail import letters_of
 from gridpact.community.readings.gaps import days_with_readings
@@ -352,6 +354,80 @@ def test_a_recovered_correction_lowers_its_write_off_again(folder, real_pdfs, st
         do(restored, actions[step])
     assert sorted(read_money(restored)[1]) == sorted(read_money(folder)[1])
     assert (read_balances(restored), list_ids(restored)) == (read_balances(folder), [])
+
+
+def list_adas(folder):
+    return [item.document for item in issued_documents(Office.open(folder)) if item.member == "m1"]
+
+
+def recover_all(restored, folder):
+    pdfs = read_pdfs(folder, *(item.number[-4:] for item in list_adas(folder)))
+    return do(restored, RecoverDocuments(pdfs, accepted=["all"]))
+
+
+@pytest.mark.parametrize("is_repeated", [False, True])
+@pytest.mark.parametrize(
+    ("fact", "setting"), [("fees", {"fee_per_month": 1}), ("vat", {"vat": '"small_business"'})]
+)
+def test_the_replacement_of_a_recovered_invoice_keeps_its_rows(
+    folder, real_pdfs, fact, setting, is_repeated
+):
+    do(folder, ClosePeriod("2026-06"))
+    backup = back_up(folder)
+    configure(Office.open(folder), **setting)
+    do(folder, CorrectPeriod("2026-06", [fact]))
+    do(folder, AddManualRow("m1", -350, "Goodwill"))
+    import_day(folder, JULY)
+    do(folder, ClosePeriod("2026-07"))
+    configure(Office.open(restored := restore(backup, folder)), **setting)
+    recover_all(restored, folder)
+    if is_repeated:
+        do(restored, CorrectPeriod("2026-06", [fact]))
+    june, july = list_adas(restored)
+    for document in (july, june):
+        do(restored, CancelDocument(document.number))
+    for period in ("2026-07", "2026-06"):
+        do(restored, ClosePeriod(period))
+    replacements = [item for item in list_adas(restored) if item.replaces]
+    assert sum(item.total_cents for item in replacements) == june.total_cents + july.total_cents
+
+
+@pytest.mark.parametrize("is_withdrawn", [False, True])
+def test_of_all_manual_rows_only_a_new_one_is_billed_after_recovery(
+    folder, real_pdfs, is_withdrawn
+):
+    backup = back_up(folder)
+    do(folder, AddManualRow("m1", 350, "Mistake"))
+    do(folder, ClosePeriod("2026-06"))
+    if is_withdrawn:
+        for action in (CancelDocument("2026-0001"), WithdrawManualRow(1), ClosePeriod("2026-06")):
+            do(folder, action)
+    do(restored := restore(backup, folder), AddManualRow("m1", 100, "New"))
+    recover_all(restored, folder)
+    bill_july(restored)
+    assert [row.net_cents for row in list_adas(restored)[-1].lines if row.type == "manual"] == [100]
+
+
+def test_a_document_is_recovered_once_its_opening_balance_is_entered(folder, real_pdfs):
+    backup, opening = back_up(folder), SetOpeningBalances("m1;10", date(2026, 6, 1))
+    do(folder, opening)
+    do(folder, ClosePeriod("2026-06"))
+    restored, recovery = restore(backup, folder), RecoverDocuments(read_pdfs(folder, "0001"))
+    assert "earlier_amount_unknown" in {item.code for item in do(restored, recovery).findings}
+    assert list_adas(restored) == []
+    do(restored, opening)
+    assert do(restored, recovery).result == ["2026-0001"]
+    assert sorted(read_money(restored)[1]) == sorted(read_money(folder)[1])
+
+
+@with_limit
+def test_an_opening_balance_does_not_hide_a_payment_that_the_books_lack(folder):
+    do(folder, ClosePeriod("2026-06"))
+    backup, paid_nano = back_up(folder), book_payment(folder)
+    do(restored := restore(backup, folder), SetOpeningBalances("m1;10", date(2026, 6, 1)))
+    assert sum_foreign_bookings(Office.open(restored)) == {"m1": paid_nano}
+    book_payment(restored)
+    assert (list_ids(restored), read_balances(restored)[0]) == ([], -10 * 10**9)
 
 
 def test_a_file_that_is_no_document_changes_nothing(folder):

@@ -116,11 +116,19 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
             "{count} document recovered.", "{count} documents recovered.", count=count
         )
         findings = [*self._explain_rest(office, pdfs, keys), *check_records(office)]
+        for number, document in recovery.waiting.items():
+            text = Message(
+                "{number} of {name} takes over an amount that the records lack. Enter the member's "
+                "opening balance again, and then repeat the recovery with the PDFs.",
+                number=number,
+                name=document.member.name,
+            )
+            findings.insert(0, Finding("earlier_amount_unknown", Level.WARNING, text))
         if count:
             text = Message(
                 "Members may have the recovered documents already, so they are sent only on "
-                "request. Their corrections and manual rows are billed, so do not enter them "
-                "again. Book the bank's statements before you write SEPA files."
+                "request. Their manual rows are billed, so do not enter them again. "
+                "Book the bank's statements before you write SEPA files."
             )
             findings.append(Finding("documents_recovered", Level.NOTE, text))
         return ActionOutcome(recovery.numbers, summary, findings)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from gridpact.community.database.cache import cache_query
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from sqlite3 import Connection
 
 _SCHEMA = """
@@ -56,17 +57,18 @@ def insert_manual_row(db: Connection, row: ManualRow) -> int:
     )
 
 
-def reserve_row_id(db: Connection, row_id: int) -> None:
-    """Keep new rows from getting an id up to this, which a recovered document has billed."""
-    if row_id:
+def restore_manual_rows(db: Connection, rows: Sequence[ManualRow]) -> None:
+    """Store rows that recovered documents have billed, under the ids that those name."""
+    displaced = []
+    for row in rows:
         db.execute(_SCHEMA)
-        (last,) = db.execute(
-            "SELECT max(seq) FROM sqlite_sequence WHERE name = 'manual_rows'"
-        ).fetchone()
-        db.execute("DELETE FROM sqlite_sequence WHERE name = 'manual_rows'")
-        db.execute(
-            "INSERT INTO sqlite_sequence VALUES ('manual_rows', ?)", (max(last or 0, row_id),)
-        )
+        stored = db.execute("SELECT * FROM manual_rows WHERE id = ?", (row.id,)).fetchone()
+        # Another row may have got this id since the restore, and is still to be billed.
+        if stored and (stored["member_id"], stored["cents"]) != (row.member, row.cents):
+            displaced.append(ManualRow(*stored))
+        db.execute("INSERT OR REPLACE INTO manual_rows VALUES (?, ?, ?, ?, ?, ?, ?)", row)
+    for row in displaced:
+        insert_manual_row(db, row)
 
 
 def delete_manual_rows(db: Connection, member: str, row_id: int | None = None) -> None:

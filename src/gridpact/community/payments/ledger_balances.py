@@ -106,7 +106,8 @@ def book_manually(
         require_node(office.folder / LEDGER)  # Sent later, they would lack their label.
     require_approval(office, key, tasks)
     yield
-    office.write(tasks, key)
+    with _track_bookings(office):
+        office.write(tasks, key)
     purpose = Purpose.WRITE_OFF if note == WRITTEN_OFF else Purpose.OPENING_BALANCE
     withdraw_requests(office, key, purpose, cents)
 

@@ -116,8 +116,8 @@ def _compare_fees(facts: BillingFacts, period: str) -> Iterator[Difference]:
         yield Difference(FEES, Message("Fees"), billed, present)
     elif recorded.accepted:
         subject = Message(
-            "Fees of {count} member, which differed at the upgrade",
-            "Fees of {count} members, which differed at the upgrade",
+            "Fees of {count} member, which were invoiced differently",
+            "Fees of {count} members, which were invoiced differently",
             count=len(recorded.accepted),
         )
         yield Difference(FEES, subject, "-", present)

@@ -47,6 +47,7 @@ class OfficeRows:
         return [
             *(self._list_own_fees(series, period) if has_fees else ()),
             *self.list_adjustments(series, period),
+            *self._repeat_recovered(series, period),
         ]
 
     def list_adjustments(self, series: Series, period: str = "") -> list[Row]:
@@ -104,8 +105,9 @@ class OfficeRows:
         facts, member, days = self.facts, series.member, self._list_days(period)
         get_vat = cache(partial(facts.get_vat, series))
         if member in facts.get(period).accepted:
-            cancelled = list(facts.select_fees(member, period, is_valid=False))
-            latest = [item for item in cancelled if item.document is cancelled[-1].document]
+            cancelled = self._list_cancelled(series, period)
+            fees = facts.select_fees(member, period, is_valid=False)
+            latest = [item for item in fees if item in cancelled]
             rows = subtract_fees([], latest, get_vat)
             return [row._replace(quantity_milli=-row.quantity_milli) for row in rows]
         # Only a replacement has these: corrections of its fees on later invoices.
@@ -120,6 +122,30 @@ class OfficeRows:
             *fee_rows(charges, self._settings.days_of(period), get_vat),
             *self._label(subtract_fees([], corrections, get_vat), period),
         ]
+
+    def _list_cancelled(self, series: Series, period: str) -> list[BilledLine]:
+        """Return the lines of a period's latest document, if that is cancelled."""
+        own = [item for item in self.facts.lines.get(series, ()) if item.period == period]
+        return [item for item in own if item.document is own[-1].document and not item.is_valid]
+
+    def _repeat_recovered(self, series: Series, period: str) -> Iterator[Row]:
+        """Yield a cancelled document's corrections whose facts were lost in a restore."""
+        for line, first_day, last_day, *_ in self._list_cancelled(series, period):
+            if not (mark := line.adjustment) or mark.kind == "manual":
+                continue
+            recorded, vat = self.facts.get(mark.period), line.vat
+            is_corrected = series.parties[0] in recorded.corrected_sellers
+            if mark.kind == "vat":
+                is_lost = not is_corrected
+            else:  # `_list_own_fees` repeats those of the document's own period.
+                is_lost = series.member in recorded.accepted and mark.period != period
+                vat = self.facts.get_vat(series, first_day) if is_corrected else vat
+            if is_lost:
+                yield Row(
+                    *(line.what, line.quantity_milli, line.price_micro, first_day, last_day),
+                    *(line.unit, vat, line.one_off_fee),
+                    adjustment=mark,
+                )
 
     def _label(self, rows: list[Row], period: str) -> list[Row]:
         return [

@@ -39,8 +39,8 @@ REMEDIES: dict[EntryKind, Message] = {
     "document": Message("Recover the documents that you issued, and reverse the others."),
     "cancellation": Message("Recover the documents that you issued, and reverse the others."),
     "booking": Message(
-        "Book the bank statements, cash entries and write-offs since the backup. Reverse the "
-        "deposits and payouts that remain."
+        "Book the opening balances, bank statements, cash entries and write-offs since the backup. "
+        "Reverse the deposits and payouts that remain."
     ),
 }
 

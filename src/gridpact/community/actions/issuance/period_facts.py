@@ -103,8 +103,8 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
     for name in facts.list_unfinished():
         if accepted := sorted(facts.get(name).accepted & facts.people.keys()):
             text = Message(
-                "The fees that an earlier version invoiced for {period} do not fit the member "
-                "table, and stay as they are: {names}.",
+                "The fees that were invoiced for {period} before an upgrade or a restore do not "
+                "fit the records, and stay as they are: {names}.",
                 period=name,
                 names=", ".join(facts.people[member].member.name for member in accepted),
             )

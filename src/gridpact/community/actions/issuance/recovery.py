@@ -27,12 +27,22 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.decisions import read_unproved, save_unproved
 from gridpact.community.database.invoices import ClosedBill, insert_bill, replace_content
 from gridpact.community.database.ledger_bills import LedgerBills
-from gridpact.community.database.manual_rows import reserve_row_id
+from gridpact.community.database.manual_rows import (
+    ManualRow,
+    delete_manual_rows,
+    restore_manual_rows,
+)
 from gridpact.community.database.period_facts import PeriodFacts, save_period_facts
 from gridpact.community.json_lists import read_list
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.payments.balances import list_write_off_labels
-from gridpact.community.periods.issue_log import DOCUMENTS, PLAN, read_closed_bills
+from gridpact.community.payments.balances import list_write_off_labels, read_owners
+from gridpact.community.payments.set_offs import list_brought_forward
+from gridpact.community.periods.issue_log import (
+    DOCUMENTS,
+    PLAN,
+    issued_documents,
+    read_closed_bills,
+)
 from gridpact.community.periods.mail import mark_unconfirmed
 from gridpact.core.errors import InputError
 from gridpact.core.units import money_nano
@@ -44,6 +54,7 @@ if TYPE_CHECKING:
     from gridpact.community.invoicing.received_pdf import ReceivedPdf
     from gridpact.community.invoicing.types import Document, Line
     from gridpact.community.office import Office
+    from gridpact.ledger.days.types import IssuedDocument
     from gridpact.ledger.kernel.key_parts import BillKey
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -73,6 +84,8 @@ class Recovery:
         """The members with an earlier entry that could not be recovered."""
         self.numbers: list[str] = []
         """The documents that were stored or completed."""
+        self.waiting: dict[str, Document] = {}
+        """The documents, by number, that take over an amount which the records lack."""
 
     def run(self, key: SigningKey) -> None:
         """Store what can be recovered, and write its PDFs."""
@@ -127,7 +140,7 @@ class Recovery:
         """Return the documents of an entry, or None if one of them is not known."""
         entries, sources = self._lost[item].documents, self._sources
         codes = self._origins[item].codes if item in self._origins else []
-        originals = [sources.find_original(entry) for entry in entries]
+        originals = [self._find_original(entry) for entry in entries]
         if entries and all(originals):
             return [RecoveredDocument(document) for document in originals if document]
         if len(entries) != len(draft.documents):
@@ -143,6 +156,16 @@ class Recovery:
                 return None
             results.append(result)
         return results
+
+    def _find_original(self, entry: IssuedDocument) -> Document | None:
+        """Return an entry's document, unless it depends on an amount that the records lack."""
+        if (document := self._sources.find_original(entry)) is None:
+            return None
+        moves = list_brought_forward([document])
+        if any(move.debt not in read_owners(self._office) for move in moves):
+            self.waiting[document.number] = document
+            return None
+        return document
 
     def _store(
         self,
@@ -168,12 +191,17 @@ class Recovery:
         numbers = [document.number for bill in bills for document in bill.documents]
         # This comes first, so that no crash leaves a recovered document due for sending.
         mark_unconfirmed(office, step.period, numbers)
+        replaced = {document.replaces for bill in bills for document in bill.documents}
+        earlier = [item for item in issued_documents(office) if item.document.number in replaced]
         with write_database(office.folder) as db:
+            # A row that the replacement does not bring back was withdrawn.
+            for row in (row for _, member, old in earlier for row in _list_rows(member, [old])):
+                delete_manual_rows(db, row.member, row.id)
             for bill in bills:
                 insert_bill(db, step.period, bill)
+                restore_manual_rows(db, _list_rows(bill.member, bill.documents))
             for document, unexplained_cents in (result for own in found.values() for result in own):
                 save_unproved(db, document.number, unexplained_cents)
-                reserve_row_id(db, _find_last_row_id(document))
             save_period_facts(db, facts)
         self.numbers += numbers
 
@@ -189,7 +217,7 @@ class Recovery:
             for entry, old in zip(issued.documents if issued else (), bill.documents, strict=False):
                 if old.number not in unproved:
                     continue
-                original = self._sources.find_original(entry)
+                original = self._find_original(entry)
                 new = RecoveredDocument(original) if original else None
                 if new is None and unproved[old.number] and self._sources.has_pdf(entry, old):
                     new = self._sources.reconstruct(entry, old)
@@ -202,7 +230,7 @@ class Recovery:
                 with write_database(office.folder) as db:
                     replace_content(db, old, document)
                     save_unproved(db, old.number, new.unexplained_cents)
-                    reserve_row_id(db, _find_last_row_id(document))
+                    restore_manual_rows(db, _list_rows(bill.member, [document]))
                     save_period_facts(db, facts)
                 self.numbers.append(old.number)
                 periods.add(period)
@@ -262,8 +290,14 @@ def _keep_fees(
         facts[name] = msgspec.structs.replace(recorded, accepted=recorded.accepted | {member})
 
 
-def _find_last_row_id(document: Document) -> int:
-    keys = (
-        line.adjustment.key for line in document.lines if line.type == "manual" and line.adjustment
-    )
-    return max((int(key) for key in keys if key.isdecimal()), default=0)
+def _list_rows(member: str, documents: Sequence[Document]) -> list[ManualRow]:
+    """Return the manual rows that some documents have billed, as far as their ids are known."""
+    return [
+        ManualRow(
+            *(int(mark.key), member, document.kind, line.what, line.net_cents),
+            *(mark.period, not mark.is_untaxed),
+        )
+        for document in documents
+        for line in document.lines
+        if line.type == "manual" and (mark := line.adjustment) and mark.key.isdecimal()
+    ]
