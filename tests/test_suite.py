@@ -92,6 +92,7 @@ def test_the_count_fails_unless_each_collected_test_has_passed_once(tmp_path, mo
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     Path("test_one.py").write_text("def test_a(): pass\ndef test_b(): pass\n")
+    suite.collect_tests()
     for index, part in enumerate(suite.PARTS):
         result = {"test_one.py": suite.Duration(0.1, int(index < passed))}
         suite.write_durations(result, suite.RESULTS / f"{part}.txt")

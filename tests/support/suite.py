@@ -5,9 +5,10 @@
 - `rest` has all others.
 
 The choice uses the processor times in `tests/durations.txt`. It is made by file, because the tests
-of a file share their set-up. After all parts have run, this module has two commands:
+of a file share their set-up. The first command runs before the parts, and the others after them:
 
-    python -m tests.support.suite count    # every test that pytest collects has passed
+    python -m tests.support.suite collect  # count the tests that pytest collects
+    python -m tests.support.suite count    # every collected test has passed
     python -m tests.support.suite record   # rewrite tests/durations.txt
 """
 
@@ -24,6 +25,7 @@ from typing import NamedTuple
 DURATIONS = Path("tests/durations.txt")
 RESULTS = Path("out/tests")
 """Folder in which the last run of each part has left its durations."""
+COLLECTED = RESULTS / "collected.txt"
 PARTS = ("quick", "services", "rest")
 
 QUICK_BUDGET_S = 150.0
@@ -91,11 +93,20 @@ def assign_parts(
     return parts
 
 
+def collect_tests() -> None:
+    """Store the number of tests that pytest collects in each file."""
+    command = [sys.executable, "-m", "pytest", "--collect-only", "--quiet"]
+    process = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
+    lines = process.stdout
+    if process.returncode:
+        sys.exit(lines.split("\n\n", 1)[-1])  # The errors follow the list of tests.
+    collected = Counter(line.partition("::")[0] for line in lines.splitlines() if "::" in line)
+    write_durations({file: Duration(0, tests) for file, tests in collected.items()}, COLLECTED)
+
+
 def check_counts() -> None:
     """Exit with an error unless the parts have passed exactly the tests that pytest collects."""
-    command = [sys.executable, "-m", "pytest", "--collect-only", "--quiet"]
-    lines = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
-    collected = Counter(line.partition("::")[0] for line in lines.splitlines() if "::" in line)
+    collected = Counter({file: row.tests for file, row in read_durations(COLLECTED).items()})
     passed: Counter[str] = Counter()
     for part in PARTS:
         results = read_durations(RESULTS / f"{part}.txt")
@@ -111,4 +122,4 @@ def record_durations() -> None:
 
 
 if __name__ == "__main__":
-    {"count": check_counts, "record": record_durations}[sys.argv[1]]()
+    {"collect": collect_tests, "count": check_counts, "record": record_durations}[sys.argv[1]]()
