@@ -13,12 +13,12 @@ INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 LOCKED := $(INSTALL) --constraint constraints.txt
 PYTEST := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder --maxprocesses 4
 # TEST_TMP names a folder for the temporary files of all tests but the services, such as one in memory.
-BESIDE_SERVICES = nice $(PYTEST) -n auto --part $(1) $(if $(TEST_TMP),--basetemp "$(TEST_TMP)/$(1)")
+RUN_PART = $(PYTEST) -n auto --part $(1) $(if $(TEST_TMP),--basetemp "$(TEST_TMP)/$(1)")
 SEEDS ?= 0:200
 SEED ?= 1
 COUNT ?= 100
 SHIPPED := .venv/shipped
-.PHONY: demo test test-list test-quick test-services test-rest test-others test-all test-home test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden interface pictures translations cometbft ethereum constraints release try-release clean
+.PHONY: demo test test-list test-services test-rest test-others test-all test-home test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden interface pictures translations cometbft ethereum constraints release try-release clean
 
 # Without bytecode, every test worker and every validator would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -26,21 +26,20 @@ unexport PYTHONDONTWRITEBYTECODE
 demo: .venv/.run          ## one trading day: ledger, settlement, report in out/demo
 	$(BIN)/gridpact run --out out/demo --replace $(ARGS)
 test: .venv/.test         ## the quick tests, in minutes; ARGS="tests/unit/ledger" for a folder instead
-	$(PYTEST) -n auto --part quick $(ARGS)
+	$(call RUN_PART,quick) $(ARGS)
 test-services: .venv/.test cometbft ## the tests with real processes and browsers
 	$(PYTEST) -n 2 --part services $(ARGS)
 # Services follow the wall clock, so they get the processor first. The rest runs while they wait.
-test-quick: .venv/.test
-	$(call BESIDE_SERVICES,quick) $(ARGS)
 test-rest: .venv/.test cometbft ethereum ## the tests that are neither quick nor services
-	$(call BESIDE_SERVICES,rest) $(ARGS)
+	nice $(call RUN_PART,rest) $(ARGS)
 test-others: .venv/.test cometbft ethereum ## all tests that `make test` leaves out
 	$(MAKE) --jobs 2 --keep-going --output-sync test-services test-rest
 # This also writes the tests' bytecode, which every worker would otherwise compile at the same time.
 test-list: .venv/.test cometbft ethereum
 	$(BIN)/python -m tests.support.suite collect
 test-all: test-list       ## every test, with a check that none was left out
-	$(MAKE) --jobs 2 --keep-going --output-sync test-services test-quick test-rest
+	$(MAKE) test
+	$(MAKE) test-others
 	$(BIN)/python -m tests.support.suite count
 # A network namespace with only loopback keeps both programs from reaching any other host.
 # Home Assistant's HTTP client fails without a route for multicast, which it needs for .local names.
