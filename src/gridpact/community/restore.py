@@ -80,8 +80,8 @@ LOST_DECISIONS = (
 """The decisions since a backup that a restored folder cannot know, the most urgent first."""
 REPEAT_CHANGES = Message(
     "Before you close a period, repeat all that was done since the backup: changes of settings and "
-    "members, imports, corrections, manual rows and opening balances. Then compare each new "
-    "document's total with the one that was sent."
+    "members, imports, corrections, manual rows, opening balances and write-offs. Then compare "
+    "each new document's total and amount due with the one that was sent."
 )
 _read_members = cache_query(select_members)
 

@@ -1,4 +1,4 @@
-"""Findings on corrections that meet a write-off or an erasure, or that change input VAT."""
+"""Findings on documents that meet a write-off or an erasure, or that change input VAT."""
 
 from __future__ import annotations
 
@@ -8,7 +8,12 @@ from gridpact.community.database.connection import read_database
 from gridpact.community.database.period_facts import read_period_facts
 from gridpact.community.database.write_offs import select_write_off_vat
 from gridpact.community.findings import Finding, Level
-from gridpact.community.payments.balances import read_latest_documents
+from gridpact.community.payments.balances import (
+    describe_late_payment,
+    read_latest_documents,
+    read_owners,
+    unconfirmed_refunds,
+)
 from gridpact.community.payments.write_off_reductions import WrittenOffAmounts
 from gridpact.community.periods.differences import list_used_facts
 from gridpact.community.periods.issue_log import MemberDocument, issued_documents
@@ -74,6 +79,20 @@ def check_corrected_drafts(
             "The write-off falls by {credit}.", credit=_to_money(office, abs(item.cents))
         )
         yield Finding("corrects_write_off", Level.NOTE, join_messages(" ", text, change))
+
+
+def check_late_payments(office: Office, bills: Sequence[ClosedBill]) -> Iterator[Finding]:
+    """Ask before a draft uses up an overpayment that may be meant for a written-off debt."""
+    owners = read_owners(office)
+    names = {
+        bill.member: d.member.name for bill in bills for d in bill.documents if d.account_cents
+    }
+    for reference in unconfirmed_refunds(office) if names else ():
+        if (name := names.get(owners[reference])) and (
+            remedy := describe_late_payment(office, reference)
+        ):
+            text = Message("{name} has paid more than is open.", name=name)
+            yield Finding("paid_after_write_off", Level.CONFIRM, join_messages(" ", text, remedy))
 
 
 def _check_changing_status(

@@ -24,6 +24,7 @@ from gridpact.community.database.invoices import select_owners
 from gridpact.community.database.journal import select_latest_postings
 from gridpact.community.database.sales import make_sales_reference, select_credited
 from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.member_types import find_shared_names, label_member
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.direct import read_direct_items
@@ -375,6 +376,8 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
                 when = f"waits for a new document: close {period} again"
             elif needs_confirmation and sum_write_offs(office).get(item.reference, 0) > 0:
                 when = "paid after a write-off: reverse that with `community bank undo`"
+            elif needs_confirmation and describe_late_payment(office, item.reference):
+                when = "overpaid, perhaps for a written-off debt: see `community bank list`"
             elif needs_confirmation:
                 when = "overpaid: confirm the refund with `community bank refund`"
             elif carried_from:
@@ -397,9 +400,9 @@ def _name_document(numbers: Sequence[str]) -> str:
 
 
 def describe_late_payment(office: Office, reference: str) -> Message | None:
-    """Return the remedy for an overpaid reference if a debt on it was written off."""
+    """Return the remedy for an overpaid reference if a debt of its member was written off."""
     if sum_write_offs(office).get(reference, 0) <= 0:
-        return None
+        return _describe_other_write_offs(office, reference)
     labels = list_write_off_labels(office, reference)
     return Message(
         "The debt was paid after it had been written off. Undo the write-off: `{command}`.",
@@ -410,6 +413,23 @@ def describe_late_payment(office: Office, reference: str) -> Message | None:
             "All entries, instead of refunding the money.",
             entry=", ".join(labels),
         )
+    )
+
+
+def _describe_other_write_offs(office: Office, reference: str) -> Message | None:
+    owners = read_owners(office)
+    labels = {
+        label: None
+        for name, cents in sum_write_offs(office).items()
+        if cents > REMAINDER_MAX_CENTS and owners[name] == owners[reference]
+        for label in list_write_off_labels(office, name)
+    }
+    if not labels or reference not in unconfirmed_refunds(office):
+        return None
+    return Message(
+        "The overpayment may be for a debt that was written off. If so, undo the write-off "
+        "{entry} before the money is refunded or set off.",
+        entry=", ".join(labels),
     )
 
 

@@ -20,7 +20,7 @@ from tests.support.sepa_office import (
 
 from gridpact import Community
 from gridpact.community.actions import bookings
-from gridpact.community.actions.billing import CancelDocument
+from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close, end_days
@@ -256,6 +256,21 @@ def test_a_write_off_of_a_locked_year_is_reversed_in_the_open_year(close_june):
     for day, sign in ((LATE, 1), (today, -1)):
         amounts = [b.amount for b in list_bookings(records, day, day) if b.account == "write_offs"]
         assert amounts == [(sign * 1000, sign * 200, "sales_20", 200)]
+
+
+@pytest.mark.parametrize(("fee", "is_reported"), [(0.04, False), (0.05, True)])
+def test_an_overpayment_of_another_invoice_may_pay_a_written_off_debt(close_june, fee, is_reported):
+    close_month(office := close_june(fee_per_month=fee), 7)
+    june, july = list_documents(office, BEN)
+    write_off(office, july)
+    pay(office, BEN, 2 * june.total_cents, "2026-09-01")
+    pay(office, ADA, 500, "2026-09-02")
+    for name in ("Ben Kern", "Ada Moser"):
+        Community(office.folder).apply(AddManualRow(name, 200, "Service"))
+    refunds = ConfirmRefunds([june.number, list_documents(office, ADA)[0].number])
+    for action in (refunds, ClosePeriod("2026-08")):
+        codes = [item.code for item in action.plan(office, date(2026, 9, 3)).findings]
+        assert codes.count("paid_after_write_off") == is_reported
 
 
 def test_an_erased_member_pays_a_debt_that_was_written_off(close_june):
