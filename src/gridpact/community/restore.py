@@ -81,7 +81,8 @@ LOST_DECISIONS = (
 REPEAT_CHANGES = Message(
     "Before you close a period, repeat all that was done since the backup: changes of settings and "
     "members, imports, corrections, manual rows, opening balances and write-offs. Then compare "
-    "each new document's total and amount due with the one that was sent."
+    "each new document's total and amount due with the one that was sent. Leave out the manual "
+    "rows of documents that you recover from the ledger."
 )
 _read_members = cache_query(select_members)
 

@@ -382,7 +382,9 @@ def test_the_replacement_of_a_recovered_invoice_keeps_its_rows(
     configure(Office.open(restored := restore(backup, folder)), **setting)
     recover_all(restored, folder)
     if is_repeated:
-        do(restored, CorrectPeriod("2026-06", [fact]))
+        # The other members' invoices were accepted without their PDFs.
+        findings = do(restored, CorrectPeriod("2026-06", [fact])).findings
+        assert "rows_unknown" in {finding.code for finding in findings}
     june, july = list_adas(restored)
     for document in (july, june):
         do(restored, CancelDocument(document.number))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.connection import read_database
-from gridpact.community.database.period_facts import read_period_facts
+from gridpact.community.database.period_facts import PRICES, read_period_facts
 from gridpact.community.database.write_offs import select_write_off_vat
 from gridpact.community.findings import Finding, Level
 from gridpact.community.payments.balances import (
@@ -20,6 +20,7 @@ from gridpact.community.periods.issue_log import MemberDocument, issued_document
 from gridpact.community.periods.series import Series
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import charges_vat, sign_of
+from gridpact.community.views.unrecorded import list_incomplete
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.energy.tables.calendar import days_between
@@ -51,6 +52,13 @@ def check_correction(facts: BillingFacts, period: str, names: Collection[str]) -
                 numbers=", ".join(documents),
             )
             yield Finding("erased_not_corrected", Level.WARNING, text)
+    if set(names) != {PRICES} and (numbers := list_incomplete(office)):
+        text = Message(
+            "The unknown rows of {numbers} may have billed this correction already. Recover "
+            "these documents with their PDFs first, or it may be billed twice.",
+            numbers=", ".join(numbers),
+        )
+        yield Finding("rows_unknown", Level.CONFIRM, text)
     if "vat" in names:
         own = [item.document for item in issued_documents(office) if item.period == period]
         yield from _check_changing_status(office, period, own)

@@ -142,6 +142,7 @@ def test_the_vat_of_a_document_with_two_accounts_is_exact(german, nets):
 def test_purchases_by_the_status_of_both_parties(german, chart, status):
     german.edit_settings('vat = "standard"', f'vat = "{status}"')
     records, is_bmd = read_records(Office.open(german.folder)), chart == "ekr"
+    records = replace(records, facts={})  # Without facts and sales, the settings give the status.
     changes = REVERSE_CHARGE_KEYS if is_bmd else {("reverse_charge_case",): 123}
     for vat in (Vat("S", 130 if is_bmd else 190), Vat("E"), Vat("O"), Vat("AE")):
         changed = replace_lines(records, "2024-0004", [720], vat)
