@@ -7,7 +7,6 @@ journal has no rates, so a table stores the same postings with their documents a
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import replace
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -130,8 +129,8 @@ def _post_changes(db: Connection, member: str, entry_id: int, day: date) -> None
         (member,),
     ):
         changes[number, rate, net_cents, vat_cents] -= sign
-    valid = _list_valid(documents.values())
-    for document, total in split_write_offs(valid, dict(written_off), _select_balance(db, member)):
+    issued = list(documents.values())
+    for document, total in split_write_offs(issued, dict(written_off), _select_balance(db, member)):
         changes[document.number, total.vat.rate_permille, total.net_cents, total.vat_cents] += 1
     for (number, rate, net_cents, vat_cents), sign in changes.items():
         if sign:
@@ -141,16 +140,6 @@ def _post_changes(db: Connection, member: str, entry_id: int, day: date) -> None
             account = Account.OUTPUT_VAT if document.kind == "invoice" else Account.INPUT_VAT
             cents = sign * document.sign * vat_cents
             post(db, day, account, Account.WRITE_OFFS, cents, source=entry_id, text=text)
-
-
-def _list_valid(documents: Iterable[Document]) -> list[Document]:
-    """Return the latest document of each reference. What was brought forward stays on it."""
-    latest: dict[str, Document] = {}
-    for document in documents:
-        earlier = latest.get(document.reference, document)
-        valid = replace(document, lines=()) if document.cancels else document
-        latest[document.reference] = replace(valid, brought_forward=earlier.brought_forward)
-    return list(latest.values())
 
 
 def _select_balance(db: Connection, member: str) -> int:

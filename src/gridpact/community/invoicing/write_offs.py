@@ -29,13 +29,13 @@ def split_write_offs(
     """Yield the amounts by which write-offs reduce each document's supply, at rates above zero.
 
     Args:
-        documents: the valid documents between a member and the community, in order of issue.
+        documents: all documents between a member and the community, in order of issue.
         written_off: the cents by payment reference; positive if the member owed them.
         balance_cents: the balance of the account; positive if the member owes it.
     """
     for sign in (1, -1):  # Sales and purchases have separate VAT.
-        side = {item.reference: item for item in documents if item.sign == sign}
-        losses = _list_losses(side, written_off)
+        issued = [item for item in documents if item.sign == sign]
+        side, losses = _find_valid(issued), _list_losses(issued, written_off)
         lost_cents = sum(losses.values())
         if lost_cents > REMAINDER_MAX_CENTS:
             # A correction has taken back its own VAT. While its credit is unused, it covers a
@@ -50,17 +50,33 @@ def split_write_offs(
             yield from _split_credits(side, losses, lost_cents)
 
 
-def _list_losses(
-    documents: Mapping[str, Document], written_off: Mapping[str, int]
-) -> dict[str, int]:
+def _find_valid(issued: Sequence[Document]) -> dict[str, Document]:
+    """Return the latest document of each reference. What was brought forward stays on it."""
+    latest: dict[str, Document] = {}
+    for document in issued:
+        earlier = latest.get(document.reference, document)
+        valid = replace(document, lines=()) if document.cancels else document
+        latest[document.reference] = replace(valid, brought_forward=earlier.brought_forward)
+    return latest
+
+
+def _list_losses(issued: Sequence[Document], written_off: Mapping[str, int]) -> dict[str, int]:
     """Return the cents that the seller loses, without overpayments and opening balances."""
+    documents = _find_valid(issued)
     billed = {name: item.total_cents + item.withheld_cents for name, item in documents.items()}
+    # If a cancelled document was paid, its difference from the replacement is open.
+    changes = defaultdict(list)
+    for item in (item for item in issued if not item.cancels):
+        own_cents = item.total_cents + item.withheld_cents
+        changes[item.reference].append(billed[item.reference] - own_cents)
     losses = {}
     for reference, document in documents.items():
         for amount in document.brought_forward or ():
             cents = document.sign * amount.cents
             billed[reference] += limit_cents(cents, billed.get(amount.reference, 0))
-        if cents := limit_cents(document.sign * written_off.get(reference, 0), billed[reference]):
+        lost_cents = document.sign * written_off.get(reference, 0)
+        bounds = billed[reference], *changes[reference]
+        if cents := max((limit_cents(lost_cents, bound) for bound in bounds), key=abs):
             losses[reference] = cents
     return losses
 
@@ -99,6 +115,8 @@ def _split_credits(
         lost_cents -= share_cents
         others = (supplies[name] for name in documents if name in connected[reference])
         corrected, own = sum(others, Counter[int]()), -supplies[reference]
+        if documents[reference].replaces and documents[reference].total_cents > 0:
+            corrected = +supplies[reference] or corrected  # It has corrected its own supply.
         # A refund that corrects nothing, or the whole of a supply, has only its own rates.
         rates = own if own.total() >= -share_cents else corrected
         rates = rates or -_sum_gross(documents[reference])

@@ -243,6 +243,20 @@ def test_input_vat_on_a_correction_follows_the_corrected_days(start, old, new, c
     compare_with_books(books.folder, "ekr", 2027)
 
 
+@pytest.mark.parametrize(("index", "vat_cents"), [(0, 10), (2, -8)])
+def test_a_written_off_balance_of_a_smaller_replacement_keeps_its_vat(start, index, vat_cents):
+    books = start(STANDARD)
+    for item in books.new:
+        books.apply(RecordCashPayment(item.number, item.total_cents, date(2027, 2, 3)))
+    books.apply(CancelDocument(books.new[index].number))
+    correct(books, "readings", {})
+    books.close(NOVEMBER)
+    before_cents = list_results(books)[1].vat_payable_cents
+    books.apply(WriteOff([books.new[0].number]))
+    assert list_results(books)[1].vat_payable_cents - before_cents == vat_cents
+    compare_with_books(books.folder, "ekr", 2027)
+
+
 def test_the_next_year_opens_with_the_result_after_lost_input_vat(start):
     first, second = list_results(start(SMALL))
     opening = {row.account: row.opening_cents for row in second.balances}
