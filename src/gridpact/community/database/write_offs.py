@@ -98,14 +98,15 @@ def select_write_off_vat(db: Connection) -> list[WriteOffVat]:
     if not has_table(db, "write_off_vat"):
         return []
     rows = db.execute(
-        "SELECT day, 'E' || entry_id, invoice, rate_permille, sum(sign) * net_cents,"
-        " sum(sign) * vat_cents FROM write_off_vat GROUP BY 1, 2, 3, 4, net_cents, vat_cents"
-        " HAVING sum(sign) ORDER BY min(rowid)"
+        "SELECT day, 'E' || entry_id, invoice, rate_permille, net_cents, vat_cents, sum(sign)"
+        " FROM write_off_vat GROUP BY 1, 2, 3, 4, 5, 6 ORDER BY min(rowid)"
     )
-    return [
-        WriteOffVat(date.fromisoformat(day), voucher, number, VatTotal(Vat("S", rate), net, vat))
-        for day, voucher, number, rate, net, vat in rows
-    ]
+    postings = []
+    for day, voucher, number, rate, net_cents, vat_cents, count in rows:
+        total = VatTotal(Vat("S", rate), net_cents, vat_cents).multiply(1 if count > 0 else -1)
+        # Equal postings stay apart, because DATEV could round the VAT of their sum differently.
+        postings += [WriteOffVat(date.fromisoformat(day), voucher, number, total)] * abs(count)
+    return postings
 
 
 def _post_changes(db: Connection, member: str, entry_id: int, day: date) -> None:

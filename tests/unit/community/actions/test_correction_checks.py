@@ -22,6 +22,7 @@ from gridpact.community.actions.payments import RecordCashPayment, UndoBookings,
 from gridpact.community.actions.reminders import Remind
 from gridpact.community.database.connection import write_database
 from gridpact.community.payments.balances import account_items
+from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.accountant.bookings import list_bookings
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
@@ -192,7 +193,7 @@ def test_unpaid_vat_that_was_billed_late_is_still_due_on_the_paid_part(start):
     assert sum_output_vat(books) == 100 + 115
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(10, 14))
 def test_the_remaining_vat_is_that_within_the_members_payments(start, monkeypatch, seed):
     books, rng, paid_cents = start(STANDARD), Random(seed), 0
     today = date(2027, 6, 3)
@@ -203,12 +204,17 @@ def test_the_remaining_vat_is_that_within_the_members_payments(start, monkeypatc
             if item.member.name != "Ada" or rng.random() < 0.3:
                 continue
             if item.open_cents > 0 and rng.random() < 0.4:
-                paid_cents += (cents := rng.randint(1, min(item.open_cents, 70)))
+                paid_cents += (cents := min(item.open_cents, rng.randint(1, 1200)))
                 books.apply(RecordCashPayment(item.reference, cents, today))
             books.apply(WriteOff([item.reference]))
         if rng.random() < 0.5:
             books.apply(AddManualRow("Ada", rng.randrange(1, 600), "Service"))
         correct(books, "fees", {"fee_per_month": fee})
+        if rng.random() < 0.4:
+            own = [item for item in issued_documents(books.office) if item.member == "m1"]
+            earlier, _, document = rng.choice(own)
+            books.apply(CancelDocument(document.reference))
+            books.close(earlier)
         books.close(period)
     write_off_all(books)
     assert sum_output_vat(books) == pytest.approx(20 * fees[-1] + paid_cents / 6, abs=2)
