@@ -36,6 +36,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.invoicing import pdf
 from gridpact.community.membership.directory import read_people
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import KEY, MARKET, Office, send_with_shared_keys
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.batches import files_for_bank
@@ -408,6 +409,22 @@ def test_of_all_manual_rows_only_a_new_one_is_billed_after_recovery(
     recover_all(restored, folder)
     bill_july(restored)
     assert [row.net_cents for row in list_adas(restored)[-1].lines if row.type == "manual"] == [100]
+
+
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_a_late_pdf_leaves_no_manual_row_to_be_billed_again(folder, real_pdfs, is_replaced):
+    backup = back_up(folder)
+    do(folder, AddManualRow("m1", 350, "Reminder"))
+    do(folder, ClosePeriod("2026-06"))
+    do(restored := restore(backup, folder), RecoverDocuments(accepted=["all"]))
+    if is_replaced:
+        do(restored, CancelDocument("2026-0001"))
+        do(restored, ClosePeriod("2026-06"))
+    else:
+        do(restored, AddManualRow("m3", 100, "Row with the lost one's id"))
+        bill_july(restored)
+    assert do(restored, RecoverDocuments(read_pdfs(folder, "0001"))).result == ["2026-0001"]
+    assert get_mode(Office.open(restored)).read_facts().manual_rows == []
 
 
 def test_a_document_is_recovered_once_its_opening_balance_is_entered(folder, real_pdfs):

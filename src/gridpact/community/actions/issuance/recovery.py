@@ -193,13 +193,14 @@ class Recovery:
         mark_unconfirmed(office, step.period, numbers)
         replaced = {document.replaces for bill in bills for document in bill.documents}
         earlier = [item for item in issued_documents(office) if item.document.number in replaced]
+        rows = _list_lost_rows(office, [(b.member, item) for b in bills for item in b.documents])
         with write_database(office.folder) as db:
             # A row that the replacement does not bring back was withdrawn.
-            for row in (row for _, member, old in earlier for row in _list_rows(member, [old])):
+            for row in (row for _, member, old in earlier for row in _list_rows(member, old)):
                 delete_manual_rows(db, row.member, row.id)
             for bill in bills:
                 insert_bill(db, step.period, bill)
-                restore_manual_rows(db, _list_rows(bill.member, bill.documents))
+            restore_manual_rows(db, rows)
             for document, unexplained_cents in (result for own in found.values() for result in own):
                 save_unproved(db, document.number, unexplained_cents)
             save_period_facts(db, facts)
@@ -227,10 +228,11 @@ class Recovery:
                 (office.folder / DOCUMENTS / period / f"{old.number}.pdf").unlink(missing_ok=True)
                 facts: dict[str, PeriodFacts] = {}
                 _keep_fees(office, facts, period, bill.member, [document], [old])
+                rows = _list_lost_rows(office, [(bill.member, document)])
                 with write_database(office.folder) as db:
                     replace_content(db, old, document)
                     save_unproved(db, old.number, new.unexplained_cents)
-                    restore_manual_rows(db, _list_rows(bill.member, [document]))
+                    restore_manual_rows(db, rows)
                     save_period_facts(db, facts)
                 self.numbers.append(old.number)
                 periods.add(period)
@@ -290,14 +292,34 @@ def _keep_fees(
         facts[name] = msgspec.structs.replace(recorded, accepted=recorded.accepted | {member})
 
 
-def _list_rows(member: str, documents: Sequence[Document]) -> list[ManualRow]:
-    """Return the manual rows that some documents have billed, as far as their ids are known."""
+def _list_lost_rows(office: Office, recovered: Sequence[tuple[str, Document]]) -> list[ManualRow]:
+    """Return the manual rows of members' recovered documents that the records must have again."""
+    issued = issued_documents(office)
+    replaced = {item.document.replaces for item in issued}
+    skipped = {item.document.cancels for item in issued} | {item.number for _, item in recovered}
+    # A newer row that has been billed under a lost one's id keeps it, or it would be billed again.
+    taken = {
+        row.id
+        for _, member, document in issued
+        if not document.cancels and document.number not in skipped
+        for row in _list_rows(member, document)
+    }
+    return [
+        row
+        for member, document in recovered
+        if not document.cancels and document.number not in replaced
+        for row in _list_rows(member, document)
+        if row.id not in taken
+    ]
+
+
+def _list_rows(member: str, document: Document) -> list[ManualRow]:
+    """Return the manual rows that a document has billed, as far as their ids are known."""
     return [
         ManualRow(
             *(int(mark.key), member, document.kind, line.what, line.net_cents),
             *(mark.period, not mark.is_untaxed),
         )
-        for document in documents
         for line in document.lines
         if line.type == "manual" and (mark := line.adjustment) and mark.key.isdecimal()
     ]
