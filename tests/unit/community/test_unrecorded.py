@@ -440,6 +440,24 @@ def test_a_document_is_recovered_once_its_opening_balance_is_entered(folder, rea
 
 
 @with_limit
+def test_a_manual_booking_warns_if_it_takes_the_place_of_a_lost_payment(folder):
+    def is_warned(action):
+        findings = action.plan(Office.open(restored), date(2026, 12, 11)).findings
+        return "booking_taken_as_repeated" in {finding.code for finding in findings}
+
+    do(folder, ClosePeriod("2026-06"))
+    backup = back_up(folder)
+    book_payment(folder)
+    restored = restore(backup, folder)
+    credit, debt, other = (SetOpeningBalances(row, JUNE) for row in ("m1;-10", "m1;10", "m3;-10"))
+    actions = (WriteOff(["2026-0001"]), credit, debt, other)
+    assert [is_warned(action) for action in actions] == [True, True, False, False]
+    do(restored, credit)
+    book_payment(restored)
+    assert (list_ids(restored), read_balances(restored)[0]) == ([], 10 * 10**9)
+
+
+@with_limit
 def test_an_opening_balance_does_not_hide_a_payment_that_the_books_lack(folder):
     do(folder, ClosePeriod("2026-06"))
     backup, paid_nano = back_up(folder), book_payment(folder)

@@ -192,7 +192,8 @@ def apply_plan(
         findings = secure_records(folder, session.key if plan.needs_key else None)
         outcome = replace(outcome, findings=[*outcome.findings, *findings])
     rename_free_files(folder)
-    return outcome
+    findings = action.check_released_files(session.office, outcome.result)
+    return replace(outcome, findings=[*outcome.findings, *findings]) if findings else outcome
 
 
 def perform(

@@ -15,11 +15,10 @@ from gridpact.community.database.opening_balances import (
     post_opening_balance,
 )
 from gridpact.community.membership.directory import person_named, read_people
-from gridpact.community.payments.approvals import check_limit
 from gridpact.community.payments.cash import require_no_write_off
 from gridpact.community.payments.ledger_balances import (
     book_manually,
-    plan_manual_bookings,
+    check_manual_bookings,
     update_ledger_balances,
 )
 from gridpact.community.payments.opening_balances import read_opening_balances
@@ -69,8 +68,8 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
         for member, name, old_cents, cents in balances:
             if cents != old_cents:
                 require_no_write_off(office, make_opening_reference(member), name)
-        tasks = plan_manual_bookings(office, _sum_new_amounts(balances), OPENING_BALANCE)
-        return Plan(balances, check_limit(office, tasks), compute_digest((balances, self.day)))
+        findings = check_manual_bookings(office, _sum_new_amounts(balances), OPENING_BALANCE)
+        return Plan(balances, findings, compute_digest((balances, self.day)))
 
     def apply(
         self, session: Session, preview: list[OpeningBalance]

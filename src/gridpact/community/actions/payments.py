@@ -23,7 +23,7 @@ from gridpact.community.database.bank import PENDING, WRITTEN_OFF, Entry
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.office import command_line
-from gridpact.community.payments.approvals import check_limit, has_limit
+from gridpact.community.payments.approvals import has_limit
 from gridpact.community.payments.balances import (
     describe_late_payment,
     entries_of,
@@ -39,9 +39,10 @@ from gridpact.community.payments.cash import add_cash_payment, record_cash_payme
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
 from gridpact.community.payments.double_payments import check_double_payments
 from gridpact.community.payments.imports import undo_import
-from gridpact.community.payments.ledger_balances import check_balances, plan_manual_bookings
+from gridpact.community.payments.ledger_balances import check_balances, check_manual_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.restore import require_confirmed_restore, require_matched_entries
+from gridpact.community.views.bank_files import list_earlier_files
 from gridpact.community.views.checks import check_batches, check_statements
 from gridpact.community.views.office_copy import is_copy_required, require_latest_records
 from gridpact.core.errors import InputError, Problem
@@ -219,7 +220,7 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
         )
         findings = list_findings("large_write_off", Level.CONFIRM, texts)
         cents = books.sum_by_member((item.reference, item.open_cents) for item in items)
-        findings += check_limit(office, plan_manual_bookings(office, cents, WRITTEN_OFF))
+        findings += check_manual_bookings(office, cents, WRITTEN_OFF)
         return replace(_plan_items(office, self.invoices), findings=findings)
 
     def apply(self, session: Session, preview: list[OpenItem]) -> ActionOutcome[list[Entry]]:
@@ -304,6 +305,10 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
             summary if written else Message("Nothing to collect or pay out"),
             list_left_out(others),
         )
+
+    def check_released_files(self, office: Office, result: BankFiles) -> list[Finding]:
+        """Name the earlier files that the bank may still lack."""
+        return list_earlier_files(office, result.summaries)
 
 
 def list_left_out(problems: Iterable[Problem]) -> list[Finding]:

@@ -101,6 +101,10 @@ class Action(ABC, Generic[Preview, Result]):
     def apply(self, session: Session, preview: Preview) -> ActionOutcome[Result]:
         """Make the changes of a plan that was made under the same lock."""
 
+    def check_released_files(self, office: Office, result: Result) -> list[Finding]:
+        """Return the findings that depend on which files the partners' copy has released."""
+        return []
+
 
 class DirectAction(Action[None, Result]):
     """An action without a preview, which checks its request when it is applied."""

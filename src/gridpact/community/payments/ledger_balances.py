@@ -11,7 +11,9 @@ from gridpact.community.database.cache import read_member_numbers
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.decisions import read_booked_payments, save_booked_payments
 from gridpact.community.database.opening_balances import OPENING_BALANCE
+from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, MARKET, Task
 from gridpact.community.payments.approvals import (
     check_limit,
@@ -26,6 +28,7 @@ from gridpact.community.payments.opening_balances import read_opening_balances
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.trading.unbilled_amounts import sum_unbilled_nano
 from gridpact.core.model import Clock
+from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import day_key
 from gridpact.ledger.kernel import Account, account_key
@@ -40,7 +43,6 @@ from gridpact.node.client.submission import require_node
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
 
-    from gridpact.community.findings import Finding
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -75,18 +77,44 @@ def check_balances(office: Office, entries: Mapping[int, Entry]) -> list[Finding
     return check_limit(office, list(_list_tasks(office, entries))) if has_limit(office) else []
 
 
-def plan_manual_bookings(office: Office, cents: Mapping[str, int], note: str) -> list[Task]:
+def check_manual_bookings(office: Office, cents: Mapping[str, int], note: str) -> list[Finding]:
+    """Return a plan's findings about write-offs or opening balances in the members' favour."""
+    repeated = _find_repeated_nano(office, cents)
+    texts = (
+        Message(
+            "{name}: the ledger has {amount} that the books lack, and this booking counts as "
+            "that amount. If it was a payment instead, book that too before you write SEPA files.",
+            name=person.member.name,
+            amount=Money(abs(repeated[person.id]), office.settings.currency),
+        )
+        for person in read_people(office.folder)
+        if person.id in repeated
+    )
+    return [
+        *list_findings("booking_taken_as_repeated", Level.WARNING, texts),
+        *check_limit(office, _plan_manual_bookings(office, cents, note)),
+    ]
+
+
+def _find_repeated_nano(office: Office, cents: Mapping[str, int]) -> dict[str, int]:
+    """Return the part of each booking that the ledger seems to have from before a restore."""
+    return {
+        member: min(cents[member] * NANO_PER_CENT, booked_nano, key=abs)
+        for member, booked_nano in sum_foreign_bookings(office).items()
+        if cents.get(member, 0) * booked_nano > 0
+    }
+
+
+def _plan_manual_bookings(office: Office, cents: Mapping[str, int], note: str) -> list[Task]:
     """Return the tasks for write-offs or opening balances, given in the members' favour.
 
     They are labelled so that they count against the limit. Without one, they need no own tasks.
     """
     if not (cents and has_limit(office)):
         return []
-    foreign, tasks = sum_foreign_bookings(office), []
+    repeated, tasks = _find_repeated_nano(office, cents), []
     for member, amount_cents in cents.items():
-        nano, booked_nano = amount_cents * NANO_PER_CENT, foreign.get(member, 0)
-        if nano * booked_nano > 0:  # After a restore, the ledger has a repeated booking already.
-            nano -= min(nano, booked_nano, key=abs)
+        nano = amount_cents * NANO_PER_CENT - repeated.get(member, 0)
         if nano and account_key(member) in office.entries:
             tasks.append(_make_task(office, member, nano, note))
     return tasks
@@ -102,7 +130,7 @@ def book_manually(
         InputError: they wait for an approval or the node, so the caller has not stored them.
     """
     begin_tracking(office)
-    if tasks := plan_manual_bookings(office, cents, note):
+    if tasks := _plan_manual_bookings(office, cents, note):
         require_node(office.folder / LEDGER)  # Sent later, they would lack their label.
     require_approval(office, key, tasks)
     yield

@@ -32,7 +32,7 @@ class WrittenOffAmounts:
         self._office = office
         documents = {item.reference: item for _, _, item in issued_documents(office)}
         self.unpaid_cents: dict[str, int] = {}
-        """By payment reference. An amount is positive if its document's buyer owed it."""
+        """The written-off cents by payment reference; positive if the buyer owed them."""
         written_off = sum_write_offs(office)
         for item in account_items(office) if written_off else ():
             lost_cents = written_off.get(item.reference, 0)

@@ -91,13 +91,17 @@ def list_earlier_files(office: Office, written: Container[Path]) -> list[Finding
     paths = [office.folder / FOLDER / name for name in unbooked]
     paths = [path for path in paths if path not in written and path.exists()]
     for path in sorted(set(paths).difference(list_held_back(office.folder, paths))):
-        text = Message(
-            "{file} was written earlier, and is on no statement yet. Send it to the bank only if "
-            "the bank does not have it already.",
-            file=str(path),
-        )
+        text = _describe_earlier_file(str(path)).in_browser(_describe_earlier_file(path.name))
         findings += [Finding("file_not_booked", Level.NOTE, text), *warnings.get(path.name, ())]
     return findings
+
+
+def _describe_earlier_file(file: str) -> Message:
+    return Message(
+        "{file} was written earlier, and is on no statement yet. Send it to the bank only if "
+        "the bank does not have it already.",
+        file=file,
+    )
 
 
 def _find_unbooked_files(office: Office) -> dict[str, list[BatchItem]]:

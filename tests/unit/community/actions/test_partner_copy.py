@@ -359,6 +359,8 @@ def test_a_script_gets_no_sepa_file_and_sends_no_reminder_without_a_copy(partner
     assert list_codes("copy", office, "--release") == {"double_debit_risk"}
     assert sorted(office.glob("payments/*")) == files
     assert "file_not_booked" in list_codes("pay", office)
+    receipt = Community(office).apply(CreateBankFiles())
+    assert [item.code for item in receipt.findings].count("file_not_booked") == len(files)
     for path in files:
         run("community", "bank", "withdraw", office, path)
     assert list_earlier_files(Office.open(office), ()) == []

@@ -376,17 +376,16 @@ def _report_entries(
 def _create_files(runner: Runner) -> Output:
     """Write SEPA files for direct debits and payouts; report them and any omitted payments."""
     from gridpact.community.actions.payments import CreateBankFiles
-    from gridpact.community.views.bank_files import list_earlier_files
     from gridpact.community.views.money import unconfirmed_refunds
 
     written, left_out = runner.run(CreateBankFiles()).result
-    runner.report(earlier := list_earlier_files(runner.office, written))
+    has_earlier = any(item.code == "file_not_booked" for item in runner.findings)
     refunds = unconfirmed_refunds(runner.office)
     lines = [*_make_printer(runner.office).format_refunds(runner.office)]
     counts = (item.values["count"] for item in runner.findings if item.code == "unmatched_entries")
     lines += [f"send to the bank: {path}: {summary}" for path, summary in written.items()]
     if not written:
-        has_open = left_out or refunds or earlier
+        has_open = left_out or refunds or has_earlier
         lines.append("no file was written" if has_open else "nothing to collect or to pay")
     data: dict[str, object] = {
         "files": [{"path": str(path), "summary": summary} for path, summary in written.items()],
