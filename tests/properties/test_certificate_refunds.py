@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from tests.support.certificate_harness import ROOF, ZONE, CertificateBench
 from tests.support.ledger_harness import DAY, MARKET
 from tests.support.real_market import PERIOD, RealBench, slot_start
+from tests.support.searches import seeds
 from tests.support.timetables import TERMS
 
 from gridpact.core.model import Phase, Role, Side, Verdict
@@ -416,7 +417,7 @@ def check_days(bench, official, fills):
     return undone
 
 
-@pytest.mark.parametrize("seed", range(6))
+@seeds(2, 6)
 def test_nobody_pays_or_is_paid_for_withdrawn_certificates_or_days_outside_a_membership(seed):
     rng, official, undone = Random(seed), set(), 0
     bench, fills = GreenBench(draw_readings(rng, MEMBERS)), defaultdict(list)

@@ -35,6 +35,7 @@ from tests.support.ledger_harness import (
     settled_by,
     verify_once,
 )
+from tests.support.searches import search, sized
 
 from gridpact.core.codec import Wire, decode, sha256
 from gridpact.core.model import (
@@ -515,12 +516,13 @@ DAYS = [
 ]
 
 
+@search
 @pytest.mark.parametrize("sort", DAYS, ids=str)
 def test_orders_cuts_times_heights_and_engines_change_nothing(sort: DaySpec) -> None:
-    """Twelve permutations of each of eleven days."""
+    """Each of eleven days is permuted several times."""
     expected = as_written(sort)
     chance = Random(1_000 + sort.seed)
-    for _ in range(12):
+    for _ in range(sized(3, 12)):
         assert run_permutation(sort, chance) == expected
 
 

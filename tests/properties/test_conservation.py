@@ -13,7 +13,7 @@ from functools import partial
 
 import msgspec
 import pytest
-from hypothesis import assume, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 from tests.support.carbon_harness import IMPORT_MG_PER_KWH, part, sums, with_carbon
 from tests.support.ledger_harness import (
@@ -30,6 +30,7 @@ from tests.support.ledger_harness import (
     genesis_with,
     settled_by,
 )
+from tests.support.searches import examples
 
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import (
@@ -259,7 +260,7 @@ def finish(bench: Bench, way: tuple[Phase, ...] = WAY) -> None:
     assert all(bench.account(member)[1] == 0 for member in MEMBERS)
 
 
-@settings(max_examples=60)
+@examples(20, 60)
 @given(
     st.sampled_from(Settlement),
     st.lists(orders, min_size=4, max_size=12),
@@ -280,7 +281,7 @@ def test_balances_hold_under_arbitrary_transactions(
     finish(bench)
 
 
-@settings(max_examples=30)
+@examples(10, 30)
 @given(
     st.sampled_from(Settlement),
     st.lists(orders, min_size=2, max_size=8),
@@ -322,7 +323,7 @@ def last_reading(bench: Bench, member: str, load_wh: int, phase: Phase) -> Signe
     return bench.reading(member, load_wh, version=100 + phase)
 
 
-@settings(max_examples=40)
+@examples(15, 40)
 @given(
     st.lists(seals, min_size=3, max_size=9),
     st.sets(st.integers(0, 8)),

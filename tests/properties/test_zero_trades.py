@@ -6,6 +6,7 @@ from itertools import product
 import numpy as np
 import polars as pl
 import pytest
+from tests.support.searches import search, sized
 
 import gridpact
 from gridpact.apps.api.runs import choose_scenario
@@ -14,7 +15,7 @@ from gridpact.simulation.study import run_study
 
 pytestmark = pytest.mark.filterwarnings("ignore::gridpact.core.errors.SettingWarning")
 
-SLOT_HOURS, DAYS, HISTORY_DAYS = 3, 3, 7
+SLOT_HOURS, DAYS, HISTORY_DAYS = 3, sized(2, 3), 7
 NIGHT = {"days": "all", "from": "00:00", "to": "06:00", "retail": 0.15}
 BOILER = {"name": "boiler", "energy_wh": 3_000, "power_w": 1_000, "from": "00:00", "to": "18:00"}
 
@@ -60,9 +61,11 @@ CASES = list(product(Planning, ("metered", "firm"), (False, True)))
 CASES.remove((Planning.SELF_CONSUMPTION, "firm", True))  # This battery stores unsold energy.
 
 
+@search
 @pytest.mark.parametrize(("planning", "settlement", "has_pv"), CASES)
 def test_nobody_gains_or_loses_without_trades(planning, settlement, has_pv):
-    for seed in range(2):
+    # The seed decides which homes have a boiler. Three homes include both kinds with any seed.
+    for seed in range(2 if has_pv else sized(1, 2)):
         scenario = draw_street(seed, planning, settlement, has_pv)
         market = gridpact.run(scenario, engine="memory")
         assert market.slots["orders"].sum() > 0

@@ -9,6 +9,7 @@ import json
 from itertools import islice
 
 import pytest
+from tests.support.searches import search, sized
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
@@ -18,12 +19,13 @@ from gridpact.consensus.raft.messages import TimeoutNow
 from gridpact.consensus.state_machine import Reason
 from gridpact.lab.fuzzing.frames import FAULTS, fuzz_frames, mutants
 
-COUNT = 10_000
+COUNT = sized(2_000, 10_000)
 DETECTION_COUNT = 1_500
 """Number of fuzzed frames within which a bug must be detected."""
 
 
-def test_ten_thousand_broken_frames_change_nothing() -> None:
+@search
+def test_thousands_of_broken_frames_change_nothing() -> None:
     updates: list[tuple[int, int]] = []
     report = fuzz_frames(COUNT, 1, lambda *done: updates.append(done))
     assert report.violations == []
@@ -40,6 +42,11 @@ def test_same_seed_sends_the_same_bytes() -> None:
 def test_every_mutation_is_sent() -> None:
     sent = {mutant.mutation for mutant in islice(mutants(3), 1_000)}
     assert sent == {*FAULTS, "strange"}
+
+
+@pytest.fixture
+def stop_at_first_violation(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("gridpact.lab.fuzzing.frames.VIOLATIONS_MAX", 1)
 
 
 class Open(frames.Framing[RaftMessage]):
@@ -82,6 +89,7 @@ def forgetful(replica: RaftReplica, message: RaftMessage, peer: str) -> bool:
         ("gridpact.consensus.frames", "EVIDENCE_MAX", 300),
     ],
 )
+@pytest.mark.usefixtures("stop_at_first_violation")
 def test_mutants_are_detected(
     monkeypatch: pytest.MonkeyPatch, where: str, name: str, twin: object
 ) -> None:
@@ -91,6 +99,7 @@ def test_mutants_are_detected(
     assert "seed 5, mutant " in report.violations[0]
 
 
+@pytest.mark.usefixtures("stop_at_first_violation")
 def test_a_replica_that_raises_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     def raises(_one: RaftReplica, peer: str, _message: TimeoutNow) -> None:
         raise KeyError(peer)

@@ -23,7 +23,7 @@ def test_validators_join_and_leave_without_a_violation() -> None:
 @search
 @pytest.mark.parametrize("twins", [False, True])
 def test_campaign_finds_nothing(twins: bool) -> None:
-    count = sized(8, 100)
+    count = sized(2, 100)
     request = Request(SEATS_NAME, Profile.HARDENED, twins=twins)
     report = simulate(request, 4, 4 + count, workers=0)
     assert report.violations == report.liveness_failures == report.outside_model == []
@@ -40,8 +40,9 @@ def test_mutant_is_detected(name: str) -> None:
 ROTATING = Request(KEYS_NAME, Profile.HARDENED, twins=True)
 
 
+@search
 def test_keys_rotate_without_a_violation() -> None:
-    outcomes = [ROTATING.run(seed) for seed in range(sized(4, 100))]
+    outcomes = [ROTATING.run(seed) for seed in range(sized(2, 100))]
     assert [(result.seed, result.rule, result.words) for result in outcomes if result.rule] == []
     assert sum(result.rotations for result in outcomes) > 3 * len(outcomes)
 

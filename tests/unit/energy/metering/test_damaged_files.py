@@ -74,7 +74,7 @@ def outcome(village: Village) -> tuple[tuple[Problem, ...], Profiles | None]:
 @pytest.mark.parametrize("policy", [{}, LENIENT], ids=["strict", "lenient"])
 @settings(
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
-    max_examples=sized(20, 40),
+    max_examples=sized(8, 40),
 )
 @given(edits=st.lists(st.tuples(st.floats(0, 1), st.integers(0, 60), pieces), max_size=5))
 def test_damaged_files_are_refused_or_read(

@@ -16,6 +16,7 @@ from random import Random
 
 import pytest
 from tests.support.ledger_harness import VALIDATORS
+from tests.support.searches import search, sized
 from tests.unit.node.written_ledger import LATER, SEED, WrittenBench, trade_a_slot, written_day
 
 from gridpact.core.errors import InputError, StoreError
@@ -23,7 +24,7 @@ from gridpact.core.model import Phase, Role, Verdict
 from gridpact.node import audit_ledger, forget_participant, restore_ledger, snapshot_ledger
 from gridpact.node.engine.signature_worker import verify_signature
 
-FLIPS = 25
+FLIPS = sized(5, 25)
 """Random single bits for each table of each ledger."""
 KEYS = {
     "meta": ("key",),
@@ -173,6 +174,7 @@ def test_the_ledgers_are_good_and_have_rows_of_every_sort(
     )
 
 
+@search
 @pytest.mark.parametrize("name", ["both", "forgot", "restored"])
 def test_every_flipped_bit_is_found(ledgers: dict[str, Path], name: str, tmp_path: Path) -> None:
     chance = Random(3)
@@ -202,12 +204,13 @@ def test_every_flipped_bit_is_found(ledgers: dict[str, Path], name: str, tmp_pat
     assert not missed, "\n".join(missed)
 
 
+@search
 @pytest.mark.parametrize("table", [table for table in KEYS if table != "private_payloads"])
 def test_a_missing_row_is_found(ledgers: dict[str, Path], table: str, tmp_path: Path) -> None:
     """Payloads are excluded, because the audit counts a missing one as erased."""
     chance = Random(4)
     keys = KEYS[table]
-    for number, row in enumerate(chance.choices(rows(ledgers["both"])[table], k=4)):
+    for number, row in enumerate(chance.choices(rows(ledgers["both"])[table], k=sized(2, 4))):
         folder = shutil.copytree(ledgers["both"], tmp_path / f"copy-{number}")
         with closing(sqlite3.connect(folder / "ledger.sqlite", isolation_level=None)) as db:
             columns = [column_info[1] for column_info in db.execute(f"PRAGMA table_info({table})")]

@@ -5,8 +5,11 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
+from tests.support.searches import search, sized
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.lab.studies.protocols import faults
 from gridpact.lab.studies.protocols.comparison import build_report
 from gridpact.lab.studies.protocols.faults import (
     FORKS,
@@ -28,8 +31,12 @@ def test_costs_match_the_protocol_and_are_deterministic() -> None:
     assert measure("pbft", 4, 1) == pbft
 
 
-def test_each_protocol_tolerates_the_faults_that_it_promises() -> None:
+@search
+def test_each_protocol_tolerates_the_faults_that_it_promises(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """Late messages fork only protocols that assume synchrony."""
+    monkeypatch.setattr(faults, "SEEDS", sized(1, faults.SEEDS))
     assert measure_fault_tolerance("raft") == FaultTolerance("raft", 3, 0, GOES_ON, GOES_ON)
     assert measure_fault_tolerance("pbft") == FaultTolerance("pbft", 2, 2, GOES_ON, WAITS)
     assert measure_fault_tolerance("sdbft") == FaultTolerance("sdbft", 3, 3, FORKS, GOES_ON)
