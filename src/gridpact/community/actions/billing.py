@@ -6,7 +6,11 @@ from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.actions.correction_checks import check_corrected_drafts, check_late_payments
+from gridpact.community.actions.correction_checks import (
+    check_corrected_drafts,
+    check_late_payments,
+    check_missing_replacements,
+)
 from gridpact.community.actions.issuance.cancellation import (
     cancel,
     find_document,
@@ -82,6 +86,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             *self._check(office, documents),
             *check_drafts(office, self.period, bills, today),
             *check_corrected_drafts(office, self.period, bills),
+            *check_missing_replacements(office, bills),
             *check_late_payments(office, bills),
             *DebitForecast(office).check(bills),
             *list_findings("no_replacement", Level.NOTE, _explain_empty_replacements(bills)),

@@ -1,4 +1,4 @@
-"""Findings on documents that meet a write-off or an erasure, or that change input VAT."""
+"""Findings on documents that meet a write-off, cancellation or erasure, or change input VAT."""
 
 from __future__ import annotations
 
@@ -16,7 +16,12 @@ from gridpact.community.payments.balances import (
 )
 from gridpact.community.payments.write_off_reductions import WrittenOffAmounts
 from gridpact.community.periods.differences import list_used_facts
-from gridpact.community.periods.issue_log import MemberDocument, issued_documents
+from gridpact.community.periods.issue_log import (
+    MemberDocument,
+    issued_documents,
+    list_unreplaced,
+    read_closed_bills,
+)
 from gridpact.community.periods.series import Series
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import charges_vat, sign_of
@@ -87,6 +92,33 @@ def check_corrected_drafts(
             "The write-off falls by {credit}.", credit=_to_money(office, abs(item.cents))
         )
         yield Finding("corrects_write_off", Level.NOTE, join_messages(" ", text, change))
+
+
+def check_missing_replacements(office: Office, bills: Sequence[ClosedBill]) -> Iterator[Finding]:
+    """Ask before a draft corrects the period of a cancelled document that is not replaced yet.
+
+    Until the replacement repeats the old amount, the correction refers to one that nobody owes.
+    """
+    closed, find_period = read_closed_bills(office), office.settings.period
+    corrected = {
+        (bill.member, bill.seller, draft.kind, find_period(line.first_day))
+        for bill in bills
+        for draft in bill.documents
+        for line in draft.lines
+        if line.first_day and not draft.replaces
+    }
+    for period in closed:
+        for bill, document in list_unreplaced(closed, period):
+            if (bill.member, bill.seller, document.kind, period) in corrected:
+                text = Message(
+                    "{number} ({name}) is cancelled and not replaced yet, but a new document "
+                    "corrects its period. Close {period} again first. Otherwise the member's "
+                    "balance is wrong until you do, and too much may be paid out or collected.",
+                    number=document.number,
+                    name=document.member.name,
+                    period=period,
+                )
+                yield Finding("replacement_missing", Level.CONFIRM, text)
 
 
 def check_late_payments(office: Office, bills: Sequence[ClosedBill]) -> Iterator[Finding]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Literal, NamedTuple, get_args
 
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
@@ -44,10 +45,17 @@ class OpenAmount(NamedTuple):
         return not (due.sent or due.waits_for) and abs(due.cents) <= REMAINDER_MAX_CENTS
 
 
+def sum_by_reference(dues: Iterable[Due]) -> list[int]:
+    """Return the cents of each payment reference, in which a debit and its refund cancel out."""
+    cents: Counter[str] = Counter()
+    for due in dues:
+        cents[due.item.reference] += due.cents
+    return list(cents.values())
+
+
 def list_debts(dues: Iterable[Due]) -> list[int]:
     """Return the cents owed on each invoice. A pending debit of a paid invoice is no debt."""
-    open_cents = {due.item.reference: due.item.open_cents for due in dues}
-    return [cents for cents in open_cents.values() if cents > 0]
+    return [cents for cents in sum_by_reference(dues) if cents > 0]
 
 
 def list_open_amounts(

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from datetime import date
 from threading import Thread
 
 import pytest
+from tests.support import sepa_office
 from tests.support.community_folder import KEY, TODAY, day_file, set_email, take, unlock
 from tests.support.mail_server import MailServer
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 
+from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.office import SETTINGS, Office
+from gridpact.community.payments.balances import dues
 from gridpact.community.periods.design import Design, save_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 
@@ -72,6 +76,36 @@ def test_a_cancelled_document_is_replaced(office):
     assert "Total of 1 document " in words_of(office.get(f"{NOVEMBER}?q=sun"))
     assert "Cancel the document" not in office.get("/office/documents/2026-0003/cancel").text
     assert office.get("/office/documents/2026-0099/cancel").status_code == 404
+
+
+def test_a_cancellation_without_replacement_is_finished_before_the_next_period(tmp_path):
+    def count_warnings(period):
+        findings = ClosePeriod(period).plan(Office.open(office.folder), TODAY).findings
+        return [finding.code for finding in findings].count("replacement_missing")
+
+    office = sepa_office.build_office(tmp_path)
+    sepa_office.close_month(office, 6)
+    sepa_office.book_entries(office, "2026-07-17", sepa_office.Run(office, 7, 10).entries())
+    cancel(office, "2026-0003", unlock(office.folder / KEY), TODAY)
+    assert count_warnings("2026-07") == 0
+    ben = sepa_office.ROWS[2]
+    sepa_office.edit_members(office, (ben, ben.replace("30.06.2026", "01.07.2026")))
+    assert (count_warnings("2026-06"), count_warnings("2026-07")) == (0, 1)
+    with clicking(office.folder) as client:
+        press(client, client.get(f"{PATH}/2026-06/preview"), "Finish without replacement")
+        assert 'name="seen"' not in client.get(f"{PATH}/2026-06/preview").text
+    (refund,) = (due for due in dues(Office.open(office.folder)) if due.item.member.id == "3")
+    assert (refund.cents, refund.waits_for, count_warnings("2026-07")) == (-96, "", 0)
+
+
+def test_the_totals_of_payments_leave_out_the_refund_of_a_pending_debit(tmp_path):
+    office = sepa_office.build_office(tmp_path)
+    sepa_office.close_month(office, 6)
+    sepa_office.Run(office, 7, 10)
+    cancel(office, "2026-0003", unlock(office.folder / KEY), TODAY)
+    with clicking(office.folder) as client:
+        text = words_of(client.get("/office/payments"))
+    assert re.findall(r"(?:owe|receive) €([\d.]+)", text) == ["0.96", "1.60"] * 2
 
 
 @pytest.mark.parametrize("change", ["readings", "design"])

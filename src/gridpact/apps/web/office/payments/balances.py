@@ -27,14 +27,14 @@ from gridpact.community.actions.payments import (
 )
 from gridpact.community.views.books.cash_flow import summarize_month
 from gridpact.community.views.money import describe_late_payment
-from gridpact.community.views.open_amounts import OpenAmount, list_debts
+from gridpact.community.views.open_amounts import OpenAmount, sum_by_reference
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 _FILTERS: dict[str, tuple[Message, Callable[[OpenAmount], bool]]] = {
     "overdue": (Message("Overdue"), lambda amount: amount.state == "overdue"),
     "owed": (Message("Members owe"), lambda amount: amount.due.item.open_cents > 0),
-    "payouts": (Message("Members receive"), lambda amount: amount.due.cents < 0),
+    "payouts": (Message("Members receive"), lambda amount: amount.due.item.open_cents < 0),
     "bank": (Message("In a SEPA file"), lambda amount: amount.state == "at_bank"),
 }
 
@@ -51,12 +51,11 @@ def show_payments(request: WebRequest) -> Response[str]:
         amount_links=amount_links,
         finances=finances,
         listing=listing,
-        listed_cents=[amount.due.cents for amount in listing.matches],
+        listed_cents=sum_by_reference(amount.due for amount in listing.matches),
         cents={
-            name: [abs(amount.due.cents) for amount in amounts if accepts(amount)]
+            name: sum_by_reference(amount.due for amount in amounts if accepts(amount))
             for name, (_, accepts) in _FILTERS.items()
-        }
-        | {"owed": list_debts(amount.due for amount in amounts)},
+        },
         balance_cents=summarize_month(finances.flows, context.today).closing_cents,
         tasks=list_tasks(context.community.read(), context.now),
     )
