@@ -136,9 +136,15 @@ def matches(module, patterns):
     return selected
 
 
+@cache
+def select_nodes(source, *kinds):
+    """Return the nodes of some types, so that each check need not filter the whole tree again."""
+    return [node for node in nodes_of(source) if type(node) in kinds]
+
+
 def list_imports(source):
     """Yield (line, module, name) for every import at any depth; `import module` has no name."""
-    for node in nodes_of(source):
+    for node in select_nodes(source, ast.Import, ast.ImportFrom):
         if isinstance(node, ast.Import):
             yield from ((node.lineno, alias.name, "") for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
@@ -223,7 +229,7 @@ def find_dead_modules(sources, entry_points):
 def map_imported_names(source):
     """Return the dotted origin of each imported name."""
     origins = {}
-    for node in nodes_of(source):
+    for node in select_nodes(source, ast.Import, ast.ImportFrom):
         if isinstance(node, ast.Import):
             for alias in node.names:
                 local = alias.asname or alias.name.split(".")[0]

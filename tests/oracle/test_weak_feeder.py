@@ -2,7 +2,9 @@
 
 import math
 import warnings
+from copy import deepcopy
 from datetime import timedelta
+from functools import cache
 
 import pytest
 from tests.support.trading_community import run
@@ -22,10 +24,16 @@ CARS_WH = 14_000
 """The hourly load of a home that charges its car."""
 
 
+@cache
+def build_feeder():
+    """Return the feeder in pandapower, which is quicker to copy than to build, and its buses."""
+    network = load_network(f"csv:{FEEDER}", FEEDER)
+    return pandapower_net(network), [bus.bus_id for bus in network.buses]
+
+
 def find_extremes(net_wh):
     """Return a day's lowest and highest voltage, and its highest loading, by pandapower."""
-    network = load_network(f"csv:{FEEDER}", FEEDER)
-    net, buses = pandapower_net(network), [bus.bus_id for bus in network.buses]
+    net, buses = deepcopy(build_feeder())
     rows = [buses.index(f"home-{member[1]}") for member in net_wh]
     voltages, loadings = [], []
     for hour_wh in set(zip(*net_wh.values(), strict=True)):

@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 
+from gridpact.lab.benches import agents
 from gridpact.lab.benches.agents import bench_agents
 
 
-def test_figures_per_way_of_planning() -> None:
+def test_figures_per_way_of_planning(monkeypatch: pytest.MonkeyPatch) -> None:
+    # A small training sample is enough to beat the naive forecast.
+    monkeypatch.setattr(
+        agents, "LearnedForecast", partial(agents.LearnedForecast, rows_max=5_000, rounds=20)
+    )
     figures = bench_agents(homes=4, history_days=21, forecast_days=2)
     assert list(figures) == ["self_consumption", "arbitrage", "optimised", "forecast", "quotes"]
     for planning in ("self_consumption", "arbitrage", "optimised"):

@@ -49,7 +49,7 @@ def habits(members: int = 6, history_days: int = 28, days: int = 10, seed: int =
 
 def small_model(past: Profiles, seed: int = 1) -> LearnedForecast:
     """Return a small, fast model for tests that only compare forecasts for equality."""
-    return LearnedForecast(past, BERLIN, seed, rows_max=2_000, rounds=8)
+    return LearnedForecast(past, BERLIN, seed, rows_max=500, rounds=4)
 
 
 def same(one: LearnedForecast, two: LearnedForecast, first: int, slots: int) -> bool:

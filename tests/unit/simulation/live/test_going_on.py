@@ -48,9 +48,11 @@ STOPPED_AFTER_S = 36 * HOUR_S
 """Noon of the second day."""
 
 
-def two_days(folder: Path) -> Scenario:
+def two_days(folder: Path, slot_hours: int = 4) -> Scenario:
     """Return a two-day scenario with a battery, whose content is not on the ledger."""
-    scenario = scenario_in(folder, first_day=date(2024, 3, 8), days=2)
+    scenario = scenario_in(
+        folder, first_day=date(2024, 3, 8), days=2, slot_length_s=slot_hours * HOUR_S
+    )
     first, second, *others = scenario.members
     return replace(scenario, members=(first, replace(second, home=STORING), *others))
 
@@ -63,7 +65,7 @@ async def until_stopped(market: LiveMarket, clocks: Clocks) -> None:
 async def until_over(market: LiveMarket, clocks: Clocks) -> None:
     clock = await clocks.get()
     assert market.now().day == "2024-03-09"
-    assert len(market.now().slots) == 13
+    assert len(market.now().slots) == 4
     await clock.end()
     await clocks.get()
 
@@ -216,7 +218,7 @@ def test_a_replay_keeps_the_recorded_carbon_intensities(tmp_path: Path) -> None:
     assert (folder / "before" / "waits.jsonl").exists(), "the replay was not given up"
     with read_ledger(folder / "before") as view:
         slots = view.scan("slot-carbon/", SlotCarbon).values()
-    assert [slot.import_mg_per_kwh for slot in slots] == [300_000] * 24 + [400_000] * 24
+    assert [slot.import_mg_per_kwh for slot in slots] == [300_000] * 6 + [400_000] * 6
 
 
 def test_a_market_starts_again_when_its_carbon_file_ends(tmp_path: Path) -> None:
@@ -333,7 +335,7 @@ def test_folder_of_another_market_is_rejected_until_put_aside(tmp_path: Path) ->
 
 
 def test_batteries_hold_the_recorded_carbon_without_a_replay(tmp_path: Path) -> None:
-    scenario = with_feeder(two_days(tmp_path), tmp_path, ampere=100)
+    scenario = with_feeder(two_days(tmp_path, slot_hours=1), tmp_path, ampere=100)
     scenario = replace(scenario, carbon=CarbonPolicy(CarbonRules(41_000, 0), 400_000))
     fail_at(tmp_path / "live", scenario, [60])  # About noon of the first day.
     home = replace(STORING, battery=replace(BATTERY, discharge_w=50))  # Still charged at midnight.

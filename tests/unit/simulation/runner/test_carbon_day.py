@@ -27,6 +27,7 @@ from gridpact.core.model import (
     CarbonRules,
     MeteringPolicy,
     Reporting,
+    Scenario,
     SlotCarbon,
 )
 from gridpact.node import audit_ledger
@@ -37,10 +38,15 @@ from gridpact.simulation.runner.carbon_audit import CarbonAudit, retrace
 from gridpact.simulation.runner.grid_operator import list_connections
 
 
+def short_day(folder: Path, rules: CarbonRules | None = None, imports: int = IMPORT) -> Scenario:
+    """Return the traced scenario with eight slots, which still have both night and surplus."""
+    return replace(traced(folder, rules, imports), slot_length_s=3 * 3600)
+
+
 @pytest.fixture(scope="module")
 def village(tmp_path_factory: pytest.TempPathFactory) -> Village:
     folder = tmp_path_factory.mktemp("carbon")
-    return run(traced(folder), folder)
+    return run(short_day(folder), folder)
 
 
 def carbon_of(village: Village) -> CarbonResult:
@@ -77,7 +83,7 @@ def test_emissions_equal_consumption_losses_storage_and_exports(village: Village
 
 
 def test_lightly_loaded_feeder_exports_pv_with_its_carbon(tmp_path: Path) -> None:
-    scenario = traced(tmp_path)
+    scenario = short_day(tmp_path)
     sunny = tuple(replace(scenario.members[row], home=None) for row in (1, 3))
     slots = all_of(carbon_of(run(replace(scenario, members=sunny), tmp_path)))
     exporting = [slot for slot in slots if slot.exported_wh]
@@ -118,7 +124,7 @@ def test_without_pv_every_member_has_the_import_intensity(village: Village) -> N
 def test_equal_factors_give_everybody_that_factor(tmp_path: Path) -> None:
     """Metamorphic test: one intensity everywhere. No battery is used, as losses raise it."""
     factor = 250_000
-    scenario = traced(tmp_path, CarbonRules(factor, factor), factor)
+    scenario = short_day(tmp_path, CarbonRules(factor, factor), factor)
     members = tuple(replace(member, home=None) for member in scenario.members)
     for statement in carbon_of(run(replace(scenario, members=members), tmp_path)).statements:
         for line in statement.lines:
@@ -173,7 +179,7 @@ def test_late_and_batched_readings_give_the_same_carbon(
 ) -> None:
     """Carbon is allotted after the last reading, so the timing of readings has no effect."""
     scenario = replace(
-        traced(tmp_path), metering=MeteringPolicy(reporting=reporting, late_permille=300)
+        short_day(tmp_path), metering=MeteringPolicy(reporting=reporting, late_permille=300)
     )
     late = run(scenario, tmp_path)
     assert late.result.credits
@@ -185,7 +191,7 @@ def test_late_and_batched_readings_give_the_same_carbon(
 
 
 def test_collapsed_slots_have_no_carbon_and_are_reported(tmp_path: Path) -> None:
-    scenario = traced(tmp_path)
+    scenario = short_day(tmp_path)
     thin = FEEDER["lines.csv"].format(ampere=0.2, r=2_000)
     (tmp_path / "feeder" / "lines.csv").write_text(thin, encoding="utf-8")
     village = run(scenario, tmp_path)
@@ -201,7 +207,7 @@ def test_collapsed_slots_have_no_carbon_and_are_reported(tmp_path: Path) -> None
 
 
 def test_day_without_a_carbon_policy_has_no_carbon(tmp_path: Path) -> None:
-    village = run(replace(traced(tmp_path), carbon=None), tmp_path)
+    village = run(replace(short_day(tmp_path), carbon=None), tmp_path)
     assert village.result.carbon is None
     assert run_json(village.result, None)["carbon"] is None
 
@@ -252,7 +258,7 @@ def test_balanced_misallocation_passes_the_ledger_audit_but_fails_retracing(
 
     with monkeypatch.context() as patched:
         falsify_traces(patched, lie)
-        village = run(traced(tmp_path), tmp_path)
+        village = run(short_day(tmp_path), tmp_path)
     carbon_of(village)
     result = again(village)
     assert result.largest_ug > 0
@@ -280,7 +286,7 @@ def test_retracing_detects_misreported_energy(
 
     with monkeypatch.context() as patched:
         falsify_traces(patched, lie)
-        village = run(traced(tmp_path), tmp_path)
+        village = run(short_day(tmp_path), tmp_path)
     carbon_of(village)
     assert any("all members: lost_wh is" in text for text in again(village).violations)
 

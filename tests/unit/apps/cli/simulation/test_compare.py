@@ -41,11 +41,13 @@ def test_a_folder_with_other_files_stays_as_it_is(tmp_path: Path) -> None:
 
 
 def test_every_market_in_processes_of_their_own(tmp_path: Path) -> None:
-    scenario, out = write_scenario(tmp_path), tmp_path / "out"
+    text = SCENARIO.replace("slot_length_s = 3600", "slot_length_s = 14_400")
+    scenario, out = write_scenario(tmp_path, text), tmp_path / "out"
     done = call_apart("compare", "markets", scenario, "--out", out, "--json")
     assert done.code == 0, done.err
     from gridpact.core.registry import MARKETS
 
     assert set(done.json["markets"]) | set(done.json["refused"]) == {"tariffs", *MARKETS}
+    assert not done.json["refused"]
     assert {path.name for path in out.iterdir()} == {"index.html", "comparison.json"}
     assert (out / "comparison.json").read_text(encoding="utf-8") == done.out
