@@ -12,6 +12,7 @@ from pathlib import Path
 from random import Random
 
 import pytest
+from tests.support.searches import search, sized
 from tests.unit.apps.cli.small_run import call as command
 
 import gridpact
@@ -77,7 +78,8 @@ def in_gridpact(book: list[Order]) -> list[Trade]:
     ]
 
 
-@pytest.mark.parametrize(("node", "count"), [(True, 200), (False, 10)])
+@search
+@pytest.mark.parametrize(("node", "count"), [(True, sized(40, 200)), (False, sized(3, 10))])
 def test_random_books_clear_alike(play: Executor, node: bool, count: int) -> None:
     chance = Random(7)
     books = [random_book(chance) for _ in range(count)]

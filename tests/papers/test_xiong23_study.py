@@ -10,7 +10,7 @@ from __future__ import annotations
 from random import Random
 
 import pytest
-from tests.support.searches import seeds
+from tests.support.searches import search, seeds, sized
 
 from gridpact.consensus.raft import Profile, Timing, raft, weighted_raft
 from gridpact.consensus.raft.protocol import WEIGHTED_RAFT, RaftProtocol
@@ -195,9 +195,10 @@ def test_heavy_members_far_away_are_slower() -> None:
     assert light.without_part.mean == pytest.approx(-0.090, abs=0.1 * POINT)
 
 
+@search
 def test_savings_fall_as_heavy_members_move_away() -> None:
-    """Ours: 10 seeds at five correlations."""
-    points = [correlation_point(wanted, 10) for wanted in (-1.0, -0.5, 0.0, 0.5, 1.0)]
+    """Ours: five correlations, with 10 seeds at full size."""
+    points = [correlation_point(wanted, sized(3, 10)) for wanted in (-1.0, -0.5, 0.0, 0.5, 1.0)]
     shares = [point.without_part.mean for point in points]
     assert shares == sorted(shares, reverse=True)
     assert shares[0] > 5 * POINT > 0 > shares[-1]
@@ -249,6 +250,7 @@ def test_the_round_model_matches_real_replicas() -> None:
         assert (first.host, first.at_us) == (leader, began_us + model.time_us)
 
 
+@search
 def test_the_rank_timeout_is_fast_near_and_elects_nobody_far() -> None:
     """105 against 165 ms on a LAN, never at 40 to 100 ms one way (N).
 
@@ -259,8 +261,9 @@ def test_the_rank_timeout_is_fast_near_and_elects_nobody_far() -> None:
     assert lan.median_ms[PAPER_RANK] == pytest.approx(107, abs=1)
     assert 150 < lan.median_ms[PAPER_RANDOM] < 180
     assert lan.median_ms[HARDENED_RANK] < lan.median_ms[PAPER_RANK]
-    wan = sweep_point(WAN_MS, seeds=5)
-    assert wan.elected == {PAPER_RANK: 0, PAPER_RANDOM: 5, HARDENED_RANK: 5}
+    count = sized(2, 5)
+    wan = sweep_point(WAN_MS, seeds=count)
+    assert wan.elected == {PAPER_RANK: 0, PAPER_RANDOM: count, HARDENED_RANK: count}
 
 
 def test_few_members_with_fast_links_may_still_elect() -> None:

@@ -11,6 +11,7 @@ from dataclasses import astuple, replace
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from tests.support.searches import sized
 
 from gridpact.core.model import Slot, SlotRow
 from gridpact.core.model.asset_checks import home_problems
@@ -36,7 +37,7 @@ LENGTH_S = 900
 START_S = 1_711_839_600  # 2024-03-31 00:00 in Berlin, the day of 23 hours
 EVEN = SlotRow(START_S, LENGTH_S)
 SOLVER = LinearSolver()
-SLOW = settings(max_examples=60)
+SLOW = settings(max_examples=sized(25, 60))
 
 
 @st.composite

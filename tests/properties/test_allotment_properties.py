@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import msgspec
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.allotment import allot
 from tests.support.carbon_harness import (
@@ -27,6 +27,7 @@ from tests.support.carbon_harness import (
     sums,
 )
 from tests.support.ledger_harness import LENGTH_S, SLOT, Bench
+from tests.support.searches import examples
 
 from gridpact.core.model import MemberCarbon, Phase, SlotCarbon, Verdict
 
@@ -149,7 +150,7 @@ def apply_change(
     return replace(value, **{name: number}) if number >= 0 or name == "lost_wh" else None
 
 
-@settings(max_examples=60)
+@examples(25, 60)
 @given(days, st.lists(bends, max_size=4))
 def test_traced_carbon_adds_up_and_an_off_by_one_is_rejected(
     day: list[Slot], tampered: list[OffByOne]

@@ -20,6 +20,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_sta
 from tests.properties.allowance_model import Model
 from tests.support.allowance_harness import AUTHORITY, AllowanceBench, allocation
 from tests.support.ledger_harness import Bench, Signed
+from tests.support.searches import search, seeds, sized
 
 from gridpact.core.model import Side, Verdict
 from gridpact.ledger.allowances import cycle_close, transfers
@@ -224,8 +225,10 @@ class Registry(RuleBasedStateMachine):
 LIVES = settings(max_examples=15, stateful_step_count=40)
 
 
+@search
 def test_the_registry_matches_the_model() -> None:
-    run_state_machine_as_test(Registry, settings=LIVES)
+    lives = settings(LIVES, max_examples=sized(6, LIVES.max_examples))
+    run_state_machine_as_test(Registry, settings=lives)
 
 
 MUTANTS = {
@@ -251,7 +254,7 @@ def test_mutants_are_caught(twin: str, monkeypatch: pytest.MonkeyPatch) -> None:
 # Replay
 
 
-@pytest.mark.parametrize("seed", range(2))
+@seeds(1, 2)
 def test_a_long_history_replays_to_the_same_root(seed: int) -> None:
     """Run 250 actions under a random policy, then replay them with other block boundaries."""
     chance = Random(seed)

@@ -13,7 +13,7 @@ from random import Random
 
 import msgspec
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.bargain_harness import (
     RULES,
@@ -25,6 +25,7 @@ from tests.support.bargain_harness import (
     terms_of,
 )
 from tests.support.ledger_harness import DAY, VALIDATORS, Bench, Signed
+from tests.support.searches import examples
 
 from gridpact.core.codec import decode, encode
 from gridpact.core.model import AccountMode, MicrogridBid, Phase, SlotTariff, Verdict
@@ -87,7 +88,7 @@ def bench_of(bids: dict[str, MicrogridBid], prices: SlotTariff) -> Bench:
 NAMES = ("ann", "bob", "dan", "eve")
 
 
-@settings(max_examples=60, deadline=None)
+@examples(25, 60)
 @given(st.lists(microgrid(), min_size=1, max_size=4), tariff(), st.data())
 def test_a_clearing_never_needs_more_than_was_held_and_settles(
     drawn: list[MicrogridBid], prices: SlotTariff, data: st.DataObject

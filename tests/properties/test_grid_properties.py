@@ -50,7 +50,7 @@ CASES = Path(__file__).resolve().parents[2] / "cases" / "grid"
 SAME_PU = 1e-9
 """Voltage tolerance between equivalent networks, for rounding and the solver's last step."""
 SLOT_S = 900
-FEW = settings(max_examples=sized(30, 60))
+FEW = settings(max_examples=sized(15, 60))
 FEWER = settings(max_examples=sized(12, 25))
 
 
@@ -489,7 +489,7 @@ PGM = json.loads((CASES / "power_grid_model" / "input.json").read_text())
     ids=["pandapower", "power-grid-model"],
 )
 @given(data=st.data())
-@settings(max_examples=sized(75, 150))
+@settings(max_examples=sized(40, 150))
 def test_any_file_is_a_network_or_a_list_of_problems(
     file: dict[str, Any], load: Callable[[str, str], Network], data: st.DataObject
 ) -> None:
@@ -506,7 +506,7 @@ def test_any_file_is_a_network_or_a_list_of_problems(
 
 @given(data=st.data())
 @settings(
-    max_examples=sized(50, 100),
+    max_examples=sized(25, 100),
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )
 def test_any_folder_is_a_network_or_a_list_of_problems(

@@ -8,6 +8,7 @@ from random import Random
 import numpy as np
 import polars as pl
 import pytest
+from tests.support.searches import cases
 
 from gridpact.apps.api.runs import choose_scenario
 from gridpact.core.model import Settlement
@@ -82,17 +83,21 @@ def check_crowd(device, sun_factor, missed_percent):
     assert moved_wh[-1] <= 0.01 * demand_wh
 
 
-@pytest.mark.parametrize("sun_factor", [1, 0.5])
-@pytest.mark.parametrize(
-    ("device", "missed_percent"),
-    [
-        ({"deferrable": [BOILER]}, 1),
-        ({"deferrable": [BOILER | {"interruptible": False}]}, 15),
-        ({"vehicle": [CAR]}, 1),
-    ],
-    ids=["interruptible", "uninterruptible", "car"],
+CROWDS = {
+    "interruptible": ({"deferrable": [BOILER]}, 1),
+    "uninterruptible": ({"deferrable": [BOILER | {"interruptible": False}]}, 15),
+    "car": ({"vehicle": [CAR]}, 1),
+}
+"""Each home's device, and the percentage of the demand that may miss the surplus."""
+
+
+@cases(
+    ("crowd", "sun_factor"),
+    [("interruptible", 1), ("uninterruptible", 1), ("car", 0.5)],
+    [("interruptible", 0.5), ("uninterruptible", 0.5), ("car", 1)],
 )
-def test_equal_homes_share_a_limited_surplus_steadily(device, missed_percent, sun_factor):
+def test_equal_homes_share_a_limited_surplus_steadily(crowd, sun_factor):
+    device, missed_percent = CROWDS[crowd]
     check_crowd(device, sun_factor, missed_percent)
 
 
@@ -208,7 +213,7 @@ def test_a_sharing_community_uses_its_surplus():
     assert read_days(run_study(scenario), "grid_import_wh")[1].sum() == 0
 
 
-@pytest.mark.parametrize("seed", range(4))
+@cases("seed", [0, 3], [1, 2])
 def test_arrays_equal_the_ledger(seed, tmp_path):
     rng = Random(seed)
     homes = [

@@ -98,7 +98,7 @@ def test_a_changed_cell_is_a_fault_as_the_plain_rules_say(data: st.DataObject) -
     assert not good
 
 
-@settings(max_examples=sized(100, 200))
+@settings(max_examples=sized(40, 200))
 @given(st.data())
 def test_dispatch_is_the_best_of_all_uses(data: st.DataObject) -> None:
     small = st.integers(0, 4)

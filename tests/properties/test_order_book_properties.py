@@ -155,7 +155,7 @@ EVERYWHERE = (check_volumes, check_prices, check_money)
 
 
 @every_market
-@examples(50, 100)
+@examples(30, 100)
 @given(book=books(), tie=ties)
 def test_both_paths_equal_the_reference(market: str, book: Book, tie: TieRule) -> None:
     expected = PLAIN[market](*book, tie)
@@ -165,7 +165,7 @@ def test_both_paths_equal_the_reference(market: str, book: Book, tie: TieRule) -
 
 
 @every_market
-@examples(25, 100)
+@examples(12, 100)
 @given(book=books(), tie=ties)
 def test_every_book(market: str, book: Book, tie: TieRule) -> None:
     result = MATCH[market](*book, tie)
@@ -211,7 +211,7 @@ def test_large_books(market: str, size: int, levels: int, energy_max: int, tie: 
 
 
 @every_market
-@examples(25, 100)
+@examples(12, 100)
 @given(book=books(), tie=ties, random=st.randoms(use_true_random=False))
 def test_rows_in_another_order_give_the_same_trades(
     market: str, book: Book, tie: TieRule, random: Random
@@ -244,7 +244,7 @@ def split_order(book: Book, side: int, row: int, data: st.DataObject) -> Book:
 
 
 @markets_at_the_curves
-@examples(25, 100)
+@examples(12, 100)
 @given(book=books(TIED, WIDE), tie=ties, data=st.data())
 def test_splitting_an_order_off_the_margin_changes_nobody_else(
     market: str, book: Book, tie: TieRule, data: st.DataObject
@@ -271,7 +271,7 @@ def test_splitting_an_order_off_the_margin_changes_nobody_else(
 
 
 @markets_that_split
-@examples(25, 100)
+@examples(12, 100)
 @given(book=books(TIED, WIDE), data=st.data())
 def test_splitting_an_order_at_the_margin_moves_others_by_one_wh_at_most(
     market: str, book: Book, data: st.DataObject
@@ -294,7 +294,7 @@ def test_splitting_an_order_at_the_margin_moves_others_by_one_wh_at_most(
 
 
 @every_market
-@examples(25, 100)
+@examples(12, 100)
 @given(book=books(TIED, WIDE), tie=ties, data=st.data())
 def test_a_higher_bid_never_gets_less_in_stage_1(
     market: str, book: Book, tie: TieRule, data: st.DataObject
@@ -312,7 +312,7 @@ def test_a_higher_bid_never_gets_less_in_stage_1(
 
 
 @every_market
-@examples(25, 100)
+@examples(12, 100)
 @given(book=books(TIED, WIDE), tie=ties, data=st.data())
 def test_a_lower_offer_never_gets_less_in_stage_1(
     market: str, book: Book, tie: TieRule, data: st.DataObject
@@ -331,7 +331,7 @@ def test_a_lower_offer_never_gets_less_in_stage_1(
 
 
 @markets_that_split
-@examples(25, 100)
+@examples(12, 100)
 @given(
     count=st.integers(1, 30),
     energy=st.integers(1, 9),

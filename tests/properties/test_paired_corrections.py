@@ -102,7 +102,7 @@ def test_a_late_last_day_voids_only_the_contracts_of_the_leaver():
     assert get_record(bench, "ben").result.consumed_wh == 1_200
 
 
-@seeds(12, 400)
+@seeds(6, 400)
 def test_corrected_contracts_equal_those_of_a_timely_settlement(seed):
     rng = Random(seed)
     split, contracts = rng.choice(list(Split)), draw_contracts(rng)
@@ -122,7 +122,7 @@ def test_corrected_contracts_equal_those_of_a_timely_settlement(seed):
     assert list_traded(late) == original
 
 
-@seeds(6, 200)
+@seeds(3, 200)
 def test_a_corrected_contract_never_grows(seed):
     rng = Random(seed)
     bench = settle(sign(rng.choice(list(Split)), draw_contracts(rng)), draw_readings(rng, 2))
@@ -143,7 +143,7 @@ def bargain(seed):
     return bench
 
 
-@seeds(4, 100)
+@seeds(2, 100)
 def test_corrected_microgrid_transfers_equal_those_of_a_timely_settlement(seed):
     rng = Random(seed)
     first, latest = draw_readings(rng, 1, 5_000, 6_000), draw_readings(rng, 1)
@@ -180,7 +180,7 @@ def order_energy(seed, green=1):
 
 
 @pytest.mark.parametrize("trade", [request_energy, order_energy])
-@seeds(4, 100)
+@seeds(2, 100)
 def test_corrected_requests_and_preferred_orders_equal_a_timely_settlement(seed, trade):
     rng = Random(seed)
     first, latest = draw_readings(rng, 1, 5_000, 6_000), draw_readings(rng, 1)

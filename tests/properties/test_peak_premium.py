@@ -1,10 +1,12 @@
 """Identical homes that plan for the local market do not all move to a tariff's cheapest hour."""
 
 import datetime as dt
+from itertools import cycle
 
 import polars as pl
 import pytest
 from tests.properties.test_local_planner import BATTERY, BOILER, CAR, build_street
+from tests.support.searches import cases
 
 from gridpact.core.errors import InputError
 from gridpact.simulation.study import run_study
@@ -41,8 +43,7 @@ def run_street(device, lowest, **agents):
     return run_study(scenario)
 
 
-@pytest.mark.parametrize("lowest", [0.2, -0.1], ids=["positive", "negative"])
-@pytest.mark.parametrize("device", DEVICES)
+@cases(("device", "lowest"), zip(DEVICES, cycle((0.2, -0.1))), zip(DEVICES, cycle((-0.1, 0.2))))
 def test_the_premium_lowers_the_peak_at_a_bounded_cost(device, lowest):
     study = run_street(DEVICES[device], lowest)
     follower = run_street(DEVICES[device], lowest, peak_premium=0)

@@ -20,7 +20,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.support.ledger_harness import LENGTH_S, OPERATOR, UNIT, Signed, engine_of, verify_once
-from tests.support.searches import sized
+from tests.support.searches import search, sized
 from tests.support.trace_harness import DSO, PROVIDERS, STATIONS, TraceBench
 from tests.unit.ledger.rules.test_tracing_jobs import assert_as_the_machine
 
@@ -260,19 +260,20 @@ def test_the_histories_cover_the_relevant_states_and_verdicts() -> None:
     assert any(paid.payer in CLOUDS for job in jobs for paid in job.payments)
 
 
+@search
 @pytest.mark.parametrize("seed", SEEDS)
 def test_senders_commute_inside_a_phase(seed: int) -> None:
     expected = life(seed).bench.market_root, life(seed).told
     assert replay(seed, None) == expected
     chance = Random(seed)
-    for _ in range(3):
+    for _ in range(sized(1, 3)):
         assert replay(seed, chance) == expected
 
 
 letters = st.text("RRUVW-", min_size=2, max_size=2)
 
 
-@settings(max_examples=sized(50, 100))
+@settings(max_examples=sized(25, 100))
 @given(
     st.lists(letters, min_size=1, max_size=5),
     st.sampled_from("RRR-"),

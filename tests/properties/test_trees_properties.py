@@ -12,8 +12,9 @@ from hashlib import sha256
 from random import Random
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
+from tests.support.searches import examples
 
 from gridpact.core.codec import decode, encode
 from gridpact.ledger.kernel import statemap
@@ -212,7 +213,7 @@ def test_every_key_is_proven_present_or_absent(content: dict[bytes, bytes]) -> N
             assert accepted == (content.get(key) == claim)
 
 
-@settings(max_examples=60)
+@examples(15, 60)
 @given(st.dictionaries(keys, contents), keys, st.integers(0, 255))
 def test_only_the_one_proof_of_a_true_claim_is_accepted(
     content: dict[bytes, bytes], key: bytes, bit: int

@@ -49,10 +49,10 @@ from gridpact.node.verification.audit import AuditReport
 
 pytestmark = search
 
-FLIPS = sized(48, 408)
+FLIPS = sized(24, 408)
 """Number of random single-bit flips in rows; each costs one audit."""
-BYTE_FLIPS, VALUE_FLIPS = sized((40, 60), (120, 160))
-GENESIS_FLIPS = 150
+BYTE_FLIPS, VALUE_FLIPS = sized((20, 24), (120, 160))
+GENESIS_FLIPS = sized(40, 150)
 
 KEYS = {
     "meta": ("key",),
@@ -291,7 +291,7 @@ def test_every_missing_row_is_found(
     rng = Random(2)
     names = columns(built.folder)[table]
     some = rows(built.folder)[table]
-    for row in rng.sample(some, min(8, len(some))):
+    for row in rng.sample(some, min(sized(3, 8), len(some))):
         folder = copy()
         assert change(
             folder,
@@ -311,7 +311,7 @@ def test_every_surplus_row_is_found(
     some = rows(built.folder)[table]
     index = names.index(KEYS[table][-1])
     last = max(number for row in some if isinstance(number := row[index], int | str))
-    for row in rng.sample(some, min(6, len(some))):
+    for row in rng.sample(some, min(sized(2, 6), len(some))):
         more = list(row)
         more[index] = last + rng.choice([1, 2, 1000]) if isinstance(last, int) else last + "0"
         marks = ", ".join("?" * len(more))
@@ -330,7 +330,7 @@ def test_every_swap_of_two_rows_is_found(
     some = rows(built.folder)[table]
     rest = [name for name in names if name not in KEYS[table]]
     tried = 0
-    while tried < 8:
+    while tried < sized(2, 8):
         first, second = rng.sample(some, 2)
         values = [[row[names.index(name)] for name in rest] for row in (first, second)]
         if values[0] == values[1]:

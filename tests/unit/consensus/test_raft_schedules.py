@@ -12,6 +12,7 @@ from random import Random
 
 import pytest
 from tests.support.raft_harness import Group, message_in
+from tests.support.searches import search, sized
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.raft import (
@@ -68,7 +69,7 @@ ACTIONS = {
     "read": 3,
     "clock": 1,
 }
-SEEDS = 25
+SEEDS = sized(6, 25)
 STEPS = 1_500
 REGRESSION_SEEDS = {"flexible": [1601]}
 """Regression seeds.
@@ -272,6 +273,7 @@ class Run:
         self.settle()
 
 
+@search
 @pytest.mark.parametrize("kind", KINDS)
 def test_invariants_hold_under_random_schedules(kind: str) -> None:
     for seed in [*range(SEEDS), *REGRESSION_SEEDS.get(kind, [])]:

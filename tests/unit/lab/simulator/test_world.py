@@ -9,6 +9,7 @@ from dataclasses import replace
 from random import Random
 
 import pytest
+from tests.support.searches import search, sized
 
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.raft import Profile, RaftMessage, RaftReplica
@@ -163,8 +164,9 @@ def test_a_run_does_not_depend_on_the_order_of_hashes() -> None:
     assert b"rule=''" in next(iter(printed))
 
 
+@search
 def test_a_schedule_without_faults_is_quiet() -> None:
-    for seed in range(8):
+    for seed in range(sized(2, 8)):
         plan = plan_of("raft", HARDENED, seed, kinds=())
         assert plan.actions == ()
         outcome = run_plan(plan)
@@ -231,7 +233,9 @@ def every_vote(message: RaftMessage) -> RaftMessage:
     return message
 
 
-def byzantine_violations(name: str, make: object, profile: Profile = HARDENED) -> set[str]:
+def byzantine_violations(
+    name: str, make: object, profile: Profile = HARDENED, runs: int | None = None
+) -> set[str]:
     """Return the properties violated in several runs with one Byzantine replica."""
 
     def replica(own: str, stored, rules, random, framing, contacts):  # type: ignore[no-untyped-def]
@@ -239,7 +243,7 @@ def byzantine_violations(name: str, make: object, profile: Profile = HARDENED) -
         return make(honest, framing) if own == name else honest  # type: ignore[operator]
 
     violated = set()
-    for seed in (1, 5, 8, 11, 46, 49):
+    for seed in (1, 5, 8, 11, 46, 49)[:runs]:
         plan = plan_of("raft", profile, seed)
         violated.add(run_plan(plan, replica=replica).rule)
     return violated
@@ -265,6 +269,7 @@ def test_a_voter_that_grants_every_vote_breaks_raft() -> None:
     assert {"one leader per term", "leader completeness"} <= violated
 
 
+@search
 def test_dropped_or_garbled_messages_preserve_safety() -> None:
     def silent(honest: RaftReplica, framing: Framing[RaftMessage]) -> ByzantineReplica:
         return ByzantineReplica(honest, withhold(Random(1), 0.5))
@@ -276,7 +281,7 @@ def test_dropped_or_garbled_messages_preserve_safety() -> None:
         return ByzantineReplica(honest, tamper(Random(1)))
 
     for make in (silent, choosy, garbles):
-        assert byzantine_violations("n0", make) <= {"", "liveness"}
+        assert byzantine_violations("n0", make, runs=sized(2, None)) <= {"", "liveness"}
 
 
 def test_twins_with_one_key_break_raft() -> None:
@@ -289,13 +294,14 @@ def test_twins_with_one_key_break_raft() -> None:
 @pytest.mark.parametrize(
     ("protocol", "byzantine_count", "members"), [("pbft", 1, 4), ("sdbft", 1, 3), ("sdbft", 2, 5)]
 )
+@search
 def test_equivocation_below_the_threshold_causes_no_fork(
     protocol: str, byzantine_count: int, members: int
 ) -> None:
     """Each twin talks to half of the other replicas, and there are no other faults."""
     plans = [
         two_faced(plan_of(protocol, HARDENED, seed, ()), byzantine_count, members)
-        for seed in range(6)
+        for seed in range(sized(2, 6))
     ]
     assert {run_plan(plan).rule for plan in plans} == {""}
 

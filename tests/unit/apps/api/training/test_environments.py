@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 from gymnasium.utils.env_checker import check_env
 from pettingzoo.test import parallel_api_test, parallel_seed_test
+from tests.support.searches import cases, search, sized
 
 import gridpact
 from gridpact.apps.api.training.funds import FundsBound
@@ -87,8 +88,10 @@ VARIANTS = {
 CASES = [pytest.param(scenario, id=name) for name, scenario in VARIANTS.items()]
 
 
+@search
 @pytest.mark.parametrize("scenario", CASES)
 def test_rewards_add_up_to_the_bills_on_an_audited_ledger(scenario):
+    scenario = replace(scenario, slot_length_s=sized(4 * 3600, scenario.slot_length_s))
     learners = ["ada", "ben", "cleo", "fritz"]
     env = gridpact.parallel_env(scenario, members=learners, days=[1, 2], episode_days=2)
     totals = play(env)
@@ -112,7 +115,7 @@ def test_an_episode_that_leaves_the_arrays_earns_the_same(name, monkeypatch):
     assert env.engine == "rules: the amounts of money could exceed 64 bits"
 
 
-@pytest.mark.parametrize("seed", range(12))
+@cases("seed", range(1, 12, 4), [seed for seed in range(12) if seed % 4 != 1])
 def test_skipping_late_readings_changes_no_reward(seed, monkeypatch):
     # These deposits last for part of an episode, so late readings begin to matter at some slot.
     account = AccountPolicy(AccountMode.PREPAID, 0, 700_000 * (1 + seed))
@@ -140,8 +143,9 @@ def test_many_actions_are_decoded_like_single_ones():
     assert rewards[0] == rewards[1]
 
 
+@search
 def test_rewards_add_up_to_the_bills_when_lines_are_congested():
-    scenario = replace(builtin_scenario(), slot_length_s=3600, carbon=None)
+    scenario = replace(builtin_scenario(), slot_length_s=sized(4, 1) * 3600, carbon=None)
     limits = replace(scenario.network.limits, loading_max_percent=8)
     env = gridpact.parallel_env(replace(scenario, network=replace(scenario.network, limits=limits)))
     totals = play(env)
