@@ -6,6 +6,7 @@ import json
 import re
 from collections import Counter
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -14,10 +15,10 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact.consensus.raft import Profile, Timing, raft
 from gridpact.lab.studies.chains import study as chains
-from gridpact.lab.studies.community import study as community
 from gridpact.lab.studies.consensus import study as consensus
-from gridpact.lab.studies.consensus.elections import ELECTIONS, elect, winners
+from gridpact.lab.studies.consensus.elections import ELECTIONS, elect, sweep_point, winners
 from gridpact.lab.studies.consensus.market import NAMES
+from gridpact.lab.studies.contracts.season import simulate_season
 from gridpact.lab.studies.page import Claim, Study
 from gridpact.lab.studies.papers.claims import (
     Control,
@@ -35,6 +36,18 @@ from gridpact.lab.studies.papers.claims import (
 from gridpact.lab.studies.papers.study import PAPERS, STUDIES, study_of
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "studies/papers.md"
+MICROGRID_SEEDS = sized(2, 3)
+SMALL_SWEEPS = {
+    "auction.study.MARKUPS": (0.0, 1.0),
+    "byzantine.study.SIZES": (3, 4, 10, 100),
+    "community.study.GATES": 2,
+    "community.study.SHARES": (10, 30, 50, 70, 90),
+    "community.study.SIZES": (15, 120),
+    "consensus.study.sweep_point": partial(sweep_point, seeds=1),
+    "contracts.incentives.simulate_season": partial(simulate_season, rounds=10),
+    "delegates.study.BANS": (6,),
+}
+"""The smaller sweeps with which the studies run in CI."""
 
 
 def read_documented_counts() -> dict[str, list[int]]:
@@ -117,13 +130,13 @@ def test_the_command_rejects_the_seeds_option() -> None:
 @pytest.fixture(scope="module")
 def studies() -> dict[str, Study]:
     """Run each study with fewer samples, which changes the numbers but none of the verdicts."""
-    fewer = {"community": 1, "consensus": 2, "delegates": 20, "microgrids": 3}
+    fewer = {"community": 1, "consensus": 2, "delegates": 20, "microgrids": MICROGRID_SEEDS}
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(consensus, "SWEEP_MS", (1,))
         patch.setattr(consensus, "WANTED", (1.0,))
         patch.setattr(chains, "COMMUNITIES", (1, 16))
-        patch.setattr(community, "SHARES", sized((10, 30, 50, 70, 90), community.SHARES))
-        patch.setattr(community, "GATES", sized(2, community.GATES))
+        for target, value in sized(SMALL_SWEEPS, {}).items():
+            patch.setattr(f"gridpact.lab.studies.{target}", value)
         return {
             name: run(seeds=fewer[name]) if name in fewer else run()
             for name, run in STUDIES.items()
@@ -145,6 +158,7 @@ def report(studies, tmp_path, monkeypatch):
     return run_command
 
 
+@search
 def test_the_report_on_weighted_raft(report):
     result, study, plots = report("consensus", "--seeds", 2)
     assert "theirs  146 / 24 / 30" in result.out
@@ -154,6 +168,7 @@ def test_the_report_on_weighted_raft(report):
     assert [attack["harm"] for attack in study["lies"]].count(False) == 3
 
 
+@search
 def test_the_report_on_sdbft(report):
     result, study, plots = report("byzantine")
     assert "theirs  two of three signatures are enough" in result.out
@@ -162,10 +177,11 @@ def test_the_report_on_sdbft(report):
     assert (len(study["lies"]), plots) == (11, 3)
 
 
+@search
 def test_the_report_on_microgrids(report):
     result, study, plots = report("microgrids", "--json")
     assert result.json["claims"] == study["claims"]
-    assert (study["numbers"]["seeds"], plots) == (3, 8)
+    assert (study["numbers"]["seeds"], plots) == (MICROGRID_SEEDS, 8)
     assert all(set(claim) == {"name", "theirs", "ours", "gap"} for claim in study["claims"])
 
 

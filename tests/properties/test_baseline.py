@@ -10,6 +10,7 @@ from dataclasses import replace
 import numpy as np
 import polars as pl
 import pytest
+from tests.support.searches import search, sized
 
 import gridpact
 from gridpact.apps.api.runs import choose_scenario
@@ -125,13 +126,15 @@ def check_gains(market, alone):
     assert gains.buyer_baseline_nano == alone.result.gains.buyer_cost_nano
 
 
+@search
 @pytest.mark.parametrize("planning", Planning)
 def test_gains_in_an_order_book_are_the_difference_of_two_runs(planning, tmp_path):
     street = draw_street(tmp_path, int(planning), planning)
     street["grid_charges"] = {"capacity_per_kw_month": 4.0, "distance_per_ohm": 0.01}
     street["agents"] = {"peak_premium": 0.1}
     alone = run_without_market(street)
-    for settlement in ("metered", "firm"):
+    settlements = ("metered", "firm")
+    for settlement in sized([settlements[planning % 2]], settlements):
         scenario = set_registers(load(street, market={"settlement": settlement}), "plant")
         market = gridpact.run(scenario, engine="memory")
         check_gains(market, alone)

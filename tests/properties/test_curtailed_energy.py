@@ -10,6 +10,7 @@ import numpy as np
 import polars as pl
 import pytest
 from tests.properties.test_baseline import TARIFF, check_gains, load, run_without_market
+from tests.support.searches import cases, seeds
 
 import gridpact
 from gridpact.core.model import Forecasting
@@ -28,8 +29,12 @@ WEAK, STRONG = (0.1, 0.01), (0.01, 1)
 """Length in km and rating in kA; the weak cable carries about 7 kW."""
 
 
-def build_street(folder, cables, members, **network):
-    """Build a scenario from cables {bus: (parent, km, kA)} and members {id: (bus, export kW)}."""
+def build_street(folder, cables, members, slot_hours=12, **network):
+    """Build a scenario from cables {bus: (parent, km, kA)} and members {id: (bus, export kW)}.
+
+    Slots are long by default, because constant powers make them all equal.
+    """
+    slots = SLOTS * SLOT_HOURS // slot_hours
     (folder / "buses.csv").write_text(
         "bus,vn_kv\n" + "".join(f"{bus},0.4\n" for bus in ("source", *cables))
     )
@@ -42,9 +47,9 @@ def build_street(folder, cables, members, **network):
     )
     (folder / "external_grids.csv").write_text("external_grid,bus\ngrid,source\n")
     start = dt.datetime(2025, 3, 1, tzinfo=dt.UTC)
-    columns = {"time": [start + dt.timedelta(hours=SLOT_HOURS * n) for n in range(SLOTS)]}
+    columns = {"time": [start + dt.timedelta(hours=slot_hours * n) for n in range(slots)]}
     columns |= {
-        name: np.abs(kw) * np.full(SLOTS, float(SLOT_HOURS)) for name, (_, kw) in members.items()
+        name: np.abs(kw) * np.full(slots, float(slot_hours)) for name, (_, kw) in members.items()
     }
     return {
         "version": 1,
@@ -52,7 +57,7 @@ def build_street(folder, cables, members, **network):
         "currency": "EUR",
         "time_zone": "UTC",
         "first_day": dt.date(2025, 3, 1 + HISTORY_DAYS),
-        "slot_length_s": SLOT_HOURS * 3600,
+        "slot_length_s": slot_hours * 3600,
         "tariff": TARIFF,
         "profiles": {"frame": pl.DataFrame(columns), "unit": "kwh"},
         "network": {"reference": f"csv:{folder}"} | network,
@@ -78,7 +83,7 @@ def draw_street(folder, seed):
     network["curtailment"] = ("pro_rata", "last_in_first_out")[seed % 2]
     if seed % 3 == 2:
         network["routing"] = "greedy"
-    return build_street(folder, cables, members, **network)
+    return build_street(folder, cables, members, SLOT_HOURS, **network)
 
 
 def load_exact(street, settlement):
@@ -90,7 +95,7 @@ def run(street, settlement, **options):
     return gridpact.run(load_exact(street, settlement), engine="memory", **options)
 
 
-@pytest.mark.parametrize("seed", range(6))
+@cases("seed", [1, 2], [0, 3, 4, 5])  # Seed 1 curtails the last trade first, and seed 2 routes.
 def test_runs_spill_only_for_feed_in_and_share_nothing_curtailed(seed, tmp_path):
     street = draw_street(tmp_path, seed)
     alone = run_without_market(street, forecasting=Forecasting.CERTAIN)
@@ -115,7 +120,7 @@ def test_runs_spill_only_for_feed_in_and_share_nothing_curtailed(seed, tmp_path)
         assert study.accounts == summarize_run(market.result).accounts
 
 
-@pytest.mark.parametrize("seed", range(12))
+@seeds(3, 12)
 def test_each_seller_that_withholds_energy_relieves_a_violated_limit(seed, tmp_path):
     scenario = load(draw_street(tmp_path, seed))
     rng = np.random.default_rng(seed)
@@ -179,7 +184,7 @@ def test_a_buyer_without_supply_makes_nobody_spill(tmp_path):
     # The loader rejects such a member, so its cable is removed afterwards.
     lines = tmp_path / "lines.csv"
     lines.write_text("\n".join(lines.read_text().splitlines()[:-1]))
-    for scenario, curtailed_wh in ((metered, 0), (firm, 36_000)):
+    for scenario, curtailed_wh in ((metered, 0), (firm, 144_000)):
         slots = run_study(scenario).slots
         assert set(slots.select("curtailed_wh", "spilled_wh").rows()) == {(curtailed_wh, 0)}
 
@@ -190,8 +195,8 @@ def test_with_limits_on_both_sides_the_seller_spills_only_for_its_own(tmp_path):
     metered, firm = run(street, "metered"), run(street, "firm")
     assert (firm.slots["curtailed_wh"] > own["curtailed_wh"]).all()
     for market in (metered, firm):
-        # Pro rata works in steps of one per mille of the 36 kWh.
-        assert (market.slots["spilled_wh"] - own["spilled_wh"]).abs().max() <= 36
+        # Pro rata works in steps of one per mille of the 144 kWh.
+        assert (market.slots["spilled_wh"] - own["spilled_wh"]).abs().max() <= 144
         assert set(market.violations["element"]) == {"to-shop"}
 
 

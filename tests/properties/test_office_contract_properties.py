@@ -13,7 +13,7 @@ from gridpact.ledger.supply.types import SupplyContract, add_days
 get_price = SupplyContract.get_price
 
 
-@seeds(2, 10)
+@seeds(1, 10)
 def test_contracts_invoices_and_payments_agree_with_the_model(seed):
     run_sequence(seed, Counter(), MarketSequence)
 

@@ -13,7 +13,7 @@ from gridpact.community.readings.holders import plan_moves
 
 
 # Seed 566 corrects a reading on a day for which the metering point gets a holder only later.
-@cases("seed", [*range(3), 566], range(3, 12))
+@cases("seed", [0, 566], range(1, 12))
 def test_money_and_energy_agree_with_the_model(seed):
     run_sequence(seed, Counter(), render=seed == 0)
 

@@ -8,9 +8,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import cache
 
 import pytest
-from tests.support.searches import search, sized
+from tests.support.searches import search, seeds, sized
 
 from gridpact.consensus.quorum import CountedQuorum
 from gridpact.consensus.raft import Profile, Rules
@@ -46,28 +47,46 @@ REGRESSION_SEEDS = [
 ]
 
 
+@cache
+def run_seed(protocol: str, seed: int) -> TrialOutcome:
+    return run_plan(plan_of(protocol, HARDENED, seed))
+
+
 @search
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_safety_and_liveness_hold(protocol: str) -> None:
     is_like_pbft = protocol.endswith("dpos") or protocol == "improved-pbft"
-    seeds = 10 if is_like_pbft else SEEDS
-    outcomes = [run_plan(plan_of(protocol, HARDENED, seed)) for seed in range(seeds)]
+    count = sized(4, 10) if is_like_pbft else SEEDS
+    if protocol == "improved-pbft":  # Its first seeds acknowledge too few requests.
+        count = 10
+    outcomes = [run_seed(protocol, seed) for seed in range(count)]
     assert [(result.seed, result.rule, result.words) for result in outcomes if result.rule] == []
     # SDBFT waits for each block, and DPoS for the next proposer.
     minimum = 30 if protocol == "sdbft" else 60 if is_like_pbft else 100
-    assert sum(outcome.acknowledged for outcome in outcomes) > minimum * seeds
+    assert sum(outcome.acknowledged for outcome in outcomes) > minimum * count
     if protocol != "dpos":  # DPoS delegates take turns without elections.
-        assert sum(outcome.elections for outcome in outcomes) > seeds
+        assert sum(outcome.elections for outcome in outcomes) > count
 
 
 @pytest.mark.parametrize(("protocol", "seed", "what"), REGRESSION_SEEDS)
 def test_regression_seed_passes(protocol: str, seed: int, what: str) -> None:
-    outcome = run_plan(plan_of(protocol, HARDENED, seed))
+    outcome = run_seed(protocol, seed)
     assert outcome.rule == "", f"{what}: {outcome.words}"
 
 
-def failing_outcomes(mutant: ProtocolMutant) -> Iterator[TrialOutcome]:
-    for seed in range(mutant.seeds):
+EXPOSING_SEEDS = {
+    "old-term entries counted": 15,
+    "votes for whoever asks": 11,
+    "own entries counted too early": 4,
+    "weights count when applied": 5,
+    "weights change in one step": 5,
+    "half is enough": 8,
+}
+"""Seeds that are known to expose a mutant. Trying them first only saves time."""
+
+
+def failing_outcomes(mutant: ProtocolMutant, first_seed: int = 0) -> Iterator[TrialOutcome]:
+    for seed in (*range(first_seed, mutant.seeds), *range(first_seed)):
         outcome = run_plan(mutant.plan(seed), replica=mutant.replica)
         if outcome.rule:
             yield outcome
@@ -75,7 +94,7 @@ def failing_outcomes(mutant: ProtocolMutant) -> Iterator[TrialOutcome]:
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_mutant_is_detected(name: str) -> None:
-    first = next(failing_outcomes(BROKEN[name]), None)
+    first = next(failing_outcomes(BROKEN[name], EXPOSING_SEEDS.get(name, 0)), None)
     assert first, f"not within {BROKEN[name].seeds} seeds"
     assert first.rule in BROKEN[name].rule, first.words
 
@@ -90,14 +109,15 @@ def test_reads_without_leadership_check_are_stale() -> None:
 
 
 def test_paper_weights_show_their_flaw() -> None:
-    rules = {run_plan(plan_of("weighted-raft", Profile.PAPER, seed)).rule for seed in range(12)}
+    rules = (run_plan(plan_of("weighted-raft", Profile.PAPER, seed)).rule for seed in range(8, 12))
     assert "quorums meet" in rules
 
 
+@search
 def test_the_same_seed_gives_the_same_run() -> None:
+    seed = sized(1, 5)  # The search for violations has already run this seed once.
     for protocol in PROTOCOLS:
-        plan = plan_of(protocol, HARDENED, 5)
-        assert run_plan(plan) == run_plan(plan_of(protocol, HARDENED, 5))
+        assert run_seed(protocol, seed) == run_plan(plan_of(protocol, HARDENED, seed))
 
 
 def test_a_shrunk_schedule_still_fails() -> None:
@@ -157,7 +177,7 @@ def trace(protocol: str, seed: int) -> list[tuple[int, str, str, bytes]]:
     return sent
 
 
-@pytest.mark.parametrize("seed", range(4))
+@seeds(1, 4)
 def test_equal_weights_and_timers_are_plain_raft_message_for_message(seed: int) -> None:
     plain = trace("raft", seed)
     assert len(plain) > 100

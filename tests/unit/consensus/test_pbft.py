@@ -211,13 +211,13 @@ def run_under_faults(
 ALL = ("crash", "reboot", "leader", "partition", "one-way", "loss", "duplicates", "slow-disk")
 
 
-@seeds(3, 12)
+@seeds(2, 12)
 def test_clients_see_one_order_under_all_faults(seed: int) -> None:
     assert run_under_faults(seed, ALL) > 20
 
 
 @pytest.mark.parametrize("names", ["abcda", "abcdefgab"], ids=["one of four", "two of seven"])
-@seeds(2, 6)
+@seeds(1, 6)
 def test_equivocation_below_the_threshold_causes_no_fork(seed: int, names: str) -> None:
     """Two instances with one key each follow the protocol, and so contradict each other."""
     assert run_under_faults(seed, ALL, names) > 20

@@ -56,7 +56,7 @@ def changes(zone: str) -> list[date]:
 CHANGES = {zone: found for zone in ZONES if (found := changes(zone))}
 
 
-@settings(max_examples=sized(150, 300))
+@settings(max_examples=sized(60, 300))
 @given(st.data(), st.sampled_from(LENGTHS), st.integers(1, 9))
 def test_days_tile_exactly(data: st.DataObject, length_s: int, days: int) -> None:
     name = data.draw(st.sampled_from(ZONES))
@@ -133,7 +133,7 @@ def edges(profiles: Profiles) -> list[int]:
 
 @settings(
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
-    max_examples=sized(30, 60),
+    max_examples=sized(15, 60),
 )
 @given(st.data(), st.sampled_from([900, HOUR, 2 * HOUR, 4 * HOUR, 8 * HOUR, 24 * HOUR]))
 def test_slots_are_the_sums_of_their_rows(tmp_path: Path, data: st.DataObject, slot_s: int) -> None:
@@ -154,7 +154,7 @@ def test_slots_are_the_sums_of_their_rows(tmp_path: Path, data: st.DataObject, s
 
 @settings(
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
-    max_examples=sized(20, 40),
+    max_examples=sized(10, 40),
 )
 @given(st.data(), st.sampled_from([HOUR, 4 * HOUR, 24 * HOUR]), st.sampled_from([0, 600, 1800]))
 def test_intervals_that_slots_cut_are_divided(

@@ -28,7 +28,7 @@ Window = tuple[MicrogridTerms, list[MicrogridBid]]
 
 
 @given(windows(), st.lists(st.floats(0.1, 9.0), min_size=4, max_size=4))
-@settings(max_examples=sized(50, 100))
+@settings(max_examples=sized(20, 100))
 def test_every_gain_is_its_share_of_the_surplus(window: Window, drawn: list[float]) -> None:
     """Equal gains with equal weights, nobody worse off, transfers that sum to 0."""
     terms, bids = window
@@ -47,7 +47,7 @@ def test_every_gain_is_its_share_of_the_surplus(window: Window, drawn: list[floa
 
 
 @given(windows())
-@settings(max_examples=sized(30, 60))
+@settings(max_examples=sized(15, 60))
 def test_trade_balances_and_contents_stay_within_limits(window: Window) -> None:
     terms, bids = window
     cleared = clear_microgrids(terms, bids)
@@ -67,7 +67,7 @@ def test_trade_balances_and_contents_stay_within_limits(window: Window) -> None:
 
 
 @given(windows(price_min=0))
-@settings(max_examples=sized(20, 40))
+@settings(max_examples=sized(10, 40))
 def test_surplus_falls_as_the_fee_rises(window: Window) -> None:
     terms, bids = window
     surpluses = [
