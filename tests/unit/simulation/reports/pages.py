@@ -16,8 +16,13 @@ from gridpact.simulation.reports.page.report import report_page
 class Element:
     name: str
     attributes: dict[str, str]
-    text: str = ""
+    pieces: list[str] = field(default_factory=list)
     parents: tuple[str, ...] = ()
+
+    @property
+    def text(self) -> str:
+        """The text inside, joined on demand because a page has megabytes of scripts."""
+        return "".join(self.pieces)
 
 
 @dataclass
@@ -43,7 +48,7 @@ class Page(HTMLParser):
 
     def handle_data(self, data: str) -> None:
         for element in self.open:
-            element.text += data
+            element.pieces.append(data)
 
     def all(self, name: str, **attributes: str) -> list[Element]:
         return [

@@ -26,7 +26,7 @@ from gridpact.node import audit_ledger
 def plain(tmp_path_factory: pytest.TempPathFactory) -> Village:
     """A run without a network, late readings or sealed orders."""
     folder = tmp_path_factory.mktemp("plain")
-    return run(scenario_in(folder), folder)
+    return run(scenario_in(folder, slot_length_s=3 * 3600), folder)
 
 
 def sound(village: Village) -> RunResult:
@@ -83,17 +83,22 @@ def test_uncongested_network_does_not_change_the_bills(plain: Village, tmp_path:
         assert outside == pytest.approx(-slot.metered_net_wh, abs=0.01)
 
 
+@pytest.fixture(scope="module")
+def wide(tmp_path_factory: pytest.TempPathFactory) -> RunResult:
+    """A run without congestion, in hourly slots, because longer ones flatten the peak at noon."""
+    folder = tmp_path_factory.mktemp("wide")
+    return run(with_feeder(scenario_in(folder), folder, ampere=200), folder).result
+
+
 @pytest.mark.parametrize("rule", list(CurtailmentRule))
 def test_congested_line_curtails_trades_and_money_is_conserved(
-    plain: Village, tmp_path: Path, rule: CurtailmentRule
+    wide: RunResult, tmp_path: Path, rule: CurtailmentRule
 ) -> None:
     """The thin line is rated 1.2 A, half a kilowatt less than the far homes want to sell."""
-    scenario = with_feeder(plain.scenario, tmp_path, ampere=1.2)
+    scenario = with_feeder(scenario_in(tmp_path), tmp_path, ampere=1.2)
     assert scenario.network is not None
     scenario = replace(scenario, network=replace(scenario.network, rule=rule))
     result = sound(run(scenario, tmp_path))
-    (tmp_path / "wide").mkdir()
-    wide = run(with_feeder(plain.scenario, tmp_path / "wide", ampere=200), tmp_path / "wide").result
     cut = [slot for slot in result.slots if slot.state.curtailed_wh]
     assert cut
     for slot in cut:
