@@ -8,7 +8,7 @@ from unittest.mock import patch
 
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.trading_community import day, day_file, found, run
-from tests.support.trading_invoices import trade
+from tests.support.trading_invoices import catch_up, trade
 
 from gridpact.community.actions.issuance import close
 
@@ -26,7 +26,7 @@ def archive_november(parent, market="auction", *options):
     folder = found(parent, market, "--start", day(29), *terms, *options, table=TABLE).folder
     trade(folder, 31, 1)
     run("community", "import", folder, *(day_file(parent, day(number)) for number in (29, 30)))
-    trade(folder, 33, 2)
+    catch_up(folder, 33, 2)
     with patch.object(close, "archive_periods"):
         run("community", "close", folder, PERIOD)
     before = shutil.copytree(folder, parent / "before" / folder.name)

@@ -5,6 +5,7 @@ Ada takes a kWh each hour, Sun gives two from 8 to 16 o'clock; energy costs 12 c
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import date, timedelta
 from pathlib import Path
 
@@ -77,16 +78,19 @@ def take(office: Office, *files: Path) -> list[date]:
     return found.settled
 
 
-def month(office: Office) -> None:
-    """All of November at once."""
-    days = [FIRST + timedelta(days=n) for n in range(DAYS)]
-    tables = [day_file(office.folder.parent, day).read_text("utf-8").splitlines() for day in days]
-    # One file is read many times faster than thirty.
-    path = office.folder.parent / "november.csv"
+def days_file(path: Path, days: Iterable[date]) -> Path:
+    """Write several days into one file, which is read many times faster than a file for each."""
+    tables = [day_file(path.parent, day).read_text("utf-8").splitlines() for day in days]
     path.write_text(
         "\n".join([tables[0][0], *(row for rows in tables for row in rows[1:])]), "utf-8"
     )
-    take(office, path)
+    return path
+
+
+def month(office: Office) -> None:
+    """All of November at once."""
+    days = [FIRST + timedelta(days=n) for n in range(DAYS)]
+    take(office, days_file(office.folder.parent / "november.csv", days))
 
 
 def bill(office: Office, member: str, period: str = "2026-11") -> Bill:

@@ -5,7 +5,7 @@ from datetime import date
 
 from tests.support.community_folder import ADA, BEN, SUN, SUNNY
 from tests.support.document_forgeries import Sent
-from tests.support.node_runs import advance, at
+from tests.support.node_runs import HOUR_S, advance, at
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN, configure
 from tests.support.trading_community import day, day_file, found, run
 
@@ -46,6 +46,12 @@ def start(parent, market="auction", *options):
 def trade(folder, number, hour=0):
     """Run duties and agents until an hour of a day; 1 December is day 31."""
     advance(folder, at(number, hour), office_agents(folder, unlock(folder / KEY)))
+
+
+def catch_up(folder, number, hour=0):
+    """Like `trade`, but skip all hours except the last, in which estimates become final."""
+    agents, time_s = office_agents(folder, unlock(folder / KEY)), at(number, hour)
+    advance(folder, time_s, agents, away_until_s=time_s - HOUR_S)
 
 
 def write_day(parent, number, sun=1.5):
@@ -98,7 +104,7 @@ def invoice_november(parent):
     offer_premium(folder)
     trade(folder, 30, 12)
     report(folder, 29)
-    trade(folder, 32, 1)
+    catch_up(folder, 32, 1)
     run("community", "close", folder, "2026-11")
     return folder
 

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from tests.support.community_folder import BOOKED, new_office
+from tests.support.folder_templates import copy_office
 
 from gridpact.community.office import Office
 
@@ -14,4 +15,4 @@ from gridpact.community.office import Office
 def office(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Office:
     """In December, whatever the clock says."""
     monkeypatch.setattr("gridpact.community.clock.today", lambda *_: BOOKED)
-    return new_office(tmp_path)
+    return copy_office(new_office, tmp_path)

@@ -16,6 +16,7 @@ from tests.support.sepa_office import configure
 from tests.support.site_client import connect
 from tests.support.trading_community import admit, day, found, run
 from tests.support.trading_invoices import (
+    catch_up,
     close_december,
     find_pdf,
     list_documents,
@@ -125,7 +126,7 @@ def test_trades_fines_and_refunds_reach_invoices_that_verify(story, tmp_path):
     assert correct_ada(folder, "9,000") == (7466, 1_400_000_000, 0)
     assert correct_ada(folder, "0,000") == (6266, 1_400_000_000, 134_000_000)
     require_explained_balances(folder)
-    trade(folder, 35, 1)
+    catch_up(folder, 35, 1)
     close_december(folder)
     require_explained_balances(folder)
     assert list_carbon_rows(folder, "m1") == [
@@ -160,7 +161,7 @@ def test_a_late_last_day_takes_back_trades_and_banked_allowances(story, tmp_path
     back = shutil.copytree(folder, tmp_path / "back")
     assert "Ben Kern gets no new trades" in admit(back, TABLE)
     assert show(back)["members"] == first
-    trade(folder, 35, 1)
+    catch_up(folder, 35, 1)
     close_december(folder)
     require_explained_balances(folder)
     assert list_carbon_rows(folder, "m2") == [("self_billed", 700, 28, 0)]
@@ -183,7 +184,7 @@ def test_close_explains_why_a_cancelled_document_gets_no_replacement(story, tmp_
 
 def test_a_late_last_day_also_bills_the_day_of_the_trade_again(story, tmp_path):
     folder = shutil.copytree(story.folder, tmp_path / "c")
-    trade(folder, 35, 1)
+    catch_up(folder, 35, 1)
     run("community", "close", folder, "2026-11")
     admit(folder, TABLE.replace("Verbrauch;29.11.", "Verbrauch;28.11."))
     assert plan_day_billing(Office.open(folder)) == []
@@ -310,7 +311,7 @@ def test_days_after_a_back_dated_last_day_bring_no_allowances(tmp_path):
     trade(folder, 31)
     admit(folder, end_ada("29.11."))  # The 30th is traded with her, but is not final yet.
     report(folder, 30)
-    trade(folder, 32, 2)
+    catch_up(folder, 32, 2)
     counts = select(show(folder), 1, "allocated_g", "emitted_g")
     assert (counts["m1"], counts["m3"][0]) == ((2500, 3200), 5000)
     admit(folder, end_ada("01.12."))
@@ -340,12 +341,12 @@ def test_a_market_moves_to_another_design_after_a_trade_and_with_open_orders(tmp
     run("community", "move", folder, "--stop-trading")
     trade(folder, 31)
     report(folder, 30)
-    trade(folder, 32, 2)
+    catch_up(folder, 32, 2)
     assert len(Office.open(folder).view.keys("goods-orders/")) == 2
     run("community", "close", folder, "2026-11")
     run("community", "move", folder, "--market", "uniform")
     run("community", "instruct", folder, "Ada Moser", "--set", "buy_allowances_below=6")
-    trade(folder, 33, 2)
+    catch_up(folder, 33, 2)
     bought_g = select(show(folder), 1, "bought_g")
     assert bought_g["m1"] == bought_g["m3"] == (1400,)
     require_explained_balances(folder)

@@ -5,6 +5,7 @@ from datetime import date, timedelta
 
 import pytest
 from tests.support.community_folder import ADA, SUN, day_file, join, new_office, take
+from tests.support.folder_templates import copy_office
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.actions.issuance.cancellation import cancel
@@ -71,7 +72,7 @@ def sum_invoiced_wh(office):
     ],
 )
 def test_days_settled_under_the_old_length_are_invoiced_once(tmp_path, old, new, expected_kwh):
-    office = set_billing(make_office(tmp_path, f'"{old}"'), f'"{new}"')
+    office = set_billing(copy_office(make_office, tmp_path, f'"{old}"'), f'"{new}"')
     for period in expected_kwh:
         run_close(office, period)
     expected = {period: 1000 * kwh for period, kwh in expected_kwh.items() if kwh}
@@ -92,7 +93,7 @@ def test_days_settled_under_the_old_length_are_invoiced_once(tmp_path, old, new,
 
 @pytest.mark.parametrize(("new", "period"), [("quarter", "2026-q3"), ("two-months", "2026-07")])
 def test_a_contradicting_length_is_rejected_with_the_setting_to_write(tmp_path, new, period):
-    office = make_office(tmp_path, '"month"')
+    office = copy_office(make_office, tmp_path, '"month"')
     run_close(office, "2026-06")
     with pytest.raises(InputError, match="`billing` contradicts the period 2026-06") as caught:
         set_billing(office, f'"{new}"')

@@ -9,6 +9,7 @@ from typer.testing import CliRunner
 
 import gridpact
 from gridpact.apps.cli import app
+from gridpact.apps.manual.site import site_of
 
 
 def test_every_page_is_listed_and_can_be_read():
@@ -26,8 +27,15 @@ def test_an_unknown_page_names_the_others():
     assert "scenario" in str(topic_result.exception)
 
 
-def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path) -> None:
-    site = tmp_path / "manual"
+def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path, monkeypatch) -> None:
+    site, rendered = tmp_path / "manual", {}
+
+    def render_once(*arguments):
+        if not rendered:
+            rendered.update(site_of(*arguments))
+        return rendered
+
+    monkeypatch.setattr("gridpact.apps.manual.site.site_of", render_once)
     for _ in range(2):
         assert call("manual", "--site", site).out == f"open {site / 'index.html'}\n"
     assert set(RELEASED_TOPICS.split()) <= {path.stem for path in site.glob("*.html")}

@@ -10,7 +10,7 @@ from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from tests.support.community_folder import DAYS, TODAY, day_file, month, take
+from tests.support.community_folder import DAYS, TODAY, day_file, days_file, month, take
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
@@ -80,7 +80,7 @@ def corrected_after_restore(office, tmp_path):
     close(office, "2026-11", unlock(office.folder / KEY), TODAY)
     office = restore(office, back_up(office.folder, tmp_path / "usb", NOW)[0])
     take(office, day_file(tmp_path, date(2026, 11, 5), sun=0.5))
-    take(office, *(day_file(tmp_path, date(2026, 12, n)) for n in range(1, 32)))
+    take(office, days_file(tmp_path / "december.csv", (date(2026, 12, n) for n in range(1, 32))))
     return office
 
 

@@ -1,7 +1,9 @@
 """Corrections of written-off invoices, and of the status that decides on input VAT."""
 
 from datetime import date
+from functools import cache
 from random import Random
+from shutil import copytree
 
 import pytest
 from tests.support.accountant_books import compare_with_books
@@ -32,17 +34,32 @@ STANDARD, SMALL = '"standard"', '"small_business"'
 ADA = "2026-0001"
 
 
+@pytest.fixture(scope="module")
+def bill_once(tmp_path_factory):
+    """A function that builds the community of `start`, once for each VAT status."""
+
+    @cache
+    def bill(status):
+        parent = tmp_path_factory.mktemp("november")
+        office = new_office(parent, write_table(status="standard"))
+        office = edit_settings(office, fee_per_month=5, vat=status)
+        take(office, *(day_file(parent, day) for day in DAYS))
+        books = Books(office.folder)
+        books.close(NOVEMBER)
+        return books
+
+    return bill
+
+
 @pytest.fixture
-def start(tmp_path, monkeypatch):
+def start(bill_once, tmp_path, monkeypatch):
     """Bill November in 2026: 6.92 net to Ada, 5.00 to Sun, and 1.60 with 0.32 of VAT from Sun."""
 
     def bill(status):
         monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2026, 12, 3))
-        office = new_office(tmp_path, write_table(status="standard"))
-        office = edit_settings(office, fee_per_month=5, vat=status)
-        take(office, *(day_file(tmp_path, day) for day in DAYS))
-        books = Books(office.folder)
-        books.close(NOVEMBER)
+        billed = bill_once(status)
+        books = Books(copytree(billed.folder, tmp_path / "c"))
+        books.new, books.codes = list(billed.new), list(billed.codes)
         monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2027, 2, 3))
         return books
 

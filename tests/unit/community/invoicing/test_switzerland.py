@@ -13,6 +13,7 @@ from tests.support.community_folder import ADA, BEN, SUN, TODAY, day_file, join,
 from tests.support.contract_market import POINTS, import_days, sign_contract
 from tests.support.document_cases import INVOICE
 from tests.support.document_rules import broken_rules
+from tests.support.folder_templates import copy_office
 from tests.support.operator_messages import list_starts, sdat_e66
 from tests.support.tariff_settings import IBAN, close_period, edit_settings, init
 from tests.unit.apps.web.office_client import clicking, words_of
@@ -176,7 +177,7 @@ def test_a_collective_credit_is_booked_once_without_a_question(tmp_path, kinds, 
 
 
 def test_details_do_not_replace_a_total_that_a_person_has_booked(tmp_path):
-    office = found(tmp_path)
+    office = copy_office(found, tmp_path)
     close_november(office)
     key, payments = unlock(office.folder / KEY), dict.fromkeys(QR_REFERENCES, 96)
     paid = {"E1": ",".join(QR_REFERENCES)}
@@ -187,7 +188,7 @@ def test_details_do_not_replace_a_total_that_a_person_has_booked(tmp_path):
 
 
 def test_a_reminder_asks_for_the_rest_with_the_qr_iban_that_was_added_since(tmp_path, payloads):
-    office = found(tmp_path)
+    office = copy_office(found, tmp_path)
     close_november(office)
     statement = write_camt(tmp_path, "054", {QR_REFERENCES[0]: 30})
     book(office, [statement], unlock(office.folder / KEY), TODAY, paid={"E1": "2026-0001"})
@@ -237,7 +238,7 @@ def test_texts_are_fitted_to_the_characters_and_lengths_of_the_standard(payloads
 
 
 def test_close_asks_about_a_number_that_is_no_swiss_vat_number(tmp_path):
-    office = found(tmp_path)
+    office = copy_office(found, tmp_path)
     note = close_november(office)[2]
     for number, codes in (
         ("CHE-116.281.710 MWST", []),
@@ -264,7 +265,7 @@ def test_a_swiss_folder_in_euros_opens_but_is_not_billed_with_the_profile_in_fra
 
 
 def test_the_pages_mention_neither_euros_nor_sepa(tmp_path):
-    office = found(tmp_path)
+    office = copy_office(found, tmp_path)
     close_november(office)
     paths = "members", "members/applications", "settings/sender", "payments", "payments/files"
     with clicking(office.folder) as client:

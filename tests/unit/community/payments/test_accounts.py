@@ -6,6 +6,7 @@ from datetime import date, datetime, time, timedelta
 import pytest
 from tests.support.community_folder import day_file, take
 from tests.support.document_rules import broken_rules
+from tests.support.folder_templates import copy_office
 from tests.support.sepa_office import (
     ADA_IBAN,
     SUN_IBAN,
@@ -62,16 +63,19 @@ def folder(tmp_path_factory):
     return build_office(tmp_path_factory.mktemp("accounts"), table).folder
 
 
+def copy_and_close(parent, folder, table_changes, settings):
+    office = Office.open(shutil.copytree(folder, parent / "c"))
+    if table_changes:
+        edit_members(office, *table_changes)
+    close_month(configure(office, language='"en"', **dict(settings)), 6)
+
+
 @pytest.fixture
 def close_june(folder, tmp_path, monkeypatch):
     monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
 
     def close(*table_changes, **settings):
-        office = Office.open(shutil.copytree(folder, tmp_path / "c"))
-        if table_changes:
-            edit_members(office, *table_changes)
-        close_month(office := configure(office, language='"en"', **settings), 6)
-        return office
+        return copy_office(copy_and_close, tmp_path, folder, table_changes, tuple(settings.items()))
 
     return close
 

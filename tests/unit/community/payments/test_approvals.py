@@ -10,7 +10,14 @@ from tests.support.consortium import key_of
 from tests.support.sepa_office import ADA_IBAN, book_entries, configure
 from tests.support.site_client import connect
 from tests.support.trading_community import admit, day, init, run
-from tests.support.trading_invoices import TABLE, close_december, list_documents, report, trade
+from tests.support.trading_invoices import (
+    TABLE,
+    catch_up,
+    close_december,
+    list_documents,
+    report,
+    trade,
+)
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, press, words_of
 
@@ -44,7 +51,7 @@ def november(tmp_path_factory):
     admit(folder, TABLE)
     trade(folder, 30, 12)
     report(folder, 29)
-    trade(folder, 32, 1)
+    catch_up(folder, 32, 1)
     return parent
 
 
@@ -97,7 +104,7 @@ def test_an_ordinary_month_needs_no_approval_even_under_a_limit_of_zero(folder):
         run("community", "cancel", folder, number)
     run("community", "close", folder, PERIOD)
     assert list_documents(folder, "m1")[-1].total_cents < invoice.total_cents
-    trade(folder, 34, 1)
+    catch_up(folder, 34, 1)
     close_december(folder)
     assert len(list_documents(folder, "m1")) == 4
     assert read_list(folder) == {"requests": [], "bookings": []}

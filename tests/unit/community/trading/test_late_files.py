@@ -4,7 +4,7 @@ import pytest
 from tests.support.node_runs import advance, at, read_billed, read_phase
 from tests.support.sepa_office import configure
 from tests.support.trading_community import day, run
-from tests.support.trading_invoices import JANUARY, report, start, trade, write_day
+from tests.support.trading_invoices import JANUARY, catch_up, report, start, trade, write_day
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.actions.billing import ClosePeriod
@@ -30,7 +30,7 @@ def test_the_markets_estimates_are_billed_only_on_purpose(tmp_path):
     folder = start(tmp_path)
     trade(folder, 30, 12)
     report(folder, 29)
-    trade(folder, 32, 1)
+    catch_up(folder, 32, 1)
     with pytest.raises(InputError) as stop:
         plan_close(folder, waits=True)
     assert {problem.code for problem in stop.value.problems} == {"provisional_values"}
@@ -44,7 +44,8 @@ def test_the_markets_estimates_are_billed_only_on_purpose(tmp_path):
 
 def test_a_day_waits_for_its_files_and_gets_its_certificates(tmp_path):
     folder = start(tmp_path, "auction", "--term", "wait=files", "--certificates", "granular")
-    trade(folder, 34, 1)
+    trade(folder, 30)
+    catch_up(folder, 34, 1)
     assert read_phase(folder, at(29)) == Phase.DELIVERED
     assert read_overdue_work(folder) == []
     for number in (29, 30):
@@ -58,7 +59,8 @@ def test_a_day_waits_for_its_files_and_gets_its_certificates(tmp_path):
 def test_work_that_an_import_makes_possible_is_not_overdue_at_once(tmp_path, monkeypatch):
     options = ("--term=wait=files", "--certificates=granular", "--carbon=200", "--allowances=3")
     folder = start(tmp_path, "auction", *options)
-    trade(folder, 34, 1)
+    trade(folder, 30)
+    catch_up(folder, 34, 1)
     # A stepped clock has no tolerance, since its commands complete all work that is due.
     monkeypatch.setattr("gridpact.operations.overdue._compute_tolerance_s", lambda _: 30)
     monkeypatch.setattr("gridpact.operations.certificates.plan_issuance", lambda *_: [])
@@ -75,7 +77,8 @@ def test_files_that_never_come_are_overdue_and_then_estimated(tmp_path, monkeypa
     monkeypatch.setattr("gridpact.operations.metering.FILES_OVERDUE_S", 4 * 86_400)
     monkeypatch.setattr("gridpact.ledger.days.derived_readings.FILES_WAIT_S", 5 * 86_400)
     folder = start(tmp_path, "auction", "--term", "wait=files")
-    advance(folder, at(34, 23))
+    advance(folder, at(30))
+    advance(folder, at(34, 23), away_until_s=at(34, 22))
     assert [item.responsible for item in read_overdue_work(folder)] == ["office"]
     assert read_billed(folder, "m1", at(29)) is None
     advance(folder, at(35, 1))

@@ -18,6 +18,7 @@ from tests.support.searches import cases
 from tests.support.sepa_office import book_entries
 from tests.support.trading_community import day, day_file, found, run
 from tests.support.trading_invoices import (
+    catch_up,
     close_december,
     find_pdf,
     list_documents,
@@ -67,7 +68,8 @@ def traded(tmp_path_factory):
     trade(folder, 31)
     shutil.copytree(folder, parent / "unfinished")
     report(folder, 30)
-    trade(folder, 33, 1)
+    trade(folder, 31, 12)
+    catch_up(folder, 33, 1)
     return folder
 
 
@@ -210,7 +212,7 @@ def test_penalties_have_their_own_document_without_vat(tmp_path):
     sign_contract(folder, 29, 12, 4000)
     trade(folder, 30, 1)
     report(folder, 29)
-    trade(folder, 32, 1)
+    catch_up(folder, 32, 1)
     run("community", "close", folder, "2026-11")
     invoice, penalties = list_documents(folder, "m1")
     assert {line.vat.category for line in invoice.lines} == {"S"}

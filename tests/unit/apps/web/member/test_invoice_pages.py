@@ -12,6 +12,7 @@ import msgspec
 import pytest
 from tests.support import sepa_office
 from tests.support.community_folder import ADA, BOOKED, KEY, SUN, TODAY, join, statement, unlock
+from tests.support.folder_templates import copy_office
 from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 from tests.unit.community.invoicing import test_switzerland as swiss
@@ -159,7 +160,7 @@ def test_a_credit_note_says_when_the_money_comes_and_asks_for_a_missing_iban(off
 
 
 def test_a_debit_needs_no_transfer_until_the_mandate_ends(tmp_path):
-    office = sepa_office.build_office(tmp_path)
+    office = copy_office(sepa_office.build_office, tmp_path)
     sepa_office.close_month(office, 6)
     path = "/me/invoices/2026-0001"
     with browse(office.folder) as client:
@@ -190,7 +191,7 @@ def test_a_debit_needs_no_transfer_until_the_mandate_ends(tmp_path):
 def test_a_pending_debit_is_not_owed_after_a_transfer(
     tmp_path, cents, owed_cents, credit_cents, label
 ):
-    office = sepa_office.build_office(tmp_path)
+    office = copy_office(sepa_office.build_office, tmp_path)
     sepa_office.close_month(office, 6)
     sepa_office.Run(office, 7, 10)
     transfer = cents, "2026-0001", sepa_office.ADA_IBAN

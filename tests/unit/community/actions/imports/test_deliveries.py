@@ -15,6 +15,7 @@ import pytest
 from tests.support import trading_community
 from tests.support.community_folder import KEY, TODAY, join, new_office, take, unlock
 from tests.support.contract_market import new_market, sign_contract
+from tests.support.folder_templates import copy_office
 from tests.support.mailbox_cases import COMMUNITY_ID, set_eda
 from tests.support.node_runs import advance, at
 from tests.support.operator_messages import (
@@ -112,7 +113,7 @@ def found_contracts(parent, table):
 def found_trading(parent, table):
     options = "--start", DAYS[0], "--term", "wait=1d"
     office = trading_community.found(parent, "auction", *options, table=table)
-    advance(office.folder, at(32, 1))
+    advance(office.folder, at(32, 1), away_until_s=at(32))
     return office
 
 
@@ -150,7 +151,7 @@ def test_pieces_are_billed_and_corrected_like_a_table_even_after_a_restore(
 
 
 def test_an_allocation_is_compared_with_the_key_only_if_all_points_are_there(tmp_path):
-    office, paths = new_office(tmp_path, TABLE), []
+    office, paths = copy_office(new_office, tmp_path, TABLE), []
     for point, feeds_in in POINTS.items():
         values = invent_day(point, DAYS[0], feeds_in=feeds_in)
         shared = {start: min(wh, 5) for start, wh in values.items()}
@@ -195,7 +196,7 @@ def test_a_direction_is_needed_only_from_the_day_on_which_the_table_has_it(tmp_p
     [(sdat_e66, b"<Status>9", b"<Status>1"), (mscons, b"BGM+7+1+9", b"BGM+7+1+1")],
 )
 def test_close_asks_about_cancelled_readings_until_they_are_replaced(tmp_path, write, old, new):
-    folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
+    folder, values = copy_office(new_office, tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
     cancellation = gzip.compress(write(ADA, values, CREATED).replace(old, new))
     assert [held.reason for held in deliver(folder, [("x.gz", cancellation)]).held] == [
         Reason.CANCELLATION
@@ -212,7 +213,7 @@ def test_close_asks_about_cancelled_readings_until_they_are_replaced(tmp_path, w
 
 
 def test_a_cancellation_of_another_community_does_not_count(tmp_path):
-    folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
+    folder, values = copy_office(new_office, tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
     ours = sdat_e66(ADA, values, CREATED)
     theirs = ours.replace(b"<Status>9", b"<Status>1").replace(
         b"<Product>", b"<Community><CommunityID>X</CommunityID></Community><Product>"
@@ -224,7 +225,7 @@ def test_a_cancellation_of_another_community_does_not_count(tmp_path):
 
 
 def test_a_cancellation_without_a_time_counts_for_all_earlier_values(tmp_path):
-    folder = new_office(tmp_path, TABLE).folder
+    folder = copy_office(new_office, tmp_path, TABLE).folder
     head = mscons(ADA, {}, CREATED).replace(b"BGM+7+1+9", b"BGM+7+1+1")
     deliver(folder, [("x.txt", head), *list_deliveries({ADA: False}, DAYS[:1])])
     office = Office.open(folder)
@@ -232,7 +233,7 @@ def test_a_cancellation_without_a_time_counts_for_all_earlier_values(tmp_path):
 
 
 def test_only_the_messages_that_are_not_ours_are_held(tmp_path):
-    folder = new_office(tmp_path, TABLE).folder
+    folder = copy_office(new_office, tmp_path, TABLE).folder
 
     def write(point, day, community="OURS"):
         feeds_in = POINTS.get(point, False)
@@ -265,7 +266,7 @@ def test_only_the_messages_that_are_not_ours_are_held(tmp_path):
 
 
 def test_a_message_waits_if_the_archive_lacks_the_readings_that_it_changes(tmp_path):
-    folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
+    folder, values = copy_office(new_office, tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
     old, new, newest = ({start: wh + more for start, wh in values.items()} for more in range(3))
     assert list_held(folder, mscons(ADA, new, CREATED + STEP)) == []
     shutil.rmtree(folder / "inbox")
@@ -282,7 +283,7 @@ def test_a_message_waits_if_the_archive_lacks_the_readings_that_it_changes(tmp_p
 
 
 def test_a_deleted_archive_hides_neither_a_newer_version_nor_a_cancellation(tmp_path):
-    folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
+    folder, values = copy_office(new_office, tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
     other = {start: wh + 1 for start, wh in values.items()}
     first, second, third, fourth = (
         mscons(ADA, version, CREATED + age * STEP)
@@ -299,7 +300,7 @@ def test_a_deleted_archive_hides_neither_a_newer_version_nor_a_cancellation(tmp_
 
 def test_the_archive_of_a_lost_folder_brings_its_cancellations(tmp_path):
     folder, message = (
-        new_office(tmp_path, TABLE).folder,
+        copy_office(new_office, tmp_path, TABLE).folder,
         mscons(ADA, invent_day(ADA, DAYS[0]), CREATED),
     )
     lost = shutil.copytree(folder, tmp_path / "lost")
@@ -324,7 +325,7 @@ def test_a_repeated_message_is_imported_for_a_member_who_was_added_since(tmp_pat
 
 
 def test_messages_that_are_held_together_get_one_remedy_that_works(tmp_path):
-    folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
+    folder, values = copy_office(new_office, tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
     versions = values, dict.fromkeys(values, 70)
     files = [(f"{n}.txt", mscons(ADA, item, CREATED)) for n, item in enumerate(versions)]
     lines = list(describe_held(folder, deliver(folder, files).held))
@@ -344,7 +345,7 @@ def test_a_direction_completes_a_held_file_that_has_further_points(tmp_path):
 
 
 def test_only_a_part_of_a_members_day_awaits_later_messages(tmp_path):
-    office, path = new_office(tmp_path, TABLE), tmp_path / "a.xml"
+    office, path = copy_office(new_office, tmp_path, TABLE), tmp_path / "a.xml"
     values = invent_day(ADA, DAYS[0])
     half = dict(list(values.items())[:48])
     for point, own, expected in ((ADA, half, True), (ADA, values, False), ("AT99", half, False)):
@@ -364,7 +365,7 @@ def test_messages_are_never_taken_for_gross_values(tmp_path):
 
 
 def test_an_allocation_above_the_consumption_waits_for_its_correction(tmp_path):
-    folder, values = new_office(tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
+    folder, values = copy_office(new_office, tmp_path, TABLE).folder, invent_day(ADA, DAYS[0])
 
     def write(shared, created):
         return consumption_record(ADA, values, created, shared=values | shared)
@@ -386,7 +387,7 @@ def test_an_erasure_names_no_message_of_the_next_holder(tmp_path):
 
 
 def test_an_erasure_reaches_the_archive(tmp_path):
-    office = new_office(tmp_path, TABLE)
+    office = copy_office(new_office, tmp_path, TABLE)
     cancellation = mscons(BEN, {}, CREATED).replace(b"BGM+7+1+9", b"BGM+7+1+1")
     before = DAYS[0] - timedelta(1)
     list_held(
@@ -443,7 +444,7 @@ def test_a_held_file_whose_days_are_unknown_concerns_every_period(tmp_path):
 
 
 def test_the_setting_decides_which_community_is_ours(tmp_path):
-    folder = new_office(tmp_path, TABLE).folder
+    folder = copy_office(new_office, tmp_path, TABLE).folder
     set_eda(folder, 25, "office")
     theirs, ours = (
         write_allocation(ADA, DAYS[0], 5, community=name) for name in ("X", COMMUNITY_ID)
@@ -456,7 +457,7 @@ def test_the_setting_decides_which_community_is_ours(tmp_path):
 
 
 def test_our_message_replaces_a_newer_one_of_another_community(tmp_path):
-    folder = new_office(tmp_path, TABLE).folder
+    folder = copy_office(new_office, tmp_path, TABLE).folder
     set_eda(folder, 25, "office")
     theirs, ours = tmp_path / "theirs.xml", tmp_path / "ours.xml"
     theirs.write_bytes(write_allocation(ADA, DAYS[0], 9, CREATED + STEP, "X"))
@@ -482,5 +483,5 @@ def test_a_silent_plant_is_reported_until_it_feeds_in_again(tmp_path):
 def test_a_table_with_the_wrong_direction_is_rejected_for_that_reason(tmp_path):
     table = write_clean_table(tmp_path / "swapped.csv", {ADA: True}, DAYS[:1])
     with pytest.raises(InputError) as caught:
-        import_of(new_office(tmp_path, TABLE), [table], {}, estimates=False)
+        import_of(copy_office(new_office, tmp_path, TABLE), [table], {}, estimates=False)
     assert caught.value.problems[0].message_source.parameters["point"] == ADA

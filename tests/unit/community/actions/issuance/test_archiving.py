@@ -12,7 +12,7 @@ from pypdf import PdfReader
 from tests.support.archived_community import PERIOD, archive_november
 from tests.support.node_runs import at
 from tests.support.trading_community import day, day_file, run
-from tests.support.trading_invoices import list_documents, trade
+from tests.support.trading_invoices import catch_up, list_documents, trade
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.office import KEY, LEDGER, MARKET, Office, Task
@@ -242,7 +242,8 @@ def test_the_market_goes_on_and_rejects_readings_of_archived_days(folder):
 def test_no_market_leaves_entries_of_archived_slots(tmp_path, market):
     _, folder = archive_november(tmp_path, market)
     assert list_november(read_keys(folder)) == {f"archive/{PERIOD}"}
-    trade(folder, 34)
+    trade(folder, 33, 4)
+    catch_up(folder, 34)
     assert audit_ledger(folder / LEDGER).violations == []
 
 
@@ -250,9 +251,9 @@ def test_days_stay_live_until_their_certificates_have_expired(tmp_path, monkeypa
     monkeypatch.setitem(SCHEMES, "granular", replace(SCHEMES["granular"], valid_days=5))
     _, folder = archive_november(tmp_path, "auction", "--certificates", "granular")
     assert {f"archive/{PERIOD}", BILL, "use/m1/2026-11-30"} <= read_keys(folder)
-    trade(folder, 39)
+    catch_up(folder, 39)
     run("community", "close", folder, PERIOD)
     assert list_november(read_keys(folder)) == {f"archive/{PERIOD}"}
     assert verify(prove(folder / LEDGER, "use/m1/2026-11-30")).use
-    trade(folder, 40)
+    catch_up(folder, 40)
     assert audit_ledger(folder / LEDGER).violations == []

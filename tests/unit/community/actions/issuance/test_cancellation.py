@@ -14,6 +14,7 @@ from tests.support.community_folder import (
     SUNS,
     TODAY,
     day_file,
+    days_file,
     join,
     month,
     statement,
@@ -303,7 +304,8 @@ def test_a_correction_passes_another_periods_replacement_and_is_billed_later(
 ) -> None:
     key, parent, today = unlock(office.folder / KEY), office.folder.parent, date(2027, 1, 3)
     month(office)
-    take(office, *(day_file(parent, date(2026, 12, 1) + timedelta(n)) for n in range(62)))
+    days = (date(2026, 12, 1) + timedelta(n) for n in range(62))
+    take(office, days_file(parent / "winter.csv", days))
     for period in ("2026-11", "2026-12"):
         close(office, period, key, today)
     take(office, day_file(parent, date(2026, 11, 30), sun=0))

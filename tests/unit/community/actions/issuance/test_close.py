@@ -11,7 +11,18 @@ import pytest
 from msgspec import structs
 from pypdf import PdfReader
 from tests.support import community_folder
-from tests.support.community_folder import ADA, SUN, TODAY, day_file, join, month, new_office, take
+from tests.support.community_folder import (
+    ADA,
+    SUN,
+    TODAY,
+    day_file,
+    days_file,
+    join,
+    month,
+    new_office,
+    take,
+)
+from tests.support.folder_templates import copy_office
 from tests.support.tariff_settings import init
 
 from gridpact.community import clock
@@ -32,10 +43,14 @@ NO_FONT = "\U0010fffd"
 """A private-use character, which no installed font has."""
 
 
+def build_november(parent):
+    month(new_office(parent))
+
+
 @pytest.fixture
-def office(office):
-    month(office)
-    return office
+def office(tmp_path, monkeypatch):
+    monkeypatch.setattr(clock, "today", lambda *_: community_folder.BOOKED)
+    return copy_office(build_november, tmp_path)
 
 
 def run_close(office, **options):
@@ -261,8 +276,8 @@ def test_a_month_that_is_closed_after_a_later_one_bills_all_its_days(tmp_path, l
     key, september = unlock(office.folder / KEY), [date(2026, 9, day) for day in range(1, 31)]
 
     def import_days(days):
-        for day in days:
-            community_folder.take(office, community_folder.day_file(tmp_path, day))
+        if days := list(days):
+            take(office, days_file(tmp_path / "september.csv", days))
 
     community_folder.month(office)
     import_days(day for day in september if day.day not in late_days)
