@@ -7,6 +7,7 @@ invoiced.
 from __future__ import annotations
 
 import shutil
+from collections.abc import Callable
 from datetime import date
 from pathlib import Path
 
@@ -57,10 +58,13 @@ def record_trading(folder: Path) -> None:
     write_expected(folder, resume_trading)
 
 
-def resume_trading(folder: Path) -> dict[str, list[object]]:
+def resume_trading(
+    folder: Path, after_import: Callable[[Path], None] = lambda _: None
+) -> dict[str, list[object]]:
     """Trade the members' last day, and close October."""
     run_office(folder, "advance", "2024-10-04")
     run_office(folder, "import", "october.csv")
+    after_import(folder)
     run_office(folder, "advance", "2024-11-03")
     run_office(folder, "close", "2024-10")
     return read_october(folder)

@@ -7,15 +7,18 @@ import pytest
 from tests.released import offices
 from tests.released.community import bill_october, run_office
 from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, name_recording
+from tests.released.test_offices import resume_trading
+from tests.support.searches import search
 
 RESUME = {
     "community": bill_october,
     "contracts": offices.resume_contracts,
-    "trading": offices.resume_trading,
+    "trading": resume_trading,
 }
 EDITS = {"shared": 20, "delivered": 15, "fee_per_month": 4, "vat": '"standard"'}
 
 
+@search
 @pytest.mark.parametrize(
     "released", [path for part in RESUME for path in list_recordings(part)], ids=name_recording
 )

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import json
+from datetime import datetime
 
 import pytest
 from tests.released import books, consortium, offices
-from tests.released.community import run
+from tests.released.community import VIENNA, run, run_office
 from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, name_recording
+from tests.support.node_runs import advance
+from tests.support.searches import search, sized
 
 RESUME = {"contracts": offices.resume_contracts, "books": books.resume}
 
@@ -30,6 +33,18 @@ def audit(folder, expected, home="sonnfeld"):
     return report
 
 
+def skip_idle_weeks(folder):
+    """Jump over the rest of October, in which the trading community has no members."""
+    run_office(folder, "advance", "2024-10-04T03:00")
+    time_s = int(datetime(2024, 11, 2, 21, tzinfo=VIENNA).timestamp())
+    assert advance(folder / "sonnfeld", time_s, away_until_s=time_s) == []
+
+
+def resume_trading(folder):
+    """Bill October. Only the full size runs its idle weeks hour by hour."""
+    return offices.resume_trading(folder, sized(skip_idle_weeks, lambda _: None))
+
+
 def check_september(folder, expected):
     """Verify every document that the release issued, with the check code that it printed."""
     documents = list(folder.glob("sonnfeld/documents/2024-09/*.pdf"))
@@ -38,10 +53,11 @@ def check_september(folder, expected):
         run(folder, "verify", path, "--root", expected["check_code"])
 
 
+@search
 @pytest.mark.parametrize("released", list_recordings("trading"), ids=name_recording)
 def test_trading_community_bills_its_next_month(folder, expected):
     check_september(folder, expected)
-    assert offices.resume_trading(folder) == expected["october"]
+    assert resume_trading(folder) == expected["october"]
     assert len(audit(folder, expected)["predecessors"]) == 1
 
 

@@ -16,6 +16,7 @@ from tests.support.front_ends import open_front_end
 from tests.support.mail_server import PASSWORD, USER
 from tests.support.mailbox_cases import MemoryFolder, build_mail, set_eda
 from tests.support.monthly_run import list_mails, serve_mail
+from tests.support.searches import search, sized
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking
@@ -111,7 +112,7 @@ def build_trading(parent):
     for number in (29, 30):
         trading_invoices.trade(folder, number + 1)
         trading_invoices.report(folder, number)
-    trading_invoices.trade(folder, 32, 1)
+    trading_invoices.catch_up(folder, 32, 1)
     correction = trading_invoices.write_day(parent, 30, sun=0.75)
     return folder, correction, trading_invoices.TABLE.replace("Sun GmbH", "Sun AG")
 
@@ -578,9 +579,14 @@ def check_channels(user):
         assert used == user.channel or type(action).__name__ not in read_source_words(user.channel)
 
 
+def list_channels(omitted):
+    """Return the front ends to compare. The full size omits none."""
+    return [channel for channel in ("python", "command", "web") if channel != sized(omitted, None)]
+
+
 def compare_results(results):
     for name, expected in results[0].items():
-        assert [result[name] for result in results[1:]] == [expected] * 2, name
+        assert [result[name] for result in results[1:]] == [expected] * (len(results) - 1), name
 
 
 def prepare_real_files(office, now, **options):
@@ -626,6 +632,7 @@ def original(built, tmp_path, monkeypatch, mail_server):
     return folder
 
 
+@search
 def test_all_front_ends_give_equal_findings_and_records(
     mode, built, original, tmp_path, monkeypatch, mail_server
 ):
@@ -640,7 +647,8 @@ def test_all_front_ends_give_equal_findings_and_records(
     others |= {ReleaseFiles, ReplaceCopy}  # These need partners; see test_partner_copy.py.
     others |= {CastVote}  # This needs five validators; see test_member_votes.py.
     earlier, results = len(select_requests(original)), []
-    for channel in ("python", "command", "web"):
+    # Sharing has no actions of its own, and most tests of the pages use it.
+    for channel in list_channels(omitted={"sharing": "web"}.get(mode)):
         folder, mail_server.taken = copytree(original, tmp_path / channel / "c"), []
         with open_front_end(channel, folder) as user:
             set_up(user, table)
@@ -674,10 +682,11 @@ def test_all_front_ends_give_equal_findings_and_records(
     compare_with_books(folder, "ekr", 2026, REVERSE_CHARGE_KEYS)
 
 
-def test_all_front_ends_give_an_equal_monthly_run(original, tmp_path, mail_server):
+@search
+def test_all_front_ends_give_an_equal_monthly_run(mode, original, tmp_path, mail_server):
     community_folder.set_email(original, find_ada(original).id, "ada@example.com")
     earlier, results = len(select_requests(original)), []
-    for channel in ("python", "command", "web"):
+    for channel in list_channels(omitted={"trading": "command", "contracts": "web"}.get(mode)):
         folder, mail_server.taken = copytree(original, tmp_path / channel / "c"), []
         save_schedule(folder, Schedule(str(folder.with_name("backups"))))
         with open_front_end(channel, folder) as user:

@@ -1,6 +1,7 @@
 """Every route for every role: who may use it, and that no request ends in a server error.
 
 `routes.txt` lists the routes. Valid paths and the fields of forms come from following the links.
+At the small size, the kinds of folder that have the same route divide its users among them.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from lxml import html
 from structlog.testing import capture_logs
 from tests.support import contract_market, sepa_office, trading_invoices
 from tests.support.community_folder import KEY, day_file, unlock
-from tests.support.searches import cases, sized
+from tests.support.searches import cases, search, sized
 from tests.support.site_client import connect
 from tests.support.waiting import HANG_S
 
@@ -86,8 +87,8 @@ def compile_pattern(pattern):
 
 
 def read_table(kind):
-    """Return the users who may use each route of a kind of folder."""
-    table = {}
+    """Return the permitted users of each route of a kind of folder, and all kinds that have it."""
+    table, route_kinds = {}, {}
     for line in Path(__file__).with_name("routes.txt").read_text("utf-8").splitlines():
         if line and not line.startswith("#"):
             methods, pattern, kinds, *names = line.split()
@@ -95,24 +96,32 @@ def read_table(kind):
             # The treasurer is the owner and the office with one login.
             if {"owner", "office"} & set(users) and "treasurer" not in users:
                 users.append("treasurer")
-            if kind in kinds.replace("S", "SC"):
-                table |= {Route(method, pattern): users for method in methods.split(",")}
-    if kind == "C":
-        del table[Route("POST", "/me/contracts")]
-    return table
+            for route in (Route(method, pattern) for method in methods.split(",")):
+                is_in_contracts = route != Route("POST", "/me/contracts")
+                all_kinds = kinds.replace("S", "SC") if is_in_contracts else kinds
+                if kind in all_kinds:
+                    table[route], route_kinds[route] = users, all_kinds
+    return table, route_kinds
 
 
 class Server:
     """A served folder, its users, and the requests that its pages offer."""
 
     def __init__(self, kind, folder, client, app, credentials):
-        self.folder, self.client, self.app, self.table = folder, client, app, read_table(kind)
+        self.kind, self.folder, self.client, self.app = kind, folder, client, app
+        self.table, self.route_kinds = read_table(kind)
         self.site, self.credentials = app.state.get("site"), credentials
         self.offered: dict[Route, Request] = {}
         self.failures: list[str] = []
 
     def list_users(self, route):
         return [user for user in self.table[route] if user in self.credentials]
+
+    def select_share(self, route, items):
+        """Return this kind's share of a route's users or requests; each is in some kind's share."""
+        kinds = self.route_kinds[route]
+        first = (kinds.index(self.kind) + len(route.pattern)) % len(kinds)
+        return sized(items[first :: len(kinds)], items)
 
     def send(self, user, method, url, headers=None, **body):
         """Send a request, wait for its job, and record server errors and unescaped markup."""
@@ -386,7 +395,8 @@ def check_denied_requests(server):
     before, admitted = server.read_files(), []
     for route, users in server.table.items():
         path, query, fields = server.get_example(route)
-        for user in server.credentials.keys() - users:
+        others = sorted(server.credentials.keys() - users)
+        for user in server.select_share(route, others) if path.startswith("/office") else others:
             response = server.send(user, route.method, path, params=query, data=fields or None)
             # A member does not learn whether another member's document exists.
             is_hidden = (user, response.status_code) == ("neighbour", 404) and "owner" in users
@@ -420,7 +430,7 @@ def check_permitted_requests(server):
     rng = Random(0)
     for route in sorted(server.table):  # GET first, because POST may remove what a path names
         (path, _, fields), users = server.get_example(route), server.list_users(route)
-        for user in users:
+        for user in server.select_share(route, users) or users[:1]:
             response = server.send(user, route.method, path)
             assert not is_denied(response), (user, route)
             if "owner" in users and "neighbour" not in users:
@@ -428,10 +438,14 @@ def check_permitted_requests(server):
         send_bad_request(server, route, rng)
         if route.method == "POST":
             # Files take the place of text, and text takes the place of files.
-            server.send(users[0], "POST", path, files=dict.fromkeys([*fields, "files"], b"\xff"))
-            server.send(users[0], "POST", path, data=dict.fromkeys(FILE_FIELDS, "x"))
-        if route.method == "POST" and not path.startswith("/office"):
-            server.send(users[0], "POST", path, JSON, content=DEEP_JSON)
+            bodies = [
+                {"files": dict.fromkeys([*fields, "files"], b"\xff")},
+                {"data": dict.fromkeys(FILE_FIELDS, "x")},
+            ]
+            if not path.startswith("/office"):
+                bodies.append({"headers": JSON, "content": DEEP_JSON})
+            for body in server.select_share(route, bodies):
+                server.send(users[0], "POST", path, **body)
     assert not server.failures, "\n".join(server.failures)
 
 
@@ -472,6 +486,7 @@ def test_other_hosts_are_rejected(server, host):
     assert server.send("visitor", "GET", "/", {"host": host}).status_code in {400, 403}
 
 
+@search
 @pytest.mark.parametrize("kind", "STVWC")
 def test_denied_requests_change_nothing_and_permitted_ones_cause_no_server_error(
     kind, request, tmp_path
@@ -490,6 +505,7 @@ def test_many_malformed_requests_cause_no_server_error(kind, request, tmp_path):
         # The pages come last, and so must also show whatever the forms have accepted.
         for route in sorted(server.table, reverse=True):
             example = server.get_example(route)
-            for _ in range(sized(1, 4) + len(example.query) + len(example.fields)):
+            inputs = len(example.query) + len(example.fields)
+            for _ in range(sized(1 + inputs // 4, 4 + inputs)):
                 send_bad_request(server, route, rng)
         assert not server.failures, "\n".join(server.failures)

@@ -9,6 +9,7 @@ from itertools import permutations
 import pytest
 from tests.support.archived_community import PERIOD, TABLE
 from tests.support.node_runs import advance, at
+from tests.support.searches import cases
 from tests.support.trading_community import day, day_file, found, run
 from tests.support.trading_invoices import JANUARY, trade
 
@@ -28,6 +29,15 @@ STEPS = {
     ),
     "cancel": lambda folder: run("community", "cancel", folder, "2026-0001"),
 }
+ORDERS = [
+    ("move", "archive", "correct", "cancel"),
+    ("move", "cancel", "correct", "archive"),
+    ("archive", "cancel", "move", "correct"),
+    ("correct", "archive", "move", "cancel"),
+    ("correct", "cancel", "move", "archive"),
+    ("cancel", "archive", "correct", "move"),
+]
+"""Any three of the steps occur in each of their six orders."""
 
 
 def skip_to(folder, number, hour):
@@ -72,7 +82,9 @@ def after(invoiced, tmp_path_factory):
     return apply
 
 
-@pytest.mark.parametrize("order", list(permutations(STEPS)), ids="-".join)
+@cases(
+    "order", ORDERS, [order for order in permutations(STEPS) if order not in ORDERS], ids="-".join
+)
 def test_every_day_is_billed_once(after, tmp_path, order):
     folder = after(order)
     key = unlock(folder / KEY)
