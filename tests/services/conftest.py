@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import shutil
+import subprocess
+import sys
 from collections.abc import Callable, Iterator
+from contextlib import nullcontext
 from typing import Any
 
 import pytest
 from playwright.sync_api import Browser, sync_playwright
+from tests.support.forked_starts import HASH_SEEDS, IS_FORKED, ServerPool, start_by_fork
 from tests.support.waiting import HANG_S, extend_deadlines
 
 from gridpact.core.errors import InputError
@@ -61,3 +65,21 @@ def _generous_deadlines() -> Iterator[None]:
     """Wait for validator processes however slow they are."""
     with extend_deadlines((devnet, "STOP_WAITS_S"), (submission, "ANSWER_S")):
         yield
+
+
+@pytest.fixture(scope="session")
+def fork_servers() -> Iterator[ServerPool]:
+    with ServerPool() as pool:
+        if IS_FORKED:  # The imports must be over before a test starts a market's clock.
+            with start_by_fork(pool.fork):
+                for _ in range(HASH_SEEDS):
+                    subprocess.check_output([sys.executable, "-m", "gridpact", "--version"])
+        yield pool
+
+
+@pytest.fixture(autouse=True)
+def _forked_starts(fork_servers: ServerPool) -> Iterator[None]:
+    """Fork gridpact's processes after its imports. At full size, each gets a new interpreter."""
+    with start_by_fork(fork_servers.fork) if IS_FORKED else nullcontext():
+        yield
+    fork_servers.close_hosts()
