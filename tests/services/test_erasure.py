@@ -11,6 +11,7 @@ from datetime import date
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN, SUNNY
 from tests.support.erasure_cases import find_files
+from tests.support.forked_starts import IS_FORKED
 from tests.support.node_runs import HOUR_S, read_phase, read_value
 from tests.support.running_community import Processes
 from tests.support.searches import cases
@@ -33,7 +34,7 @@ from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import read_ledger
 
 DAY, PERIOD = date(2026, 6, 30), "2026-06"
-SPEED, OPENING_S, GATE_S = 1500, 55, 8
+SPEED, OPENING_S, GATE_S = 1500, (30 if IS_FORKED else 55), 8
 """Market seconds per second, and real time for the start of all processes and for orders."""
 TABLE = (
     "Name;Zählpunkt;Richtung;bis;Anlage (kWp)\n"

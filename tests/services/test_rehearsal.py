@@ -8,10 +8,13 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 import pytest
+from tests.support.forked_starts import IS_FORKED
 from tests.support.node_runs import wait_until
+from tests.support.searches import search, sized
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.core.errors import InputError
+from gridpact.lab.faults.rehearsal import office, schedule
 from gridpact.lab.faults.rehearsal.namespaces import Switch
 from gridpact.lab.faults.rehearsal.schedule import FAULTS
 
@@ -51,7 +54,15 @@ def test_a_partition_separates_hosts_until_it_heals(switch):
     assert connect("a", "c")
 
 
-@pytest.mark.usefixtures("switch")
+@pytest.fixture
+def short_waits(monkeypatch):
+    monkeypatch.setattr(schedule, "DURATION_S", sized((6, 12), schedule.DURATION_S))
+    if IS_FORKED:  # The founding then takes less than half as long.
+        monkeypatch.setattr(office, "OPENING_S", office.OPENING_S // 2)
+
+
+@search
+@pytest.mark.usefixtures("switch", "short_waits")
 def test_a_day_with_every_fault_and_a_lost_office_loses_nothing_and_bills_correctly(tmp_path):
     result = call("rehearse", "--days", 1, "--members", 3, "--speed", 900, "-o", tmp_path, "--json")
     report = result.json

@@ -15,6 +15,7 @@ import pytest
 from msgspec.structs import replace
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.contract_days import list_accepted
+from tests.support.forked_starts import IS_FORKED
 from tests.support.node_runs import HOUR_S, count_verdicts, read_phase, read_value
 from tests.support.running_community import Processes, count_energy, set_up_meter
 from tests.support.searches import cases
@@ -38,7 +39,7 @@ from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import read_ledger
 
 LAST_DAY, PERIOD = date(2026, 6, 30), "2026-06"
-OPENING_S, GATE_S, WAIT_S = 65, 12, 45
+OPENING_S, GATE_S, WAIT_S = (40 if IS_FORKED else 65), 12, 45
 """Real time for the start of all processes, for a standby's takeover, and for late readings."""
 ONE_WAY_MS = 25
 """Delay between sites. At the default of 5, Raft's signed heartbeats take a third of a core."""
