@@ -97,6 +97,13 @@ def page(issued: Invoices, browser: Browser) -> Iterator[Page]:
     context.close()
 
 
+@pytest.fixture(scope="module")
+def pool() -> Iterator[ProcessPoolExecutor]:
+    """A process that runs markets, because the browser occupies this one's event loop."""
+    with ProcessPoolExecutor(1, get_context("spawn")) as executor:
+        yield executor
+
+
 def check_file(page: Page, data: bytes, code: str) -> tuple[str, str]:
     """Submit a file and a check code; return the rejection reason and the displayed text."""
     page.set_input_files("#file", {"name": "x.pdf", "mimeType": "", "buffer": data})
@@ -194,9 +201,8 @@ def correct_november(home: Path, mode: str) -> list[tuple[Path, str]]:
 
 
 @pytest.mark.parametrize("mode", ["sharing", "trading", "contracts"])
-def test_corrected_invoices_verify_with_released_checkers(mode, browser, tmp_path) -> None:
-    with ProcessPoolExecutor(1, get_context("spawn")) as pool:
-        documents = pool.submit(correct_november, tmp_path, mode).result()
+def test_corrected_invoices_verify_with_released_checkers(mode, browser, pool, tmp_path) -> None:
+    documents = pool.submit(correct_november, tmp_path, mode).result()
     with browser.new_context() as context:
         page = context.new_page()
         for checker in list_recordings("checker.html"):
@@ -218,10 +224,10 @@ def test_an_invoice_in_francs_with_prices_by_time_of_day_is_proved(
     assert "28.11" in text  # 120 kWh at 0.12 and at 0.08, a fee of 2, and 8.1 % VAT
 
 
-def test_the_items_of_a_market_are_proved_and_cannot_be_changed(page: Page, tmp_path: Path) -> None:
-    # The browser occupies this process's event loop.
-    with ProcessPoolExecutor(1, get_context("spawn")) as pool:
-        folder = pool.submit(trading.invoice_november, tmp_path).result()
+def test_the_items_of_a_market_are_proved_and_cannot_be_changed(
+    page: Page, pool: ProcessPoolExecutor, tmp_path: Path
+) -> None:
+    folder = pool.submit(trading.invoice_november, tmp_path).result()
     for member in ("m2", "m3"):
         (document,) = trading.list_documents(folder, member)
         code = document.check_code
@@ -232,10 +238,11 @@ def test_the_items_of_a_market_are_proved_and_cannot_be_changed(page: Page, tmp_
 
 
 @pytest.fixture(scope="module")
-def archived(tmp_path_factory: pytest.TempPathFactory) -> list[ProofFile]:
+def archived(
+    pool: ProcessPoolExecutor, tmp_path_factory: pytest.TempPathFactory
+) -> list[ProofFile]:
     """Return the proofs of all archived bills of a trading community."""
-    with ProcessPoolExecutor(1, get_context("spawn")) as pool:
-        _, folder = pool.submit(archive_november, tmp_path_factory.mktemp("archive")).result()
+    _, folder = pool.submit(archive_november, tmp_path_factory.mktemp("archive")).result()
     with read_ledger(folder / LEDGER) as view:
         keys = [row.key for row in view.store.read_archive() if row.key.startswith("bill/")]
         return prove_states(view.store, keys)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from tests.support.node_runs import wait_until
@@ -15,8 +17,21 @@ from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
 
 
+@contextmanager
+def shell_for_jobs(folder: Path) -> Iterator[Callable[[str], str]]:
+    """Yield a shell that leaves `gridpact` to this process, unless it runs in the background."""
+    with shell(folder) as in_shell:
+
+        def run(command: str) -> str:
+            is_own = command.startswith("gridpact") and not command.endswith("&")
+            # A load test waits only briefly for validators, so it must start as slowly as they do.
+            return (runner(folder) if is_own and "load-test" not in command else in_shell)(command)
+
+        yield run
+
+
 def test_first_steps_of_validators(tmp_path: Path) -> None:
-    with shell(tmp_path) as run:
+    with shell_for_jobs(tmp_path) as run:
         follow("tutorials/first-validators.md", tmp_path, run)
 
 
@@ -29,7 +44,7 @@ def test_first_steps_of_a_researcher(tmp_path: Path) -> None:
 def test_the_demo_day_prints_the_documented_figures(tmp_path):
     page = (DOCS / "tutorials/demo-day.md").read_text(encoding="utf-8")
     [excerpt] = [text for kind, _, text in BLOCK.findall(page) if kind == "text"]
-    with shell(tmp_path) as run:
+    with shell_for_jobs(tmp_path) as run:
         output = " ".join(run("gridpact run --out out/demo").split())
         assert [line for line in excerpt.splitlines() if " ".join(line.split()) not in output] == []
         follow("tutorials/demo-day.md", tmp_path, run)
@@ -47,14 +62,12 @@ def test_first_steps_of_a_consortium(tmp_path):
         with read_ledger(tmp_path / "coop/ledger") as view:
             return {key for key, slot in view.scan("slot/", SlotState).items() if slot.trades}
 
-    with shell(tmp_path) as in_shell:
+    with shell_for_jobs(tmp_path) as in_shell:
 
         def run(command):
             command = re.sub(r"(?<=--port )710(\d)", lambda m: str(ports[int(m[1]) - 1]), command)
             if command.startswith("gridpact community members"):
                 wait_until(lambda: is_listening(rpc_socket_path(tmp_path / "sonnfeld")))
-            if command.startswith("gridpact") and not command.endswith("&"):
-                return in_process(command)
             return in_shell(f"{command} || true" if command.startswith("grep") else command)
 
         follow("tutorials/first-consortium.md", tmp_path, run, repeated=("grep", "tail"))

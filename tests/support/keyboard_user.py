@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from axe_playwright_python.sync_playwright import Axe
+from axe_playwright_python.base import AXE_SCRIPT
 from playwright.sync_api import Locator, Page
 from tests.support.chart_labels import list_label_faults
 from tests.support.searches import IS_FULL
@@ -18,15 +18,18 @@ TAB_STOPS_MAX = 150
 LIST_ELEMENT_KINDS = """[...document.querySelectorAll('body *')].map(element => [
     innerWidth, element.parentNode.tagName, element.tagName, element.getAttribute('class'),
     element.getAttribute('name'), element.getAttributeNames()].join())"""
+# The rest of axe-core's report is large, and Playwright is slow to transfer it.
+LIST_VIOLATIONS = "axe.run({resultTypes: ['violations']}).then(report => report.violations)"
 
 _checked_kinds: set[str] = set()
 
 
 def list_barriers(page: Page) -> list[str]:
     """Return axe-core's serious and critical findings, each with the markup that causes it."""
+    page.evaluate(AXE_SCRIPT)
     return [
         f"{violation['id']}: {node['html'][:200]}"
-        for violation in Axe().run(page).response["violations"]
+        for violation in page.evaluate(LIST_VIOLATIONS)
         if violation["impact"] in {"serious", "critical"}
         for node in violation["nodes"]
     ]
