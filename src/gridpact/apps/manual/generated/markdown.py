@@ -6,6 +6,7 @@ import ast
 import inspect
 import re
 from collections.abc import Iterable, Sequence
+from functools import cache
 from itertools import pairwise
 from textwrap import dedent
 
@@ -36,13 +37,18 @@ def _start_item(match: re.Match[str]) -> str:
     return f"- `{match[1]}`:" if match[1] else "- "
 
 
+@cache  # `getsource` parses the whole module for each class.
+def _parse_class(cls: type) -> ast.stmt:
+    return ast.parse(dedent(inspect.getsource(cls))).body[0]
+
+
 def read_field_docstrings(cls: type) -> dict[str, str]:
     """Return the docstrings of fields or enum members, which exist only in the source code."""
     docstrings = {}
     for base in reversed(cls.__mro__):
         if not base.__module__.startswith("gridpact."):
             continue
-        definition = ast.parse(dedent(inspect.getsource(base))).body[0]
+        definition = _parse_class(base)
         for statements in pairwise(ast.iter_child_nodes(definition)):
             match statements:
                 case (
