@@ -13,7 +13,8 @@ INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 LOCKED := $(INSTALL) --constraint constraints.txt
 PYTEST := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder --maxprocesses 4
 # TEST_TMP names a folder for the temporary files of all tests but the services, such as one in memory.
-RUN_PART = $(PYTEST) -n auto --part $(1) $(if $(TEST_TMP),--basetemp "$(TEST_TMP)/$(1)")
+# TEST_ENV has environment variables for the same tests.
+RUN_PART = env $(TEST_ENV) $(PYTEST) -n auto --part $(1) $(if $(TEST_TMP),--basetemp "$(TEST_TMP)/$(1)")
 SEEDS ?= 0:200
 SEED ?= 1
 COUNT ?= 100
