@@ -452,6 +452,12 @@ def test_a_manual_booking_warns_if_it_takes_the_place_of_a_lost_payment(folder):
     credit, debt, other = (SetOpeningBalances(row, JUNE) for row in ("m1;-10", "m1;10", "m3;-10"))
     actions = (WriteOff(["2026-0001"]), credit, debt, other)
     assert [is_warned(action) for action in actions] == [True, True, False, False]
+    with clicking(restored) as client:
+        pages = (
+            client.get(f"/office/payments/items/{list_adas(restored)[0].reference}"),
+            client.post("/office/payments/opening", data={"text": credit.text, "day": str(JUNE)}),
+        )
+    assert ['data-finding="booking_taken_as_repeated"' in page.text for page in pages] == [True] * 2
     do(restored, credit)
     book_payment(restored)
     assert (list_ids(restored), read_balances(restored)[0]) == ([], 10 * 10**9)

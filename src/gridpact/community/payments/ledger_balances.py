@@ -78,7 +78,7 @@ def check_balances(office: Office, entries: Mapping[int, Entry]) -> list[Finding
 
 
 def check_manual_bookings(office: Office, cents: Mapping[str, int], note: str) -> list[Finding]:
-    """Return a plan's findings about write-offs or opening balances in the members' favour."""
+    """Return the findings on write-offs or opening balances; positive cents credit a member."""
     repeated = _find_repeated_nano(office, cents)
     texts = (
         Message(

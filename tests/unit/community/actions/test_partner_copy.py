@@ -8,6 +8,7 @@ import sqlite3
 import time
 from contextlib import closing
 from pathlib import Path
+from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
@@ -338,6 +339,20 @@ def test_nothing_leaves_without_a_copy_unless_a_person_releases_it(partners):
     update_copy(office, unlock(office / KEY))
     partners.exchange()
     assert (list_held_back(office), read_status(partners.third).state) == ([], "current")
+
+
+def test_a_release_at_the_prompt_names_the_files_that_were_held_back(partners, monkeypatch):
+    office = partners.office
+    run("community", "close", office, PERIOD)
+    go_offline(partners)
+    monkeypatch.setattr(Office, "is_rehearsal", False)
+    assert call("community", "pay", office).code == 2
+    files, terminal = list_held_back(office), SimpleNamespace(isatty=lambda: True)
+    streams = SimpleNamespace(stdin=terminal, stderr=terminal)
+    monkeypatch.setattr("gridpact.apps.cli.office.runner.sys", streams)
+    monkeypatch.setattr("typer.confirm", lambda *_, **__: True)
+    printed = run("community", "pay", office)
+    assert {printed.count(str(path)) for path in files} == {1}
 
 
 def test_a_script_gets_no_sepa_file_and_sends_no_reminder_without_a_copy(partners, monkeypatch):

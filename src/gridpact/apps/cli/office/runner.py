@@ -116,11 +116,13 @@ class Runner:
         with progress_bar(str(action.title).lower(), quiet=self._quiet) as self.session.progress:
             outcome = execution.apply_plan(action, plan, self.session, request)
         if can_ask or self._strict:
-            return self._hold_back(outcome)
+            return self._hold_back(action, outcome)
         execution.require_released(action, self.office.folder, outcome.findings)
         return outcome
 
-    def _hold_back(self, outcome: ActionOutcome[Result]) -> ActionOutcome[Result]:
+    def _hold_back(
+        self, action: Action[Preview, Result], outcome: ActionOutcome[Result]
+    ) -> ActionOutcome[Result]:
         """Keep a command from printing files that no partner holds, unless a person agrees."""
         from gridpact.community.actions import execution
         from gridpact.community.actions.office_copy import ReleaseFiles
@@ -137,7 +139,8 @@ class Runner:
             raise build_stop(UNCONFIRMED, [Problem(self._name, text), Problem("", held.message)])
         request = execution.Request("command", execution.get_system_user())
         execution.perform(ReleaseFiles(), self.session, request)
-        return replace(outcome, findings=others)
+        released = action.check_released_files(self.office, outcome.result)
+        return replace(outcome, findings=others + [item for item in released if item not in others])
 
     def run(self, action: Action[Preview, Result]) -> ActionOutcome[Result]:
         """Plan and apply an action, and print its findings."""

@@ -124,6 +124,9 @@ def _render_item(request: WebRequest, reference: str, form: Form | None = None) 
     whole, rest = divmod(abs(item.open_cents), 100)
     point = get_context(request).translator.decimal_symbol
     is_free = amounts and not any(amount.due.sent or amount.due.waits_for for amount in amounts)
+    office, write_off_plan = finances.books.office, None
+    if is_free and office.has_partners:  # Only then can the ledger give a reason for a warning.
+        write_off_plan = WriteOff([reference]).plan(office, finances.today)
     return render(
         request,
         "office/payments/item.html",
@@ -135,7 +138,8 @@ def _render_item(request: WebRequest, reference: str, form: Form | None = None) 
         amounts=amounts,
         payable=amounts[0] if is_free else None,
         payments=payments,
-        late_payment=describe_late_payment(finances.books.office, reference),
+        late_payment=describe_late_payment(office, reference),
+        write_off_plan=write_off_plan,
         set_off_cents=item.paid_cents - sum(cents for _, cents in payments),
         preview=compute_item_digest(item),
         form=form or Form({"amount": f"{whole}{point}{rest:02}", "day": str(finances.today)}),
