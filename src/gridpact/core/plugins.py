@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 __all__ = ["list_plugins", "versions"]
 
 GROUPS = "markets", "quoting", "protocols", "meter_formats"
+_scan_packages = cache(entry_points)  # One scan of all installed packages serves every group.
 
 
 def list_plugins(group: str, known: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
@@ -42,6 +43,6 @@ def versions() -> tuple[str, ...]:
     return tuple(sorted({f"{dist.name} {dist.version}" for dist in distributions}))
 
 
-@cache  # this scans all installed packages, and is called for every meter file
+@cache  # this is called for every meter file
 def _find_entry_points(group: str) -> list[EntryPoint]:
-    return sorted(entry_points(group=f"gridpact.{group}"), key=lambda entry: entry.name)
+    return sorted(_scan_packages().select(group=f"gridpact.{group}"), key=lambda entry: entry.name)

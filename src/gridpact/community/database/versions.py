@@ -35,7 +35,9 @@ def list_written_tables(old: Version, new: Version) -> set[str] | None:
     """Return the tables that changed between two versions; None if another program has written."""
     tables: set[str] = set()
     for before, after, written in tuple(_commits):
-        if before == old != new:
+        if old == new:
+            break
+        if before == old:
             old = after
             tables |= written
     return tables if old == new else None

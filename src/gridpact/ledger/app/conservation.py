@@ -5,6 +5,8 @@ The handlers preserve these sums by construction; auditors verify them independe
 
 from __future__ import annotations
 
+from functools import cache, partial
+
 from gridpact.core.model import Phase, SlotReadings, SlotState
 from gridpact.ledger.allowances.balance import allowance_residuals
 from gridpact.ledger.app.transaction_types import LEAVES
@@ -32,20 +34,24 @@ def escrow_residual_nano(state: State) -> int:
         for key in state.group("account")
         if isinstance(account := state.entries[key].value, Account)
     )
+    # Each slot has entries of many members, and an audit repeats this pass at every barrier.
+    get_phase = cache(partial(_get_phase, state))
     for key, entry in state.entries.items():
-        leaf = LEAVES[key.partition("/")[0]]
+        namespace, _, rest = key.partition("/")
+        leaf = LEAVES[namespace]
         if leaf.held_nano is not None:
-            phase = _slot_of(state, key).phase if leaf.of_a_slot else Phase.OPEN
+            phase = get_phase(rest.partition("/")[2]) if leaf.of_a_slot else Phase.OPEN
             residual -= leaf.held_nano(entry.value, phase)
     return residual
 
 
-def _slot_of(state: State, key: str) -> SlotState:
-    _, _, market, start_s = key.split("/")
-    slot = state.entries[slot_key(market, int(start_s))].value
+def _get_phase(state: State, market_and_start: str) -> Phase:
+    market, start_s = market_and_start.split("/")
+    key = slot_key(market, int(start_s))
+    slot = state.entries[key].value
     if not isinstance(slot, SlotState):
         raise TypeError(key)
-    return slot
+    return slot.phase
 
 
 def energy_residual_wh(

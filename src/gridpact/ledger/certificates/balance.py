@@ -37,7 +37,6 @@ def certificate_residuals(state: State, days: Iterable[str]) -> list[str]:
     names. Holdings of closed accounts are deleted, so after a closure the held total may be lower.
     """
     problems = []
-    any_closure = any(key.startswith("closure/") for key in state.entries)
     for day in days:
         held: dict[tuple[str, str], int] = defaultdict(int)
         numbers: dict[tuple[str, int], list[tuple[int, int]]] = defaultdict(list)
@@ -60,22 +59,24 @@ def certificate_residuals(state: State, days: Iterable[str]) -> list[str]:
             runs.sort()
             if any(end > first for (_, end), (first, _) in pairwise(runs)):
                 problems.append(f"certificates of {device}, {day}, slot {index}: held twice")
-        problems += _sums_that_differ(state, day, held, left=any_closure)
+        problems += _sums_that_differ(state, day, held)
         problems += _beyond_metered(state, day)
         problems += _beyond_sold(state, day, traded)
     return problems
 
 
-def _sums_that_differ(
-    state: State, day: str, held: dict[tuple[str, str], int], *, left: bool
-) -> list[str]:
+def _has_closure(state: State) -> bool:
+    return any(key.startswith("closure/") for key in state.entries)
+
+
+def _sums_that_differ(state: State, day: str, held: dict[tuple[str, str], int]) -> list[str]:
     problems = []
     for key in state.group(f"zone-day/{day}"):
         sums, zone = state.entries[key].value, key.split("/")[1]
         for totals in sums.sources if isinstance(sums, ZoneDay) else ():
             outstanding = totals.issued - totals.retired - totals.expired - totals.withdrawn
             in_holdings = held.pop((zone, totals.technology), 0)
-            if in_holdings != outstanding and not (left and in_holdings < outstanding):
+            if in_holdings > outstanding or (in_holdings < outstanding and not _has_closure(state)):
                 text = f"{in_holdings} certificates are held, but {outstanding} are outstanding"
                 problems.append(f"{key}, {totals.technology}: {text}")
     return problems + [f"certificates of {source}, {day}: never issued" for source in sorted(held)]
@@ -157,7 +158,7 @@ def zone_residuals(state: State) -> list[str]:
     Over all days, certified energy must equal the certificates not withdrawn, plus the devices'
     carried remainders, minus their deficits. The check is skipped once any account has been closed.
     """
-    if any(key.startswith("closure/") for key in state.entries):
+    if _has_closure(state):
         return []
     energy_wh: dict[str, int] = defaultdict(int)
     unit_wh = {

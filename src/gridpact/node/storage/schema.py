@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sqlite3
+from functools import cache
 
 from gridpact.ledger.kernel.versions import is_newer, newer_gridpact
 from gridpact.node.storage import archive_table
@@ -50,6 +51,7 @@ def schema_of(db: sqlite3.Connection) -> list[tuple[str, ...]]:
     return sorted(db.execute(query, (PROOFS,)))
 
 
+@cache
 def expected_schema() -> list[tuple[str, ...]]:
     """Return the schema of this release."""
     db = sqlite3.connect(":memory:")

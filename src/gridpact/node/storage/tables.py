@@ -7,6 +7,7 @@ import hashlib
 import sqlite3
 import sys
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
 from itertools import takewhile
 from pathlib import Path
 from typing import Any, cast
@@ -255,6 +256,8 @@ class LedgerTables:
         if data is None:
             message = f"block {height} is not in this ledger, whose height is {self.height()}"
             raise InputError([Problem("height", message)])
+        with suppress(CodecError):  # Only the error message needs the query for the last writer.
+            return read_record(data)
         try:
             return read_record(data, self.last_writer)
         except CodecError as error:
