@@ -280,7 +280,7 @@ def test_audit_since_a_snapshot_detects_later_changes(
     month_later: tuple[Path, bytes],
 ) -> None:
     folder, data = month_later
-    with sqlite3.connect(folder / "ledger.sqlite") as database:
+    with closing(sqlite3.connect(folder / "ledger.sqlite")) as database, database:
         database.execute("DELETE FROM state WHERE key = 'party/eve'")
     violations = audit_ledger(folder, since=open_snapshot(data, "june.snapshot")).violations
     assert violations == ["state row 'party/eve' is missing"]

@@ -7,6 +7,7 @@ import json
 import shlex
 import sqlite3
 from collections import Counter
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -342,7 +343,7 @@ def test_two_days_are_traded_by_members_whose_votes_follow_their_conduct(tmp_pat
     assert [row["key"] for row in personal["scores"]] == ["score/home-4/local"]
     done = call("forget", "home-4", out / "ledger", "--seed", 7)
     assert done.code == 0, done.err
-    with sqlite3.connect(out / "ledger" / "ledger.sqlite") as store:
+    with closing(sqlite3.connect(out / "ledger" / "ledger.sqlite")) as store, store:
         payloads = [sealed for (sealed,) in store.execute("SELECT sealed FROM private_payloads")]
     assert payloads
     assert not any(b"home-4" in sealed for sealed in payloads), "others' contracts name it"

@@ -77,7 +77,7 @@ def test_audit_names_the_block_of_an_older_record(finished_run: Run, root: str) 
 def test_audit_finds_a_changed_bill(finished_run: Run, tmp_path: Path) -> None:
     copy = tmp_path / "ledger"
     shutil.copytree(finished_run.folder / "ledger", copy)
-    with sqlite3.connect(copy / "ledger.sqlite") as db:
+    with closing(sqlite3.connect(copy / "ledger.sqlite")) as db, db:
         db.execute(
             "UPDATE private_state SET value = zeroblob(length(value)) "
             "WHERE key LIKE 'bill/home-1/%'"
@@ -202,7 +202,7 @@ def test_absence_is_proved_and_presence_not_denied(
 
 
 def test_a_transaction_is_proved_with_its_verdict(finished_run: Run, tmp_path: Path) -> None:
-    with sqlite3.connect(finished_run.folder / "ledger" / "ledger.sqlite") as db:
+    with closing(sqlite3.connect(finished_run.folder / "ledger" / "ledger.sqlite")) as db, db:
         (transaction,) = db.execute("SELECT id FROM transactions WHERE seq = 40").fetchone()
     path = tmp_path / "tx.proof"
     done = call("prove", finished_run.folder, "--tx", transaction.hex(), "-o", path)
