@@ -9,8 +9,9 @@ from __future__ import annotations
 import gc
 import os
 from collections.abc import Callable, Generator, Iterator
-from functools import cache, partial
+from functools import cache, lru_cache, partial
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 import structlog
@@ -20,6 +21,7 @@ from hypothesis.internal.conjecture import providers
 
 pytest.register_assert_rewrite("tests.support")
 
+from tests.support.forked_starts import IS_FORKED, run_servers, start_by_fork  # noqa: E402
 from tests.support.searches import sized  # noqa: E402 - only after the registration
 
 # Elapsed time must not decide a test, so Hypothesis has no deadline and accepts slow generators.
@@ -97,6 +99,26 @@ def _cheap_argon2() -> Iterator[None]:
         patch.setattr(argon2id, "str", cheap)
         patch.setattr(argon2id, "kdf", cache(argon2id.kdf))
         patch.setattr(keyfile, "Effort", lambda: effort)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _verify_signatures_once() -> Iterator[None]:
+    """Remember valid signatures, which replicas and audits in this process all verify again."""
+    from gridpact.node.engine import signature_worker
+
+    verify = lru_cache(2**16)(signature_worker.crypto_sign_open)
+    with patch.object(signature_worker, "crypto_sign_open", verify):
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _forked_starts_in_rest(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Fork gridpact's processes as the services do. Shorter runs would not repay the server."""
+    if IS_FORKED and request.config.option.part == "rest":
+        with run_servers(1) as fork, start_by_fork(fork):
+            yield
+    else:
         yield
 
 

@@ -3,23 +3,25 @@
 from __future__ import annotations
 
 import shutil
-import subprocess
-import sys
 from collections.abc import Callable, Iterator
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from typing import Any
 
 import pytest
 from playwright.sync_api import Browser, sync_playwright
-from tests.support.forked_starts import HASH_SEEDS, IS_FORKED, ServerPool, start_by_fork
+from tests.support.forked_starts import HASH_SEEDS, IS_FORKED, Fork, run_servers, start_by_fork
 from tests.support.waiting import HANG_S, extend_deadlines
 
 from gridpact.core.errors import InputError
+from gridpact.lab.faults.rehearsal.namespaces import Switch
 from gridpact.node import devnet
 from gridpact.node.client import submission
 from gridpact.node.cometbft import find_program
+from gridpact.node.replica import newcomers, write_homes
 
 HANG_MS = 1000 * HANG_S
+ONE_WAY_MS = 25
+"""Delay between sites. At the default of 5, Raft's signed heartbeats take a third of a core."""
 
 
 @pytest.fixture
@@ -29,6 +31,16 @@ def cometbft() -> None:
         find_program()
     except InputError as error:
         pytest.skip(str(error))
+
+
+@pytest.fixture
+def switch():
+    try:
+        created = Switch()
+    except InputError as error:
+        pytest.skip(str(error))
+    with closing(created):
+        yield created
 
 
 @pytest.fixture(scope="module")
@@ -42,8 +54,9 @@ def browser() -> Iterator[Browser]:
     if program is None:
         pytest.skip("Chromium is missing; install chromium-headless-shell")
     quiet = ["--disable-background-networking", "--disable-component-update", "--disable-sync"]
+    options = [*quiet, "--js-flags=--no-turbofan --no-maglev"]  # Pages end before these repay.
     with sync_playwright() as driver:
-        chromium = driver.chromium.launch(executable_path=program, args=quiet, timeout=HANG_MS)
+        chromium = driver.chromium.launch(executable_path=program, args=options, timeout=HANG_MS)
         # Playwright has no timeout setting for a whole browser.
         chromium.new_context = _with_hang_timeout(chromium.new_context)
         chromium.new_page = _with_hang_timeout(chromium.new_page)
@@ -67,19 +80,21 @@ def _generous_deadlines() -> Iterator[None]:
         yield
 
 
+@pytest.fixture(autouse=True)
+def _distant_sites(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Configure the validators that this process founds. Other processes keep the default."""
+    monkeypatch.setitem(write_homes.__kwdefaults__, "one_way_ms", ONE_WAY_MS)
+    monkeypatch.setattr(newcomers, "ONE_WAY_MS", ONE_WAY_MS)
+
+
 @pytest.fixture(scope="session")
-def fork_servers() -> Iterator[ServerPool]:
-    with ServerPool() as pool:
-        if IS_FORKED:  # The imports must be over before a test starts a market's clock.
-            with start_by_fork(pool.fork):
-                for _ in range(HASH_SEEDS):
-                    subprocess.check_output([sys.executable, "-m", "gridpact", "--version"])
-        yield pool
+def fork() -> Iterator[Fork]:
+    with run_servers(HASH_SEEDS) as start:
+        yield start
 
 
 @pytest.fixture(autouse=True)
-def _forked_starts(fork_servers: ServerPool) -> Iterator[None]:
+def _forked_starts(request: pytest.FixtureRequest) -> Iterator[None]:
     """Fork gridpact's processes after its imports. At full size, each gets a new interpreter."""
-    with start_by_fork(fork_servers.fork) if IS_FORKED else nullcontext():
+    with start_by_fork(request.getfixturevalue("fork")) if IS_FORKED else nullcontext():
         yield
-    fork_servers.close_hosts()

@@ -39,18 +39,33 @@ def run_script(folder: Path, text: str) -> tuple[int, str, list[str]]:
     ("ending", "code"),
     [("", 0), ("sys.exit(2)", 2), ("1 / 0", 1), ("os.kill(os.getpid(), 9)", -signal.SIGKILL)],
 )
-def test_a_fork_has_the_result_of_a_new_interpreter(fork_servers, tmp_path, ending, code):
+def test_a_fork_has_the_result_of_a_new_interpreter(fork, tmp_path, ending, code):
     expected = run_script(tmp_path, REPORT + ending)
     assert expected[0] == code
-    with start_by_fork(fork_servers.fork, {"script.py"}):
+    with start_by_fork(fork, {"script.py"}):
         assert run_script(tmp_path, REPORT + ending) == expected
 
 
-def test_successive_forks_have_the_imports_but_different_hash_seeds(fork_servers, tmp_path):
+def test_successive_forks_have_the_imports_but_different_hash_seeds(fork, tmp_path):
     text = "import sys; print(hash(sys.modules['gridpact.node'].__name__))"
-    with start_by_fork(fork_servers.fork, {"script.py"}):
+    with start_by_fork(fork, {"script.py"}):
         codes, hashes, _ = zip(
             *(run_script(tmp_path, text) for _ in range(HASH_SEEDS)), strict=True
         )
     assert set(codes) == {0}
     assert len(set(hashes)) == (1 if os.environ.get("PYTHONHASHSEED", "").isdigit() else HASH_SEEDS)
+
+
+def test_a_fork_enters_the_network_of_its_host_and_its_own_process_group(fork, switch, tmp_path):
+    (script := tmp_path / "script.py").write_text(
+        "import os, sys\n"
+        "print('gridpact' in sys.modules, os.getpgrp() == os.getpid())\n"
+        "print(os.readlink('/proc/self/ns/net'))"
+    )
+    switch.add_host("a")
+    network = subprocess.check_output(switch.wrap("a", ["readlink", "/proc/self/ns/net"]))
+    with start_by_fork(fork, {"script.py"}):
+        output = subprocess.check_output(
+            switch.wrap("a", [sys.executable, script]), process_group=0
+        )
+    assert output == b"True True\n" + network

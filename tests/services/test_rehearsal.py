@@ -4,7 +4,7 @@ import os
 import signal
 import subprocess
 import sys
-from contextlib import closing, suppress
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -13,20 +13,8 @@ from tests.support.node_runs import wait_until
 from tests.support.searches import search, sized
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.core.errors import InputError
 from gridpact.lab.faults.rehearsal import office, schedule
-from gridpact.lab.faults.rehearsal.namespaces import Switch
 from gridpact.lab.faults.rehearsal.schedule import FAULTS
-
-
-@pytest.fixture
-def switch():
-    try:
-        created = Switch()
-    except InputError as error:
-        pytest.skip(str(error))
-    with closing(created):
-        yield created
 
 
 def list_processes_in(folder):

@@ -12,7 +12,6 @@ from contextlib import closing
 from datetime import date, timedelta
 
 import pytest
-from msgspec.structs import replace
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.contract_days import list_accepted
 from tests.support.forked_starts import IS_FORKED
@@ -33,7 +32,6 @@ from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.keys import bill_key, slot_key
 from gridpact.ledger.rules.timetable import Lapse, lapse_key
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node.membership.settings import read_settings, write_settings
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import read_ledger
@@ -41,8 +39,6 @@ from gridpact.operations.view import read_ledger
 LAST_DAY, PERIOD = date(2026, 6, 30), "2026-06"
 OPENING_S, GATE_S, WAIT_S = (40 if IS_FORKED else 65), 12, 45
 """Real time for the start of all processes, for a standby's takeover, and for late readings."""
-ONE_WAY_MS = 25
-"""Delay between sites. At the default of 5, Raft's signed heartbeats take a third of a core."""
 POWERS_KW = {"m1": (1, 0), "m2": (0, 2.5), "m3": (0.8, 0)}
 NODE_FILES = ("signer", "*.wal", "cometbft/data")
 """Files that the manual says to move into a restored backup."""
@@ -182,8 +178,6 @@ def test_members_trade_through_kills_and_get_invoices(tmp_path, processes, reque
         wait_for_delivery(nodes.get(name, witness), find_undelivered())
 
     for name, folder in nodes.items():
-        if engine == "weighted-raft":
-            write_settings(folder, replace(read_settings(folder), one_way_ms=ONE_WAY_MS))
         processes.start(name, "node", folder)
     admit(office, build_table())
     office_port, witness_port = free_ports("127.0.0.1", 2)

@@ -4,6 +4,7 @@
 """
 
 import atexit
+import ctypes
 import gc
 import json
 import os
@@ -13,12 +14,14 @@ import signal
 import socket
 import sys
 import threading
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 
 from tests.support.forked_starts import (
     MESSAGE_BYTES_MAX,
     PR_SET_PDEATHSIG,
+    READY,
     Request,
     request_fork,
     set_process_option,
@@ -39,6 +42,16 @@ PACKAGES = (
     "apps.cli.office",
     "apps.meter",
 )
+MODULES = (
+    "gridpact.lab.workload",
+    "gridpact.simulation.outsourcing.providers.worker",
+    "httpx",
+    "jinja2",
+    "litestar",
+    "pydantic.type_adapter",  # for Typer
+    "pydantic.fields",
+    "uvicorn",
+)
 SIGNER = "gridpact.node.signer"
 
 
@@ -47,9 +60,18 @@ def _import_packages() -> None:
     for name in PACKAGES:
         package = import_module(f"gridpact.{name}")
         for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
-            if not module.name.endswith("__main__"):
+            if not module.name.endswith(("__main__", ".kernels")):  # Kernels import numba.
                 import_module(module.name)
+    for name in MODULES:
+        import_module(name)
     gc.freeze()  # A collection in a fork would copy the memory pages of all imported code.
+
+
+def _enter_host(pid: int) -> None:
+    for kind in ("user", "net"):
+        with Path(f"/proc/{pid}/ns/{kind}").open("rb") as namespace:
+            if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0):
+                raise OSError(ctypes.get_errno(), f"setns failed for {namespace.name}")
 
 
 def _serve(connection: socket.socket) -> Request:
@@ -73,6 +95,10 @@ def _serve(connection: socket.socket) -> Request:
     request = Request(*json.loads(message))
     if request.has_own_session:
         os.setsid()
+    if request.process_group != -1:
+        os.setpgid(0, request.process_group)
+    if request.host_pid:
+        _enter_host(request.host_pid)
     if request.ends_with_parent:
         set_process_option(PR_SET_PDEATHSIG, signal.SIGKILL)
     for number, stream in enumerate(streams):
@@ -107,10 +133,13 @@ def _exit(code: int) -> None:
 
 def _run_with_own_server(request: Request) -> None:
     """Run a program with a server for its signer, which must be in the same process group."""
+    if SIGNER in request.arguments:
+        _run(request)
+        return
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     if os.fork():
         theirs.close()
-        with ours, start_by_fork(lambda _, *start: request_fork(ours, *start), {SIGNER}):
+        with ours, start_by_fork(partial(request_fork, ours), {SIGNER}):
             _run(request)
     else:
         ours.close()
@@ -119,8 +148,10 @@ def _run_with_own_server(request: Request) -> None:
 
 if __name__ == "__main__":
     _import_packages()
+    client = socket.socket(fileno=int(sys.argv[1]))
+    client.send(READY)
     try:
-        _run_with_own_server(_serve(socket.socket(fileno=int(sys.argv[1]))))
+        _run_with_own_server(_serve(client))
     except SystemExit as end:
         if not isinstance(end.code, int):
             raise

@@ -8,6 +8,7 @@ import ctypes
 import inspect
 import json
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -28,10 +29,17 @@ PROGRAMS = {
     "gridpact",
     "gridpact.node",
     "gridpact.node.cometbft",
+    "gridpact.node.signer",
+    "gridpact.lab.faults.kill_writer",
     "gridpact.lab.faults.rehearsal.feeder.shell",
     "gridpact.lab.faults.rehearsal.receipts",
+    "gridpact.lab.faulty_providers",
     "gridpact.markets.microgrid.agents.validator",
+    "gridpact.simulation.outsourcing.providers",
     "gridpact.simulation.runner.carbon_validator",
+    "tests.released.shifted",
+    "faulty_provider.py",
+    "late_writer.py",
     "rash_validator.py",
     "skewed_validator.py",
     "stale_validator.py",
@@ -39,11 +47,11 @@ PROGRAMS = {
 HASH_SEEDS = 2
 """Number of servers that take turns, so that the validators of a network order sets differently."""
 END_WITH_PARENT = ("setpriv", "--pdeathsig", "KILL")
+ENTER_HOST = re.compile(r"nsenter --target (\d+) --user --net --preserve-credentials")
 PIPE_ENDS = ("p2cread", "p2cwrite", "c2pread", "c2pwrite", "errread", "errwrite")
+READY = b"ready"
 MESSAGE_BYTES_MAX = 2**17
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
-Wrapper = tuple[str, ...]
-"""The part of a command before the interpreter, such as `nsenter` with its options."""
 
 _execute_child = subprocess.Popen._execute_child
 _lock = threading.Lock()
@@ -57,7 +65,15 @@ class Request(NamedTuple):
     folder: str
     environment: dict[str, str]
     has_own_session: bool
+    process_group: int
+    """The group to join, with 0 for a new one and -1 for that of the server."""
     ends_with_parent: bool
+    host_pid: int
+    """The process whose user and network namespaces the program enters, or 0."""
+
+
+Fork = Callable[[Request, list[int]], int]
+"""Starts a program with these standard streams, and returns its process ID."""
 
 
 def set_process_option(option: int, value: int) -> None:
@@ -80,12 +96,12 @@ def request_fork(server: socket.socket, request: Request, streams: list[int]) ->
 
 
 @contextmanager
-def _run_server(wrapper: Wrapper) -> Iterator[socket.socket]:
+def _run_server() -> Iterator[socket.socket]:
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     ours.settimeout(HANG_S)
     with theirs:
         process = subprocess.Popen(
-            [*wrapper, sys.executable, "-m", "tests.support.fork_server", str(theirs.fileno())],
+            [sys.executable, "-m", "tests.support.fork_server", str(theirs.fileno())],
             cwd=Path(__file__).parents[2],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
@@ -95,26 +111,15 @@ def _run_server(wrapper: Wrapper) -> Iterator[socket.socket]:
         yield ours
 
 
-class ServerPool(ExitStack):
-    """Starts servers on demand. A host in a network namespace has one of its own."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self._servers: dict[tuple[Wrapper, int], socket.socket] = {}
-        self._turns = cycle(range(HASH_SEEDS))
-        self._hosts = self.enter_context(ExitStack())
-
-    def fork(self, wrapper: Wrapper, request: Request, streams: list[int]) -> int:
-        key = (wrapper, 0 if wrapper else next(self._turns))
-        if key not in self._servers:
-            stack = self._hosts if wrapper else self
-            self._servers[key] = stack.enter_context(_run_server(wrapper))
-        return request_fork(self._servers[key], request, streams)
-
-    def close_hosts(self) -> None:
-        """End the servers in namespaces, which would otherwise keep these alive."""
-        self._hosts.close()
-        self._servers = {key: server for key, server in self._servers.items() if not key[0]}
+@contextmanager
+def run_servers(count: int) -> Iterator[Fork]:
+    """Yield a function that forks from each of `count` servers in turn."""
+    with ExitStack() as stack:
+        servers = [stack.enter_context(_run_server()) for _ in range(count)]
+        for server in servers:  # The imports must be over before a test starts a market's clock.
+            assert server.recv(MESSAGE_BYTES_MAX) == READY
+        turns = cycle(servers)
+        yield lambda request, streams: request_fork(next(turns), request, streams)
 
 
 def _select_python_settings(environment: Mapping[str, str]) -> dict[str, str]:
@@ -124,11 +129,9 @@ def _select_python_settings(environment: Mapping[str, str]) -> dict[str, str]:
 _PYTHON_SETTINGS = _select_python_settings(os.environ)
 
 
-def _build_request(
-    call: Mapping[str, Any], programs: Collection[str]
-) -> tuple[Wrapper, Request] | None:
-    """Return the wrapper and the request for a call of `Popen`, or None if no fork can serve it."""
-    if not isinstance(call["args"], list | tuple) or sys.executable not in call["args"][:-2]:
+def _build_request(call: Mapping[str, Any], programs: Collection[str]) -> Request | None:
+    """Return the request for a call of `Popen`, or None if no fork can serve it."""
+    if not isinstance(call["args"], list | tuple) or sys.executable not in call["args"][:-1]:
         return None
     command = list(map(os.fsdecode, call["args"]))
     index = command.index(sys.executable)
@@ -137,38 +140,35 @@ def _build_request(
         wrapper = wrapper[: -len(END_WITH_PARENT)]  # A fork would not inherit this setting.
     environment = dict(os.environ if call["env"] is None else call["env"])
     is_listed = (arguments[1] if arguments[0] == "-m" else Path(arguments[0]).name) in programs
-    has_other_options = any(call[name] for name in ("preexec_fn", "pass_fds", "uid", "gid")) or any(
-        call[name] != -1 for name in ("umask", "process_group")
-    )
+    options = (call[name] for name in ("preexec_fn", "pass_fds", "uid", "gid"))
+    has_other_options = any(options) or call["umask"] != -1
     # A server that starts now inherits this process's settings, so these must be unchanged too.
     has_other_settings = any(
         _select_python_settings(source) != _PYTHON_SETTINGS for source in (environment, os.environ)
     )
-    has_other_wrapper = bool(wrapper) and wrapper[0] != "nsenter"
-    if not is_listed or has_other_options or has_other_settings or has_other_wrapper:
+    host = ENTER_HOST.fullmatch(" ".join(wrapper))
+    if not is_listed or has_other_options or has_other_settings or (wrapper and not host):
         return None
     folder = str(Path(call["cwd"] or ".").resolve())
-    request = Request(arguments, folder, environment, call["start_new_session"], ends_with_parent)
-    return wrapper, request
+    session, group = call["start_new_session"], call["process_group"]
+    host_pid = int(host[1]) if host else 0
+    return Request(arguments, folder, environment, session, group, ends_with_parent, host_pid)
 
 
 @contextmanager
-def start_by_fork(
-    fork: Callable[[Wrapper, Request, list[int]], int], programs: Collection[str] = PROGRAMS
-) -> Iterator[None]:
-    """Let `Popen` start these modules and scripts with `fork`, which returns a process ID."""
+def start_by_fork(fork: Fork, programs: Collection[str] = PROGRAMS) -> Iterator[None]:
+    """Let `Popen` start these modules and scripts with `fork`."""
     signature = inspect.signature(_execute_child)
 
     def execute_child(process: subprocess.Popen[Any], *arguments: Any) -> None:
         call = signature.bind(process, *arguments).arguments
-        if (start := _build_request(call, programs)) is None:
+        if (request := _build_request(call, programs)) is None:
             _execute_child(process, *arguments)
             return
-        wrapper, request = start
         ends = (call["p2cread"], call["c2pwrite"], call["errwrite"])
         streams = [number if end == -1 else end for number, end in enumerate(ends)]
         with _lock:
-            process.pid = fork(wrapper, request, streams)
+            process.pid = fork(request, streams)
         process._child_created = True
         process._close_pipe_fds(*(call[name] for name in PIPE_ENDS))
 

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import ctypes
 import os
+import platform
 import shlex
+import struct
+import sys
 from collections import Counter, defaultdict
 from collections.abc import Generator
 from pathlib import Path
@@ -11,6 +15,11 @@ from pathlib import Path
 import pytest
 from tests.support import suite
 from tests.support.searches import FULL_SIZE_SETTING, IS_FULL
+
+TIME_SLICES_MS = {"quick": 50, "services": 10, "rest": 50}
+"""A process with a shorter slice interrupts the others, as the services must for their timeouts."""
+SCHED_SETATTR = {"x86_64": 314, "aarch64": 274}
+"""The number of the system call, which only recent C libraries wrap."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -24,6 +33,19 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     if config.option.part and config.args_source != pytest.Config.ArgsSource.ARGS:
         config.pluginmanager.register(PartRunner(config.option.part, config.rootpath))
+        request_time_slice(TIME_SLICES_MS[config.option.part])
+
+
+def request_time_slice(slice_ms: int) -> None:
+    """Ask Linux to switch less often between this process, with its children, and other ones.
+
+    Each switch costs Python the contents of the processor's caches. Kernels before 6.12 ignore the
+    request, and a failure is harmless too.
+    """
+    if sys.platform == "linux" and (number := SCHED_SETATTR.get(platform.machine())):
+        # The fields are size, policy, flags, nice, priority, runtime, deadline and period.
+        fields = 48, os.SCHED_OTHER, 0, os.nice(0), 0, slice_ms * 10**6, 0, 0
+        ctypes.CDLL(None).syscall(number, 0, struct.pack("IIQiIQQQ", *fields), 0)
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
@@ -32,8 +54,9 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     if reports:
         terminalreporter.section("to repeat a failure")
     setting = f"{FULL_SIZE_SETTING}=1 " if IS_FULL else ""
+    part = "--part rest " if terminalreporter.config.option.part == "rest" else ""  # for the forks
     for test in dict.fromkeys(report.nodeid for report in reports):
-        terminalreporter.line(f"{setting}.venv/bin/python -m pytest {shlex.quote(test)}")
+        terminalreporter.line(f"{setting}.venv/bin/python -m pytest {part}{shlex.quote(test)}")
 
 
 def read_processor_s() -> float:
