@@ -9,6 +9,7 @@ from __future__ import annotations
 import inspect
 import json
 import pkgutil
+from enum import EnumType
 from pathlib import Path
 
 import pytest
@@ -54,7 +55,8 @@ def find_problems(name, record):
         return ["does not resolve"]
     members = record.get("members", ())
     problems = [f"lost the member {member}" for member in members if not has_member(target, member)]
-    if record.get("parameters") is not None:
+    # The signature of an enumeration is Python's own, and differs between its versions.
+    if record.get("parameters") is not None and not isinstance(target, EnumType):
         problems += find_call_problems(target, record["parameters"])
     return problems
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sqlite3
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
@@ -105,7 +106,10 @@ class MeterStore:
         self.path, self._limits = path, limits
         try:
             self._database = sqlite3.connect(path, isolation_level=None, timeout=10)
-            self._create_tables()
+            with ExitStack() as on_error:
+                on_error.callback(self._database.close)
+                self._create_tables()
+                on_error.pop_all()
         except sqlite3.DatabaseError as error:
             text = f"cannot be opened: {error}. Check the disk, or name another file as `keep`."
             raise StoreError(f"{path}: {text}") from error

@@ -61,9 +61,8 @@ def connect(folder: Path | None) -> sqlite3.Connection:
     if folder is not None:
         folder.mkdir(exist_ok=True)
         (folder / FILE).touch(OWNER_ONLY)  # it reveals personal consumption
-    db = sqlite3.connect(
-        folder / FILE if folder else ":memory:", 60, isolation_level=None, check_same_thread=False
-    )
+    path = folder / FILE if folder else ":memory:"
+    db = sqlite3.connect(path, timeout=60, isolation_level=None, check_same_thread=False)
     try:
         db.executescript(f"BEGIN IMMEDIATE; {_SCHEMA} COMMIT;")
     except sqlite3.Error:
