@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import secrets
 import sqlite3
-import weakref
 from contextlib import contextmanager
 from enum import StrEnum
 from itertools import chain
@@ -88,7 +87,6 @@ class Accounts:
         path.touch(OWNER_ONLY)
         self.file = path
         self._db = sqlite3.connect(path, check_same_thread=False)
-        weakref.finalize(self, self._db.close)  # A site keeps it open for as long as it exists.
         self._db.executescript(f"PRAGMA foreign_keys = ON; {SCHEMA}")
         self._lock = Lock()
 

@@ -7,7 +7,6 @@ serves both. The readings are shown only to the member and are never billed.
 from __future__ import annotations
 
 import sqlite3
-import weakref
 from threading import Lock
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -69,7 +68,6 @@ class Devices:
         self._currency = currency
         self._now_s, self._lock = now_s, Lock()
         self._db = sqlite3.connect(path, check_same_thread=False)
-        weakref.finalize(self, self._db.close)  # A site keeps it open for as long as it exists.
         self._db.executescript(_SCHEMA)
 
     def describe(self) -> Market:

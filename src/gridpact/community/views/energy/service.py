@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sqlite3
-import weakref
 from collections import defaultdict
 from collections.abc import Callable, Hashable
 from contextlib import AbstractContextManager, suppress
@@ -267,7 +266,6 @@ class History:
         if self._db is None:
             with self._read_ledger():  # the cache's folder must not precede a simulation's ledger
                 self._db, self._followed_office = cache.connect(folder), None
-            weakref.finalize(self, self._db.close)  # Any read opens it, even one after `close`.
         stamp, self._results = read_stamp(self._ledger), {}
         # Locking the cache first keeps another server from moving it beyond this snapshot.
         self._db.execute("BEGIN IMMEDIATE")
