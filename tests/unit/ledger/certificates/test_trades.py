@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import msgspec
+import pytest
 from tests.support.certificate_harness import CertificateBench
 from tests.support.ledger_harness import DAY, MARKET, SLOT
 
 from gridpact.core.codec import decode
 from gridpact.core.model import AccountMode, BillLine, LineKind, Phase
 from gridpact.core.model.certificate_schemes import SCHEMES
-from gridpact.core.model.certificates import Holding
+from gridpact.core.model.certificates import Holding, ZoneDay
 from gridpact.ledger.certificates.balance import certificate_residuals
 from gridpact.ledger.certificates.keys import holding_key
+from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.settlement import trade_id
 
 
@@ -112,6 +114,26 @@ def test_an_audit_finds_more_certificates_than_a_trade_had_energy() -> None:
     assert certificate_residuals(state, [DAY]) == [
         f"certificates of sun, {DAY}, slot 0: exceed the energy sold in trade 1"
     ]
+
+
+@pytest.mark.parametrize(
+    ("more_issued", "has_closure", "problems"),
+    [(0, False, 0), (1, False, 1), (-1, False, 1), (1, True, 0), (-1, True, 1)],
+)
+def test_a_closed_account_explains_only_missing_certificates(more_issued, has_closure, problems):
+    bench, replace = CertificateBench(SCHEMES["granular"]), msgspec.structs.replace
+    trade_energy(bench)
+    bench.accept(bench.issue(900))
+    bench.barrier()
+    state = bench.application.state
+    (key,) = state.group(f"zone-day/{DAY}")
+    entry = state.entries[key]
+    (source,) = entry.value.sources
+    totals = ZoneDay([replace(source, issued=source.issued + more_issued)])
+    state.put(key, replace(entry, value=totals))
+    if has_closure:
+        state.put(closure_key("gone"), entry)  # The audit reads only the key.
+    assert len(certificate_residuals(state, [DAY])) == problems
 
 
 def test_producer_keeps_all_certificates_without_with_trades() -> None:
