@@ -1,8 +1,11 @@
 """Requests and confirmations of erasures, with their golden cases, and a search for remains."""
 
+from contextlib import suppress
+
 from tests.support.ledger_harness import AUDITOR, OPERATOR, Bench
 from tests.support.lifecycle_cases import pass_barrier
 
+from gridpact.core.files import walk_files
 from gridpact.ledger.accounts.erasures import ErasureRequest, NameErasure
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 
@@ -38,12 +41,13 @@ def world():
 
 def find_files(folder, needles):
     """Return the files under a folder that contain any of the byte strings."""
-    contents = ((path, path.read_bytes()) for path in sorted(folder.rglob("*")) if path.is_file())
-    return [
-        path.relative_to(folder).as_posix()
-        for path, data in contents
-        if any(needle in data for needle in needles)
-    ]
+    names = []
+    for path in sorted(walk_files(folder)):
+        with suppress(FileNotFoundError):  # A running node replaces files.
+            data = path.read_bytes()
+            if any(needle in data for needle in needles):
+                names.append(path.relative_to(folder).as_posix())
+    return names
 
 
 def _request_rows(make, _):

@@ -49,6 +49,15 @@ def read_text(path: Path | Traversable) -> str:
     raise InputError([Problem(where, reason)])
 
 
+def walk_files(folder: Path) -> Iterator[Path]:
+    """Yield the regular files under a folder that a running program may be changing.
+
+    Unlike `Path.rglob` in Python 3.11, this skips a subfolder that is deleted meanwhile.
+    """
+    for parent, _, names in os.walk(folder):
+        yield from filter(Path.is_file, (Path(parent, name) for name in names))
+
+
 def make_folder(path: Path) -> None:
     """Create a folder and its parents unless they exist.
 

@@ -11,6 +11,7 @@ from gridpact.core.errors import StoreError
 from gridpact.core.files import (
     OWNER_ONLY,
     take_lock,
+    walk_files,
     write_atomically,
     write_durably,
     written_aside,
@@ -134,3 +135,14 @@ def test_a_pipe_stays_a_pipe(tmp_path: Path) -> None:
     assert os.read(reader, 100) == b"all of it"
     os.close(reader)
     assert pipe.is_fifo()
+
+
+def test_a_walk_skips_a_folder_that_is_deleted_meanwhile(tmp_path):
+    for name in ("a", "kept/b", "scratch/c"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).touch()
+    paths = walk_files(tmp_path)
+    assert next(paths) == tmp_path / "a"
+    (tmp_path / "scratch/c").unlink()
+    (tmp_path / "scratch").rmdir()
+    assert list(paths) == [tmp_path / "kept/b"]

@@ -16,6 +16,7 @@ from typing import NamedTuple
 
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.core.errors import GridpactError
+from gridpact.core.files import walk_files
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.lab.benches.community import write_members
 from gridpact.lab.benches.day import Figures
@@ -126,5 +127,8 @@ def _read_usage(home: Path, session: int) -> _Usage:
             for status in process.glob("task/*/status"):
                 counter = status.read_text().partition("\nvoluntary_ctxt_switches:")[2]
                 wake_ups += int(counter.split()[0])
-    size = sum(path.stat().st_size for path in home.rglob("*") if path.is_file())
+    size = 0
+    for path in walk_files(home):
+        with suppress(FileNotFoundError):  # A running node replaces files.
+            size += path.stat().st_size
     return _Usage(processor_s, wake_ups, size)

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from gridpact.core.files import walk_files
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.node.engine import clock
 from gridpact.node.membership.layout import LEDGER
@@ -57,7 +58,7 @@ def _compute_age_days(ledger: LedgerFacts) -> float:
 
 def _measure_bytes(folder: Path) -> int:
     total = 0
-    for path in folder.rglob("*"):
+    for path in walk_files(folder):
         with suppress(OSError):  # a running node deletes temporary files
             total += path.lstat().st_size
     return total

@@ -8,6 +8,7 @@ from contextlib import suppress
 from datetime import date
 from pathlib import Path
 
+from gridpact.core.files import walk_files
 from gridpact.lab.faults.history import Chain, History, Write, list_divergences, whole_chain
 from gridpact.lab.faults.rehearsal.documents import list_stored
 from gridpact.lab.faults.rehearsal.invoices import Recomputation
@@ -83,7 +84,7 @@ def search_folders(folders: Iterable[Path], secrets: Mapping[str, Sequence[str]]
     """Describe each file whose bytes have one of the secrets, in upper or lower case."""
     problems = []
     for folder in folders:
-        for path in sorted(filter(Path.is_file, folder.rglob("*"))):
+        for path in sorted(walk_files(folder)):
             with suppress(FileNotFoundError):  # A running node replaces files.
                 data = path.read_bytes().lower()
                 problems += [
