@@ -91,7 +91,7 @@ def check_manual_bookings(office: Office, cents: Mapping[str, int], note: str) -
         if person.id in repeated
     )
     return [
-        *list_findings("booking_taken_as_repeated", Level.WARNING, texts),
+        *list_findings("booking_taken_as_repeated", Level.CONFIRM, texts),
         *check_limit(office, _plan_manual_bookings(office, cents, note)),
     ]
 

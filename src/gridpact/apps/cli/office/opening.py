@@ -42,8 +42,9 @@ def opening(
     runner = Runner(command, folder, passphrase_file, quiet=as_json)
     action = SetOpeningBalances(decode_text(table.read_bytes()), day.date())
     if dry_run:
-        balances = action.plan(runner.office, runner.session.today).preview
-        summary = "Nothing was changed."
+        plan = action.plan(runner.office, runner.session.today)
+        runner.report(plan.findings)
+        balances, summary = plan.preview, "Nothing was changed."
     else:
         outcome = runner.run(action)
         balances, summary = outcome.result, str(outcome.summary)
