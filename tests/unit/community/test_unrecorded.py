@@ -6,6 +6,8 @@ import sqlite3
 from contextlib import closing
 from dataclasses import replace
 from datetime import UTC, date, datetime
+from itertools import product
+from random import Random
 
 import pytest
 from tests.support.community_folder import day_file, join, statement, take
@@ -20,10 +22,12 @@ from tests.support.restored_office import (
     restore,
     steal,
 )
+from tests.support.searches import seeds
 from tests.support.sepa_office import ADA_IBAN, TABLE, Run, build_office, close_month, configure
 from tests.support.trading_community import run
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 
+from gridpact import Community
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
@@ -33,6 +37,7 @@ from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.payments import BookPayments, WriteOff
 from gridpact.community.actions.unrecorded import RecoverDocuments, ReverseEntries
 from gridpact.community.database.connection import write_database
+from gridpact.community.database.manual_rows import read_manual_rows
 from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.invoicing import pdf
 from gridpact.community.membership.directory import read_people
@@ -395,6 +400,34 @@ def test_the_replacement_of_a_recovered_invoice_keeps_its_rows(
     assert sum(item.total_cents for item in replacements) == june.total_cents + july.total_cents
 
 
+def list_waiting(folder):
+    rows = get_mode(Office.open(folder)).read_facts().manual_rows
+    return sorted((row.member, row.cents, row.text) for row in rows)
+
+
+def list_billed(document):
+    return sorted((line.net_cents, line.what) for line in document.lines if line.type == "manual")
+
+
+def list_row_codes(result):
+    return [finding.code for finding in result.findings if finding.code.startswith("row_")]
+
+
+def replace_june(folder):
+    """Replace Ada's first invoice, and return the new one's manual rows."""
+    do(folder, CancelDocument("2026-0001"))
+    do(folder, ClosePeriod("2026-06"))
+    return next(list_billed(item) for item in list_adas(folder) if item.replaces)
+
+
+def lose_row(folder):
+    """Return a restored office that lacks June's documents, and Ada's manual row on them."""
+    backup = back_up(folder)
+    do(folder, AddManualRow("m1", 350, "Rent"))
+    do(folder, ClosePeriod("2026-06"))
+    return restore(backup, folder)
+
+
 @pytest.mark.parametrize("is_withdrawn", [False, True])
 def test_of_all_manual_rows_only_a_new_one_is_billed_after_recovery(
     folder, real_pdfs, is_withdrawn
@@ -405,26 +438,109 @@ def test_of_all_manual_rows_only_a_new_one_is_billed_after_recovery(
     if is_withdrawn:
         for action in (CancelDocument("2026-0001"), WithdrawManualRow(1), ClosePeriod("2026-06")):
             do(folder, action)
-    do(restored := restore(backup, folder), AddManualRow("m1", 100, "New"))
-    recover_all(restored, folder)
+    do(restored := restore(backup, folder), AddManualRow("m1", 350, "Same id and amount"))
+    assert list_row_codes(recover_all(restored, folder)) == ["row_still_waits"]
     bill_july(restored)
-    assert [row.net_cents for row in list_adas(restored)[-1].lines if row.type == "manual"] == [100]
+    assert list_billed(list_adas(restored)[-1]) == [(350, "Same id and amount")]
+
+
+def test_a_row_that_is_entered_again_under_another_id_is_billed_once(folder, real_pdfs):
+    do(restored := lose_row(folder), AddManualRow("m3", 100, "Key"))
+    do(restored, AddManualRow("m1", 350, "Rent"))
+    outcome = do(restored, RecoverDocuments(read_pdfs(folder, "0001")))
+    assert list_row_codes(outcome) == ["row_taken_as_billed", "row_still_waits"]
+    assert list_ids(restored) == []  # Ben's draft has its hash once the new row is left out.
+    assert list_waiting(restored) == [("m3", 100, "Key")]
+    assert replace_june(restored) == [(350, "Rent")]
+
+
+@pytest.mark.parametrize("newer", [("m3", 100, "Key"), ("m1", 350, "Rent")])
+def test_a_late_pdf_restores_a_row_whose_id_was_billed_again(folder, real_pdfs, newer):
+    do(restored := lose_row(folder), RecoverDocuments(accepted=["all"]))
+    assert do(restored, AddManualRow(*newer)).result == 1
+    bill_july(restored)
+    assert do(restored, RecoverDocuments(read_pdfs(folder, "0001"))).result == ["2026-0001"]
+    assert list_waiting(restored) == []
+    assert replace_june(restored) == [(350, "Rent")]
+    assert list_waiting(restored) == []
+
+
+def test_a_late_pdf_frees_a_row_that_the_accepted_document_took(folder, real_pdfs):
+    do(restored := lose_row(folder), AddManualRow("m1", 100, "Key"))
+    outcome = do(restored, RecoverDocuments(accepted=["all"]))
+    assert list_row_codes(outcome) == ["row_taken_as_billed"]
+    do(restored, RecoverDocuments(read_pdfs(folder, "0001")))
+    assert list_waiting(restored) == [("m1", 100, "Key")]
 
 
 @pytest.mark.parametrize("is_replaced", [False, True])
-def test_a_late_pdf_leaves_no_manual_row_to_be_billed_again(folder, real_pdfs, is_replaced):
-    backup = back_up(folder)
-    do(folder, AddManualRow("m1", 350, "Reminder"))
-    do(folder, ClosePeriod("2026-06"))
-    do(restored := restore(backup, folder), RecoverDocuments(accepted=["all"]))
+def test_a_replacement_asks_before_it_leaves_out_an_unknown_row(folder, real_pdfs, is_replaced):
+    do(restored := lose_row(folder), RecoverDocuments(accepted=["all"]))
+    do(restored, CancelDocument("2026-0001"))
+    closing_june = ClosePeriod("2026-06")
+    assert list_row_codes(Community(restored).plan(closing_june)) == ["row_left_out"]
     if is_replaced:
-        do(restored, CancelDocument("2026-0001"))
-        do(restored, ClosePeriod("2026-06"))
-    else:
-        do(restored, AddManualRow("m3", 100, "Row with the lost one's id"))
-        bill_july(restored)
+        do(restored, closing_june)
     assert do(restored, RecoverDocuments(read_pdfs(folder, "0001"))).result == ["2026-0001"]
-    assert get_mode(Office.open(restored)).read_facts().manual_rows == []
+    assert list_row_codes(Community(restored).plan(closing_june)) == []
+    assert list_waiting(restored) == ([] if is_replaced else [("m1", 350, "Rent")])
+
+
+def test_a_row_for_another_cancelled_period_survives_a_recovered_replacement(folder):
+    do(folder, ClosePeriod("2026-06"))
+    do(folder, AddManualRow("m1", 350, "Rent", "2026-06"))
+    bill_july(folder)
+    backup = back_up(folder)
+    for document in list_adas(folder):
+        do(folder, CancelDocument(document.number))
+    do(folder, ClosePeriod("2026-07"))
+    do(restored := restore(backup, folder), RecoverDocuments())
+    assert list_ids(restored) == []
+    assert list_waiting(restored) == list_waiting(folder) == [("m1", 350, "Rent")]
+
+
+def take_random_step(folder, rng):
+    """Add or withdraw one of Ada's manual rows, cancel one of her invoices, or close a period."""
+    facts, documents = get_mode(Office.open(folder)).read_facts(), list_adas(folder)
+    cancelled = {item.cancels for item in documents}
+    valid = [item.number for item in documents if not (item.cancels or item.number in cancelled)]
+    due = sorted(name for _, name in facts.unreplaced)
+    due += [name for name in ("2026-06", "2026-07") if name not in facts.closed][:1]
+    waiting = {(row.text, row.period) for row in facts.manual_rows}
+    new = sorted(set(product(("Rent", "Key"), ("", *facts.closed))) - waiting)
+    groups = [
+        *[[AddManualRow("m1", 350, *row) for row in new], list(map(ClosePeriod, due))] * 2,
+        [WithdrawManualRow(row.id) for row in facts.manual_rows],
+        list(map(CancelDocument, valid)),
+    ]
+    do(folder, rng.choice(rng.choice([group for group in groups if group])))
+
+
+@seeds(1, 20)
+def test_recovery_brings_back_the_manual_rows_of_any_history(folder, real_pdfs, seed):
+    rng = Random(seed)
+    import_day(folder, JULY)
+    backup = back_up(folder)
+    for _ in range(12):
+        take_random_step(folder, rng)
+    for period in ("2026-06", "2026-07"):
+        do(folder, ClosePeriod(period))
+    do(restored := restore(backup, folder), AddManualRow("m1", 350, "New"))
+    recover_all(restored, folder)
+    assert list_ids(restored) == []
+    assert list_waiting(restored) == [("m1", 350, "New")]
+    billed = get_mode(Office.open(folder)).read_facts().billed_rows
+    stored = [row.content for row in read_manual_rows(restored) if row.text != "New"]
+    assert sorted(stored) == sorted(row.content for row in billed)
+
+
+def test_a_line_without_a_stored_row_does_not_bill_a_new_one(folder):
+    do(folder, rent := AddManualRow("m1", 350, "Rent"))
+    do(folder, ClosePeriod("2026-06"))
+    with write_database(folder) as db:
+        db.execute("DROP TABLE manual_rows")  # as after a recovery with version 0.3.0
+    do(folder, rent)
+    assert list_waiting(folder) == [("m1", 350, "Rent")]
 
 
 def test_a_document_is_recovered_once_its_opening_balance_is_entered(folder, real_pdfs):

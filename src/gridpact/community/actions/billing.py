@@ -10,6 +10,7 @@ from gridpact.community.actions.correction_checks import (
     check_corrected_drafts,
     check_late_payments,
     check_missing_replacements,
+    check_unknown_rows,
 )
 from gridpact.community.actions.issuance.cancellation import (
     cancel,
@@ -87,6 +88,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             *check_drafts(office, self.period, bills, today),
             *check_corrected_drafts(office, self.period, bills),
             *check_missing_replacements(office, bills),
+            *check_unknown_rows(office, bills),
             *check_late_payments(office, bills),
             *DebitForecast(office).check(bills),
             *list_findings("no_replacement", Level.NOTE, _explain_empty_replacements(bills)),
@@ -133,8 +135,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
 
 def _explain_empty_replacements(bills: Sequence[ClosedBill]) -> Iterator[Message]:
     for bill in bills:
-        _, _, cancelled = bill.bill.partition(".replaced-")
-        if cancelled and not bill.documents:
+        if (cancelled := bill.replaced_number) and not bill.documents:
             yield Message(
                 "{number} gets no replacement, because its amount is now zero.", number=cancelled
             )

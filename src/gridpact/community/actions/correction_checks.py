@@ -22,6 +22,7 @@ from gridpact.community.periods.issue_log import (
     list_unreplaced,
     read_closed_bills,
 )
+from gridpact.community.periods.manual_rows import UNKNOWN_ROW
 from gridpact.community.periods.series import Series
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import charges_vat, sign_of
@@ -119,6 +120,24 @@ def check_missing_replacements(office: Office, bills: Sequence[ClosedBill]) -> I
                     period=period,
                 )
                 yield Finding("replacement_missing", Level.CONFIRM, text)
+
+
+def check_unknown_rows(office: Office, bills: Sequence[ClosedBill]) -> Iterator[Finding]:
+    """Ask before a replacement leaves out a recovered row whose origin the records lack."""
+    replaced = {bill.replaced_number for bill in bills}
+    for _, _, document in issued_documents(office):
+        for line in document.lines if document.number in replaced else ():
+            if line.type == "manual" and line.adjustment and line.adjustment.key == UNKNOWN_ROW:
+                text = Message(
+                    "The replacement of {number} ({name}) leaves out “{text}” ({amount}), because "
+                    "the records do not have that row. If the amount is still due, first recover "
+                    "the document from its PDF or add a manual row.",
+                    number=document.number,
+                    name=document.member.name,
+                    text=line.what,
+                    amount=Money(line.net_cents * NANO_PER_CENT, document.currency),
+                )
+                yield Finding("row_left_out", Level.CONFIRM, text)
 
 
 def check_late_payments(office: Office, bills: Sequence[ClosedBill]) -> Iterator[Finding]:

@@ -7,9 +7,16 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.database.connection import write_database
-from gridpact.community.database.manual_rows import ManualRow, delete_manual_rows, insert_manual_row
+from gridpact.community.database.manual_rows import (
+    ManualRow,
+    delete_manual_rows,
+    insert_manual_row,
+    read_manual_rows,
+    restore_manual_rows,
+)
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.periods.manual_rows import match_rows
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -86,7 +93,7 @@ class AddManualRow(Action[ManualRow, int]):
             self.period,
             self.has_vat,
         )
-        if row in (other._replace(id=0) for other in facts.manual_rows):
+        if row in (other.content for other in facts.manual_rows):
             problems.append(
                 Problem(
                     "text",
@@ -99,7 +106,14 @@ class AddManualRow(Action[ManualRow, int]):
 
     def apply(self, session: Session, preview: ManualRow) -> ActionOutcome[int]:
         """Store the row."""
-        with write_database(session.office.folder) as db:
+        office = session.office
+        billed = [
+            row for row in get_mode(office).read_facts().billed_rows if row.content == preview
+        ]
+        # Version 0.3.0 recovered documents without their rows. Such a line must not bill this one.
+        missing = match_rows(billed, read_manual_rows(office.folder)).unmatched
+        with write_database(office.folder) as db:
+            restore_manual_rows(db, missing)
             number = insert_manual_row(db, preview)
         return ActionOutcome(
             number,

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.issuance.lost_rows import check_waiting_rows
 from gridpact.community.actions.issuance.recovery import Recovery
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
@@ -13,6 +14,7 @@ from gridpact.community.database.decisions import insert_reversed
 from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.invoicing.received_pdf import ReceivedPdf, read_pdf
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task
 from gridpact.community.payments.approvals import require_approval
 from gridpact.community.payments.ledger_balances import begin_tracking, reverse_foreign_bookings
@@ -110,12 +112,17 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
         begin_tracking(office)
         keys = {BillKey(entry.member, entry.bill) for entry in accepted}
         recovery = Recovery(office, pdfs, keys, self.issue_date, session.today)
+        waiting_rows = get_mode(office).read_facts().manual_rows
         recovery.run(session.key)
         count = len(recovery.numbers)
         summary = Message(
             "{count} document recovered.", "{count} documents recovered.", count=count
         )
-        findings = [*self._explain_rest(office, pdfs, keys), *check_records(office)]
+        findings = [
+            *self._explain_rest(office, pdfs, keys),
+            *check_waiting_rows(office, waiting_rows, set(recovery.numbers)),
+            *check_records(office),
+        ]
         for number, document in recovery.waiting.items():
             text = Message(
                 "{number} of {name} takes over an amount that the records lack. Enter the member's "

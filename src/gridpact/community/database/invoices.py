@@ -86,6 +86,11 @@ class ClosedBill(msgspec.Struct, frozen=True):
         """The member in whose name the documents are; empty for the community's own."""
         return parse_seller(self.bill)
 
+    @property
+    def replaced_number(self) -> str:
+        """The cancelled document that the bill replaces, with or without a document of its own."""
+        return self.bill.partition(".replaced-")[2]
+
     def issued_as(self, period: str) -> str:
         """Return the key of the ledger entry that holds the document numbers."""
         return issued_key(self.member, self.bill or period)

@@ -36,6 +36,11 @@ class ManualRow(NamedTuple):
     """The invoiced period that the row concerns, if any."""
     has_vat: bool
 
+    @property
+    def content(self) -> ManualRow:
+        """The row without its id, which a restored office can give to another row."""
+        return self._replace(id=0)
+
 
 def _has_table(db: Connection) -> bool:
     return bool(db.execute("SELECT 1 FROM sqlite_schema WHERE name = 'manual_rows'").fetchone())
@@ -58,13 +63,12 @@ def insert_manual_row(db: Connection, row: ManualRow) -> int:
 
 
 def restore_manual_rows(db: Connection, rows: Sequence[ManualRow]) -> None:
-    """Store rows that recovered documents have billed, under the ids that those name."""
+    """Add rows that recovered documents have billed, under the ids that those name."""
     displaced = []
     for row in rows:
         db.execute(_SCHEMA)
-        stored = db.execute("SELECT * FROM manual_rows WHERE id = ?", (row.id,)).fetchone()
-        # Another row may have got this id since the restore, and is still to be billed.
-        if stored and (stored["member_id"], stored["cents"]) != (row.member, row.cents):
+        # Another row may have got this id since the restore.
+        if stored := db.execute("SELECT * FROM manual_rows WHERE id = ?", (row.id,)).fetchone():
             displaced.append(ManualRow(*stored))
         db.execute("INSERT OR REPLACE INTO manual_rows VALUES (?, ?, ?, ?, ?, ?, ?)", row)
     for row in displaced:

@@ -16,6 +16,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.periods.agreed_fees import get_billed_fees
 from gridpact.community.periods.fee_rows import infer_schedule, list_fee_differences
 from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
+from gridpact.community.periods.manual_rows import match_rows, parse_row
 from gridpact.community.periods.series import BilledLine, Series, classify_vat
 from gridpact.community.settings import get_status_on
 from gridpact.core.errors import InputError
@@ -89,18 +90,20 @@ class BillingFacts:
         }
 
     @cached_property
-    def manual_rows(self) -> list[ManualRow]:
-        """The manual rows that are on no valid document."""
+    def billed_rows(self) -> list[ManualRow]:
+        """The manual rows as valid documents have them."""
         return [
             row
-            for row in read_manual_rows(self.office.folder)
-            if not any(
-                item.is_valid
-                and (adjustment := item.line.adjustment)
-                and (adjustment.kind, adjustment.key) == ("manual", str(row.id))
-                for item in self.lines.get(Series(row.member, row.kind), ())
-            )
+            for series, lines in self.lines.items()
+            for item in lines
+            if item.is_valid and (row := parse_row(series.member, item.document, item.line))
         ]
+
+    @cached_property
+    def manual_rows(self) -> list[ManualRow]:
+        """The manual rows that are on no valid document."""
+        stored = read_manual_rows(self.office.folder)
+        return match_rows(stored, self.billed_rows).unmatched if stored else []
 
     @cached_property
     def open_periods(self) -> set[str]:

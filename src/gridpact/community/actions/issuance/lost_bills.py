@@ -42,6 +42,7 @@ from gridpact.ledger.rules.transactions import Kind
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
 
+    from gridpact.community.database.manual_rows import ManualRow
     from gridpact.community.database.period_facts import PeriodFacts
     from gridpact.community.office import Office
     from gridpact.core.model import BillLine
@@ -129,7 +130,7 @@ def draft_lost_bills(office: Office, step: Step, issue_date: date) -> Drafts:
     if step.kind == "cancelled":
         bills, facts = _draft_cancellations(office, step.period, issue_date)
     else:
-        bills, facts = _draft_documents(office, ledger, step, issue_date)
+        bills, facts = _fit_manual_rows(office, ledger, step, issue_date)
     lost = {
         key: msgspec.structs.replace(bill, first_number=ledger.unrecorded[key].first_number)
         for bill in bills
@@ -160,17 +161,48 @@ def _draft_cancellations(
     return bills, {period: record_cancellation(get_mode(office).read_facts(), period)}
 
 
-def _draft_documents(
+def _fit_manual_rows(
     office: Office, ledger: LedgerBills, step: Step, issue_date: date
+) -> tuple[list[ClosedBill], dict[str, PeriodFacts]]:
+    """Draft documents without a member's newest manual rows, if that gives the ledger's totals.
+
+    Such rows were added after the original, and are still to be billed.
+    """
+
+    def list_fitting(bills: Sequence[ClosedBill]) -> set[str]:
+        own = [bill for bill in bills if not bill.seller]  # A seller's invoice has no manual rows.
+        others = {bill.member for bill in own if _has_other_totals(ledger, step.period, bill)}
+        return {bill.member for bill in own} - others
+
+    draft = partial(_draft_documents, office, ledger, step, issue_date)
+    waiting = get_mode(office).read_facts().manual_rows
+    bills, facts = draft(waiting)
+    rows, differing = waiting, {bill.member for bill in bills} - list_fitting(bills)
+    while newest := {row.member: row for row in rows if row.member in differing}:
+        rows = [row for row in rows if row != newest.get(row.member)]
+        differing -= list_fitting(draft(rows)[0])
+    rows = [row for row in waiting if row.member in differing or row in rows]
+    return (bills, facts) if rows == waiting else draft(rows)
+
+
+def _has_other_totals(ledger: LedgerBills, period: str, bill: ClosedBill) -> bool:
+    issued = ledger.unrecorded.get(ledger.locate(bill.member, bill.bill or period))
+    totals = list(map(total_nano, bill.documents))
+    return issued is not None and totals != [item.total_nano for item in issued.documents]
+
+
+def _draft_documents(
+    office: Office, ledger: LedgerBills, step: Step, issue_date: date, manual_rows: list[ManualRow]
 ) -> tuple[list[ClosedBill], dict[str, PeriodFacts]]:
     period, closed = step.period, read_closed_bills(office)
     rows = OfficeRows(plan_facts(office, period, issue_date))
+    rows.facts.manual_rows = manual_rows
     with office.ledger() as store, store.one_moment():
         if step.kind == "replaced":
             closed[period] = read_bills(office, period)
             earlier = _EarlierLines(store, office, closed)
             draft = partial(draft_replacements, earlier, rows, closed, period, issue_date)
-            bills = _fit_corrections(ledger, earlier, draft)
+            bills = _fit_corrections(earlier, draft, partial(_has_other_totals, ledger, period))
         else:
             closed.pop(period, None)  # Other members' bills may be recovered already.
             _, last_day = office.settings.days_of(period)
@@ -196,18 +228,14 @@ class _EarlierLines(BillLines):
 
 
 def _fit_corrections(
-    ledger: LedgerBills, index: _EarlierLines, draft: Callable[[], list[ClosedBill]]
+    index: _EarlierLines,
+    draft: Callable[[], list[ClosedBill]],
+    differs: Callable[[ClosedBill], bool],
 ) -> list[ClosedBill]:
     """Draft replacements with as many corrections as give the totals on the ledger.
 
     A replacement took the corrections that were known then. Later ones are still to be billed.
     """
-
-    def differs(bill: ClosedBill) -> bool:
-        issued = ledger.unrecorded.get(ledger.locate(bill.member, bill.bill))
-        totals = list(map(total_nano, bill.documents))
-        return issued is not None and totals != [item.total_nano for item in issued.documents]
-
     bills = draft()
     for count in reversed(range(max((len(bill.moved) for bill in bills), default=0))):
         if any(map(differs, bills)):

@@ -10,6 +10,7 @@ import msgspec
 from gridpact.community.actions.issuance.issue import total_nano
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.invoicing.types import Adjustment, Document, Line, Vat
+from gridpact.community.periods.manual_rows import UNKNOWN_ROW
 from gridpact.core.codec import sha256
 from gridpact.core.text.translation import Message, Translator
 from gridpact.core.units import NANO_PER_CENT
@@ -23,8 +24,6 @@ if TYPE_CHECKING:
 UNKNOWN_ROWS = Message("Rows of the original that are not known")
 UNKNOWN_VAT = Message("The VAT of the unknown rows is not known.")
 RECONSTRUCTED = Message("Reconstructed after a loss of data. The original document remains valid.")
-_LOST_ROW = "lost"
-"""The key of an adjustment that stands for no manual row of the records."""
 
 
 class RecoveredDocument(NamedTuple):
@@ -117,7 +116,7 @@ def _mark_line(line: Line, draft: Document) -> Line:
     is_own_fee = line.unit == "month" and (line.first_day or draft.first_day) >= draft.first_day
     if line.item or line.unit == "kWh" or is_own_fee:
         return line
-    return replace(line, adjustment=Adjustment("manual", _LOST_ROW, ""))
+    return replace(line, adjustment=Adjustment("manual", UNKNOWN_ROW, ""))
 
 
 def _build_unknown_row(draft: Document, cents: int, translator: Translator) -> Line:
@@ -130,5 +129,5 @@ def _build_unknown_row(draft: Document, cents: int, translator: Translator) -> L
         price_micro=abs(cents) * NANO_PER_CENT // 1000,
         net_cents=cents,
         vat=next(untaxed, Vat("E", 0, translator.render(UNKNOWN_VAT))),
-        adjustment=Adjustment("manual", _LOST_ROW, "", is_untaxed=True),
+        adjustment=Adjustment("manual", UNKNOWN_ROW, "", is_untaxed=True),
     )

@@ -23,15 +23,11 @@ from gridpact.community.actions.issuance.lost_bills import (
     find_step,
 )
 from gridpact.community.actions.issuance.lost_documents import RecoveredDocument, Sources
+from gridpact.community.actions.issuance.lost_rows import RowChanges
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.decisions import read_unproved, save_unproved
 from gridpact.community.database.invoices import ClosedBill, insert_bill, replace_content
 from gridpact.community.database.ledger_bills import LedgerBills
-from gridpact.community.database.manual_rows import (
-    ManualRow,
-    delete_manual_rows,
-    restore_manual_rows,
-)
 from gridpact.community.database.period_facts import PeriodFacts, save_period_facts
 from gridpact.community.json_lists import read_list
 from gridpact.community.modes.lookup import get_mode
@@ -40,7 +36,6 @@ from gridpact.community.payments.set_offs import list_brought_forward
 from gridpact.community.periods.issue_log import (
     DOCUMENTS,
     PLAN,
-    issued_documents,
     read_closed_bills,
 )
 from gridpact.community.periods.mail import mark_unconfirmed
@@ -191,16 +186,13 @@ class Recovery:
         numbers = [document.number for bill in bills for document in bill.documents]
         # This comes first, so that no crash leaves a recovered document due for sending.
         mark_unconfirmed(office, step.period, numbers)
-        replaced = {document.replaces for bill in bills for document in bill.documents}
-        earlier = [item for item in issued_documents(office) if item.document.number in replaced]
-        rows = _list_lost_rows(office, [(b.member, item) for b in bills for item in b.documents])
+        rows = RowChanges(office, step.period)
+        for bill in bills:
+            rows.add_bill(bill.member, bill.documents, bill.replaced_number)
         with write_database(office.folder) as db:
-            # A row that the replacement does not bring back was withdrawn.
-            for row in (row for _, member, old in earlier for row in _list_rows(member, old)):
-                delete_manual_rows(db, row.member, row.id)
             for bill in bills:
                 insert_bill(db, step.period, bill)
-            restore_manual_rows(db, rows)
+            rows.save(db)
             for document, unexplained_cents in (result for own in found.values() for result in own):
                 save_unproved(db, document.number, unexplained_cents)
             save_period_facts(db, facts)
@@ -228,11 +220,12 @@ class Recovery:
                 (office.folder / DOCUMENTS / period / f"{old.number}.pdf").unlink(missing_ok=True)
                 facts: dict[str, PeriodFacts] = {}
                 _keep_fees(office, facts, period, bill.member, [document], [old])
-                rows = _list_lost_rows(office, [(bill.member, document)])
+                rows = RowChanges(office, period)
+                rows.complete(bill.member, old, document)
                 with write_database(office.folder) as db:
                     replace_content(db, old, document)
                     save_unproved(db, old.number, new.unexplained_cents)
-                    restore_manual_rows(db, rows)
+                    rows.save(db)
                     save_period_facts(db, facts)
                 self.numbers.append(old.number)
                 periods.add(period)
@@ -290,36 +283,3 @@ def _keep_fees(
     for name in {line.adjustment.period if line.adjustment else period for line in differing}:
         recorded = facts.get(name) or get_mode(office).read_facts().get(name)
         facts[name] = msgspec.structs.replace(recorded, accepted=recorded.accepted | {member})
-
-
-def _list_lost_rows(office: Office, recovered: Sequence[tuple[str, Document]]) -> list[ManualRow]:
-    """Return the manual rows of members' recovered documents that the records must have again."""
-    issued = issued_documents(office)
-    replaced = {item.document.replaces for item in issued}
-    skipped = {item.document.cancels for item in issued} | {item.number for _, item in recovered}
-    # A newer row that has been billed under a lost one's id keeps it, or it would be billed again.
-    taken = {
-        row.id
-        for _, member, document in issued
-        if not document.cancels and document.number not in skipped
-        for row in _list_rows(member, document)
-    }
-    return [
-        row
-        for member, document in recovered
-        if not document.cancels and document.number not in replaced
-        for row in _list_rows(member, document)
-        if row.id not in taken
-    ]
-
-
-def _list_rows(member: str, document: Document) -> list[ManualRow]:
-    """Return the manual rows that a document has billed, as far as their ids are known."""
-    return [
-        ManualRow(
-            *(int(mark.key), member, document.kind, line.what, line.net_cents),
-            *(mark.period, not mark.is_untaxed),
-        )
-        for line in document.lines
-        if line.type == "manual" and (mark := line.adjustment) and mark.key.isdecimal()
-    ]
