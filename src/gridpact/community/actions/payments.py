@@ -22,6 +22,7 @@ from gridpact.community.banking import OpenItem, SepaFiles
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, Entry
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import command_line
 from gridpact.community.payments.approvals import has_limit
 from gridpact.community.payments.balances import (
@@ -40,6 +41,7 @@ from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unma
 from gridpact.community.payments.double_payments import check_double_payments
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.ledger_balances import check_balances, check_manual_bookings
+from gridpact.community.payments.orders import explain_erased_member
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.restore import require_confirmed_restore, require_matched_entries
 from gridpact.community.views.bank_files import list_earlier_files
@@ -249,7 +251,16 @@ class ConfirmRefunds(Action[list[OpenItem], list[OpenItem]]):
         """Find the overpaid amounts."""
         plan = _plan_items(office, self.invoices, needs_key=False)
         late = (describe_late_payment(office, item.reference) for item in plan.preview)
-        return replace(plan, findings=list_findings("paid_after_write_off", Level.CONFIRM, late))
+        findings = list_findings("paid_after_write_off", Level.CONFIRM, late)
+        owners = read_owners(office)
+        erased = {person.id for person in read_people(office.folder) if person.is_forgotten}
+        by_hand = (
+            explain_erased_member(office, item)
+            for item in plan.preview
+            if owners[item.reference] in erased
+        )
+        findings += list_findings("member_erased", Level.WARNING, by_hand)
+        return replace(plan, findings=findings)
 
     def apply(self, session: Session, preview: list[OpenItem]) -> ActionOutcome[list[OpenItem]]:
         """Release the amounts."""

@@ -141,11 +141,7 @@ def _make_orders(
         member_id, earlier = owners[booked.reference], attempts.get(booked.reference, [])
         member = people[member_id].member
         if people[member_id].is_forgotten:
-            text = Message(
-                "The member was erased, so {amount} is in no file. Settle it by hand and book the "
-                "statement, or write it off.",
-                amount=Money(abs(booked.open_cents) * NANO_PER_CENT, office.settings.currency),
-            )
+            text = explain_erased_member(office, booked)
             problems.append(Problem(locate(booked), text, "member_erased"))
             continue
         # An invoice that asks for a transfer is never debited: the member was not notified.
@@ -198,6 +194,15 @@ def _make_orders(
         )
         orders.append(order)
     return orders, problems
+
+
+def explain_erased_member(office: Office, item: OpenItem) -> Message:
+    """Return the remedy for an open amount that no file can have, because its member is erased."""
+    return Message(
+        "The member was erased, so {amount} is in no file. Settle it by hand and book the "
+        "statement, or write it off.",
+        amount=Money(abs(item.open_cents) * NANO_PER_CENT, office.settings.currency),
+    )
 
 
 def _is_outdated_return(attempt: Attempt, item: OpenItem) -> bool:

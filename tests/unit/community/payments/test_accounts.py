@@ -287,7 +287,7 @@ def test_an_erased_member_pays_a_debt_that_was_written_off(close_june):
     pay(office, BEN, 1000, "2026-09-02")
     refund, today = ConfirmRefunds([list_documents(office, BEN)[0].number]), date(2026, 12, 3)
     findings = refund.plan(office, today).findings
-    assert [finding.code for finding in findings] == ["paid_after_write_off"]
+    assert [finding.code for finding in findings] == ["paid_after_write_off", "member_erased"]
     bookings.undo(office, [entry.label for entry in entries], key, today)
     assert list_open(office, BEN) == [200, 1200]
     assert plan(office, BEN, today) == ([], ["member_erased"] * 2)

@@ -60,10 +60,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
     bill = next((bill for bill in closed[period] if bill.bill == name), None)
     new_bills, changed = [], {}
     if bill is None:
-        # The ledger could not record the number for an erased buyer or seller.
-        if any(closure_key(party) in office.entries for party in (old.member, old.seller)):
-            text = Message("Its member has been erased, so it can no longer be cancelled.")
-            raise InputError([Problem(number, text)])
+        _require_parties(office, old, number)
         require_issued(office)
         require_open_year(office.folder, today)
         require_node(office.folder / LEDGER)  # before a write-off is undone
@@ -106,13 +103,25 @@ def draft_cancellation(office: Office, document: Document, number: str, today: d
 
 
 def plan_cancellation(office: Office, number: str) -> list[Task]:
-    """Return tasks with the amounts that a cancellation would post, to check them for size."""
+    """Return tasks with the amounts that a cancellation would post, to check them for size.
+
+    Raises:
+        InputError: the document cannot be cancelled.
+    """
     period, old, document = find_document(office, number)
     cancellation = dataclasses.replace(document, cancels=document.number)
     name = _name_cancellation(period, old, document)
     if any(bill.bill == name for bill in read_closed_bills(office)[period]):
         return plan_issue(office, period, ())
+    _require_parties(office, old, number)
     return plan_issue(office, period, [ClosedBill(old.member, 1, [cancellation], old.proof, name)])
+
+
+def _require_parties(office: Office, bill: ClosedBill, number: str) -> None:
+    # The ledger could not record the number for an erased buyer or seller.
+    if any(closure_key(party) in office.entries for party in (bill.member, bill.seller)):
+        text = Message("Its member has been erased, so it can no longer be cancelled.")
+        raise InputError([Problem(number, text)])
 
 
 def _name_cancellation(period: str, bill: ClosedBill, document: Document) -> str:

@@ -17,13 +17,16 @@ from tests.unit.apps.web.payments.conftest import TODAY, read_journal, sum_accou
 from tests.unit.community.banking.test_sepa import checked
 
 from gridpact.apps.web.office.payments import listing
+from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.issuance.close import end_days
 from gridpact.community.database.journal import Account
-from gridpact.community.office import Office
+from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import account_items, booked_until
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
 from gridpact.ledger.kernel import Account as LedgerAccount
 from gridpact.ledger.kernel import account_key
+from gridpact.node.signer.keyfile import unlock
 
 PATH = "/office/payments"
 STATEMENTS, REMINDERS = f"{PATH}/statements", f"{PATH}/reminders"
@@ -119,6 +122,19 @@ def test_an_ambiguous_file_gets_a_question_and_a_broken_one_an_error(office, jun
     assert broken.status_code == 422
     assert "bank.csv:2: 'fünf' ist kein Betrag" in words_of(broken)
     assert office.post(STATEMENTS, files={"other": ("x", b"")}).status_code == 422
+
+
+def test_no_refund_or_cancellation_is_offered_for_an_erased_member(office, june, tmp_path):
+    close_month(Office.open(june), 7)
+    import_rows(office, tmp_path, ("2026-0003", "+0,96"), ("2026-0006", "+0,96"))
+    end_days(records := Office.open(june), key := unlock(june / KEY), date(2026, 12, 1))
+    forget(records, "Ben <b>Kern", key)
+    press(office, import_rows(office, tmp_path, ("2026-0003", "+5,00")), "Match")
+    page = open_item(office, june, "2026-0003").text
+    assert ('data-finding="member_erased"' in page, '/refund"' in page) == (True, False)
+    for number, is_offered in (("2026-0001", True), ("2026-0003", False)):
+        path = f"/office/documents/{number}/cancel"
+        assert (f'action="{path}"' in office.get(path).raise_for_status().text) == is_offered
 
 
 def test_unmatched_entries_are_assigned_refunded_categorized_and_undone(office, june, tmp_path):

@@ -15,6 +15,8 @@ from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing import CancelDocument
+from gridpact.community.findings import list_stops
+from gridpact.core.errors import InputError
 
 if TYPE_CHECKING:
     from gridpact.community.invoicing import Document
@@ -30,14 +32,19 @@ def confirm_cancellation(request: WebRequest, number: FromPath[str]) -> Response
     is_cancelled = any(
         item.cancels == number for bill in snapshot.closed_bills[period] for item in bill.documents
     )
-    can_cancel = not (is_cancelled or document.cancels)
-    plan = CancelDocument(number).plan(snapshot.office, context.today) if can_cancel else None
+    plan, stops = None, []
+    if not (is_cancelled or document.cancels):
+        try:
+            plan = CancelDocument(number).plan(snapshot.office, context.today)
+        except InputError as error:
+            stops = list_stops(error)
     return render(
         request,
         "office/billing/cancellation.html",
         row=build_rows([document])[0],
         back=f"{PATH}/{period}",
         plan=plan,
+        stops=stops,
     )
 
 
