@@ -6,7 +6,7 @@ import os
 import secrets
 import shutil
 import sys
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from glob import escape
 from itertools import chain, count
@@ -105,15 +105,30 @@ def write_atomically(path: Path, data: bytes | bytearray, mode: int = 0o666) -> 
 
 
 @contextmanager
-def written_aside(target: Path) -> Iterator[Path]:
+def written_aside(
+    target: Path, is_replaced: Callable[[Path], bool] | None = None
+) -> Iterator[Path]:
     """Yield a temporary folder that replaces `target` if the block succeeds.
 
     Leftovers of killed processes are removed first, and a folder that they were replacing is
     restored.
 
+    Args:
+        target: folder to create or replace.
+        is_replaced: tells from its relative path whether an entry of the old folder is to go, with
+            all that it contains. The others are kept. By default, none is.
+
     Raises:
+        InputError: `target` is given as `.` or `..`.
         StoreError: the write failed, and `target` is unchanged.
     """
+    if target.name in {"", ".."}:  # The user's shell would be left in a deleted folder.
+        text = (
+            "contains the working directory; run the command from outside it, or name a new folder"
+        )
+        raise InputError([Problem(str(target), text)])
+    if target.is_symlink():
+        target = target.resolve()
     with ExitStack() as cleanup:
         try:
             target.parent.mkdir(parents=True, exist_ok=True)
@@ -128,6 +143,8 @@ def written_aside(target: Path) -> Iterator[Path]:
             raise StoreError(f"{target.parent}: {error.strerror}; nothing was written") from error
         try:
             yield temporary
+            if is_replaced is not None and target.is_dir():
+                _keep_entries(target, temporary, is_replaced)
             _move_into_place(temporary, target, lock.with_suffix(OLD))
         except StoreError as error:
             text = str(error).replace(str(temporary), str(target))
@@ -205,6 +222,34 @@ def _create_lock(target: Path) -> tuple[Path, int]:
         if take_lock(descriptor):
             return lock, descriptor
         os.close(descriptor)  # another process mistook it for a leftover and locked it first
+
+
+def _keep_entries(old: Path, new: Path, is_replaced: Callable[[Path], bool]) -> None:
+    """Add the entries of `old` that are not replaced to `new`, unless it has their names."""
+
+    def keep(folder: Path) -> None:
+        for name in sorted(path.name for path in (old / folder).iterdir()):
+            source, copy = old / folder / name, new / folder / name
+            if is_replaced(folder / name):
+                continue
+            if source.is_dir() and not source.is_symlink():
+                if not copy.exists():
+                    copy.mkdir()
+                    shutil.copymode(source, copy)
+                keep(folder / name)
+                if any(source.iterdir()) and not any(copy.iterdir()):
+                    copy.rmdir()
+            elif not copy.exists():
+                # A moved file would be lost in a crash, after which `new` is deleted.
+                try:
+                    os.link(source, copy, follow_symlinks=False)
+                except (OSError, NotImplementedError):  # a file system without hard links
+                    shutil.copy2(source, copy, follow_symlinks=False)
+
+    try:
+        keep(Path())
+    except OSError as error:
+        raise StoreError(f"{old}: a file cannot be kept: {error}; move it elsewhere") from error
 
 
 def _move_into_place(aside: Path, target: Path, old: Path) -> None:

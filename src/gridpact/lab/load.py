@@ -13,6 +13,7 @@ from gridpact.core.model import Verdict
 from gridpact.lab.workload import Signed, Workload, send, voting_on
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_hash
 from gridpact.node import EnginePort
+from gridpact.node.candidacy import CANDIDATE
 from gridpact.node.devnet import Devnet
 
 SEED = 1
@@ -94,6 +95,19 @@ def find_network(folder: Path) -> Devnet:
             ]
         )
     return Devnet(homes)
+
+
+def require_test_network(network: Devnet) -> None:
+    """Raise InputError unless all validators were made for tests, so that they may be deleted."""
+    text = (
+        "is no validator of a test network, and is never replaced; name another folder with --out"
+    )
+    if problems := [
+        Problem(str(home), text)
+        for name, home in network.homes.items()
+        if not name.startswith("validator-") or (home / CANDIDATE).exists()
+    ]:
+        raise InputError(problems)
 
 
 async def workload_of(network: Devnet, engine: EnginePort) -> Workload:

@@ -146,3 +146,23 @@ def test_a_walk_skips_a_folder_that_is_deleted_meanwhile(tmp_path):
     (tmp_path / "scratch/c").unlink()
     (tmp_path / "scratch").rmdir()
     assert list(paths) == [tmp_path / "kept/b"]
+
+
+@pytest.mark.parametrize("has_hard_links", [True, False])
+def test_a_replaced_folder_keeps_the_other_entries(tmp_path, monkeypatch, has_hard_links):
+    def reject_link(*_, **__):
+        raise PermissionError
+
+    if not has_hard_links:
+        monkeypatch.setattr(os, "link", reject_link)
+    target = tmp_path / "out"
+    for name in ("own/a.tmp", "mixed/a.tmp", "mixed/mine", "rewritten"):
+        (target / name).parent.mkdir(parents=True, exist_ok=True)
+        (target / name).write_text("old")
+    (target / "empty").mkdir()
+    (target / "link").symlink_to(tmp_path)
+    with written_aside(target, lambda path: path.suffix == ".tmp") as aside:
+        (aside / "rewritten").write_text("new")
+    assert {path.name for path in target.iterdir()} == {"mixed", "empty", "link", "rewritten"}
+    assert [path.read_text() for path in (target / "mixed").iterdir()] == ["old"]
+    assert ((target / "rewritten").read_text(), (target / "link").readlink()) == ("new", tmp_path)

@@ -11,9 +11,15 @@ from pathlib import Path
 from gridpact.core.files import write_atomically, written_aside
 from gridpact.core.model import RunResult, Scenario, SlotResult
 from gridpact.node.engine.identity import EMBEDDED
+from gridpact.node.launcher import NETWORK
 from gridpact.simulation.reports.export.bill_columns import BILLS
 from gridpact.simulation.reports.export.columns import SLOTS
-from gridpact.simulation.reports.export.table_files import write_csv, write_parquet, write_workbook
+from gridpact.simulation.reports.export.table_files import (
+    TABLES,
+    write_csv,
+    write_parquet,
+    write_workbook,
+)
 from gridpact.simulation.reports.markdown import write_markdown
 from gridpact.simulation.reports.member.page import FOLDER as MEMBERS
 from gridpact.simulation.reports.member.page import write_members
@@ -27,6 +33,10 @@ MANIFEST = "run.json"
 """Marks a folder as the output of a run; only such a folder is ever replaced."""
 LEDGER = "ledger"
 REPORT = "report.html"
+_OUTPUTS = {
+    *(MANIFEST, LEDGER, REPORT, "report.md", "bills.csv", "slots.csv", "bills.xlsx"),
+    *(f"tables/{table.name}.parquet" for table in TABLES),
+}
 
 Progress = Callable[[int, int, SlotResult], None]
 """Progress callback, called with (finished slots, total slots, the slot just settled)."""
@@ -46,7 +56,8 @@ def run_into_folder(
 
     Args:
         scenario: the scenario to run.
-        target: absent, empty, or the folder of an earlier run, which is replaced at the end.
+        target: absent, empty, or the folder of an earlier run, which is replaced at the end. Files
+            that no run has written are kept.
         progress: called after each slot.
         engine: the consensus engine that orders the transactions.
         validators: number of validators; None uses the default of `gridpact run`.
@@ -61,7 +72,7 @@ def run_into_folder(
         StoreError: writing failed; the previous contents of `target` are intact.
     """
     began = time.perf_counter() if started is None else started
-    with written_aside(target) as aside:
+    with written_aside(target, _is_output) as aside:
         result = run_scenario(
             scenario,
             aside / LEDGER,
@@ -76,6 +87,15 @@ def run_into_folder(
         described = dataclasses.replace(result, ledger=at_target)
         summary = _write(described, aside, target, began)
     return moved_to(described, target / LEDGER), summary
+
+
+def _is_output(path: Path) -> bool:
+    """Return whether a run writes this file or folder, given relative to its own folder."""
+    if path.parent == Path(MEMBERS):
+        return path.suffix == ".html"
+    if path.parent == Path(NETWORK):  # Users keep their grid models in a folder of this name too.
+        return path.name.startswith("validator-")
+    return path.as_posix() in _OUTPUTS
 
 
 @keep_ledgers_open()

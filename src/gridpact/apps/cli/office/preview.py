@@ -82,7 +82,7 @@ def try_(
     from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
     from gridpact.community.views.documents import Prices
     from gridpact.community.views.preview import preview
-    from gridpact.community.views.preview_pages import write_pages
+    from gridpact.community.views.preview_pages import is_page, write_pages
 
     _check(out)
     zone_from(time_zone)
@@ -109,7 +109,7 @@ def try_(
         profile=profile,
     )
     result = read_with_questions(lambda keys: read(form=keys), profile_keys(settings or []))
-    with written_aside(out) as aside, progress_bar("writing pages", quiet=as_json) as show:
+    with written_aside(out, is_page) as aside, progress_bar("writing pages", quiet=as_json) as show:
         names = write_pages(result, aside, show)
     if as_json:
         print_json(_summary(result, out, names))
@@ -141,10 +141,13 @@ def _fee(text: str, profile: TaxProfile) -> int:
 
 
 def _check(out: Path) -> None:
-    """Reject an output folder that contains anything but the pages of an earlier preview."""
+    """Reject an output folder that contains anything but an earlier preview and other PDFs."""
     from gridpact.community.views.preview_pages import is_page
 
-    if out.exists() and not (out.is_dir() and all(is_page(path.name) for path in out.iterdir())):
+    paths = list(out.iterdir()) if out.is_dir() else []
+    others = [path for path in paths if path.suffix != ".pdf"]
+    # PDFs without a preview's summary could be anybody's invoices.
+    if out.is_file() or (paths and not (others and all(map(is_page, others)))):
         message = f"{out} contains files that are not from an earlier preview; name another folder"
         raise InputError([Problem("--out", message)])
 

@@ -57,7 +57,8 @@ def run(
         ),
     ] = None,
     replace: Annotated[
-        bool, typer.Option("--replace", help="Replace an earlier run in --out.")
+        bool,
+        typer.Option("--replace", help="Replace an earlier run in --out. Other files are kept."),
     ] = False,
     as_json: Json = False,
 ) -> None:

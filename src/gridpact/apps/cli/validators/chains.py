@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import shutil
 import signal
 from collections import Counter
 from collections.abc import Coroutine, Sequence
@@ -16,6 +15,7 @@ import typer
 
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import GridpactError, InputError, Problem
+from gridpact.core.files import written_aside
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -55,7 +55,15 @@ def chains_of(
     Raises:
         InputError: the folder holds a different number of communities, or unrelated files.
     """
-    from gridpact.lab.chains import CHAINS_MAX, SLAVE_ENGINE, find_communities, make_communities
+    from gridpact.lab.chains import (
+        CHAINS_MAX,
+        MASTER,
+        SLAVE_ENGINE,
+        Communities,
+        find_communities,
+        make_communities,
+    )
+    from gridpact.lab.load import find_network, require_test_network
 
     existing = find_communities(out)
     count = chains or (len(existing.slaves) if existing is not None else 0)
@@ -72,9 +80,16 @@ def chains_of(
             text = f"{out} already has chains, but trading needs new ones; add --replace"
             raise InputError([Problem("--trade", text)])
         return existing
-    if existing is not None:
-        shutil.rmtree(out)
-    return make_communities(out, engine or SLAVE_ENGINE, validators, count, scenario)
+    if existing is None:
+        return make_communities(out, engine or SLAVE_ENGINE, validators, count, scenario)
+    replaced = {out / TRACE}
+    for network in existing.networks.values():
+        require_test_network(network)
+        replaced.update(network.homes.values())
+    with written_aside(out, lambda path: out / path in replaced) as aside:
+        made = make_communities(aside, engine or SLAVE_ENGINE, validators, count, scenario)
+    slaves = {name: find_network(out / name) for name in made.slaves}
+    return Communities(out, find_network(out / MASTER), slaves)
 
 
 @dataclass

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import shutil
 from collections.abc import Mapping
 from importlib.util import find_spec
 from pathlib import Path
@@ -15,6 +14,7 @@ from gridpact.apps.cli.output import print_json
 from gridpact.apps.cli.validators.chains import chains_of, run_chains, run_networks
 from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES, REPLICA_ENGINES
 from gridpact.core.errors import GridpactError, InputError, Problem, install
+from gridpact.core.files import written_aside
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -59,7 +59,8 @@ def devnet(
         ),
     ] = None,
     replace: Annotated[
-        bool, typer.Option("--replace", help="Delete an existing network in --out first.")
+        bool,
+        typer.Option("--replace", help="Replace a test network in --out. Other files are kept."),
     ] = False,
     trace: Annotated[
         bool,
@@ -80,7 +81,7 @@ def devnet(
 
     Example: `gridpact validator devnet --validators 4 --engine weighted-raft`
     """
-    from gridpact.lab.load import find_network, load_network
+    from gridpact.lab.load import find_network, load_network, require_test_network
 
     explicit = _get_explicit_options(context)
     if chains or (out / "master").is_dir():
@@ -114,10 +115,13 @@ def devnet(
         problems.append(Problem("--trace", text))
     if problems:
         raise InputError(problems)
-    if network is None:
-        if existing is not None:
-            shutil.rmtree(out)
+    if existing is None:
         network = load_network(out, chosen, validators, trace=trace)
+    elif network is None:
+        require_test_network(existing)
+        with written_aside(out, lambda path: str(path) in existing.homes) as aside:
+            load_network(aside, chosen, validators, trace=trace)
+        network = find_network(out)
     _note_unused_scores(network.engine)
     _run(network, seconds, quiet=as_json)
 

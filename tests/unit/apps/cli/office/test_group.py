@@ -38,12 +38,22 @@ def test_a_preview_replaces_an_earlier_one_only(files: tuple[Path, Path], tmp_pa
     first = call(*arguments, "--language", "en")
     assert first.json["members"][0]["allocated_wh"] > 0
     assert (out / "who-gained.html").exists()
+    earlier = set(out.iterdir())
+    (out / "minutes.pdf").touch()
     assert call(*arguments).code == 0
-    assert not (out / "who-gained.html").exists()
+    assert not earlier & set(out.iterdir())
+    assert (out / "minutes.pdf").exists()
     (out / "members.csv").write_text(MEMBERS)
     refused = call(*arguments)
     assert (refused.code, (out / "members.csv").read_text()) == (2, MEMBERS)
     assert "contains files that are not from an earlier preview" in refused.err
+
+
+def test_a_folder_of_pdfs_is_no_earlier_preview(files: tuple[Path, Path], tmp_path: Path) -> None:
+    (out := tmp_path / "out").mkdir()
+    (out / "phone-invoice.pdf").touch()
+    assert call("community", "try", *files, "--out", out).code == 2
+    assert [path.name for path in out.iterdir()] == ["phone-invoice.pdf"]
 
 
 def test_a_folder_stands_for_its_meter_files(files: tuple[Path, Path], tmp_path: Path) -> None:

@@ -124,6 +124,28 @@ def test_an_earlier_run_is_replaced_only_when_asked(finished_run: Run, tmp_path:
     assert [path.name for path in tmp_path.iterdir()] == ["out"]
 
 
+def test_replacing_a_run_keeps_the_users_files(finished_run: Run, tmp_path: Path) -> None:
+    out, link = tmp_path / "out", tmp_path / "link"
+    assert call("run", finished_run.scenario, "--out", out).code == 0
+    kept = ("notes.txt", "tables/mine.parquet", "network/lines.csv", "sweep/1/run.json")
+    outdated = ("members/former.html", "network/validator-1/node.json", "ledger/old")
+    for name in (*kept, *outdated):
+        (out / name).parent.mkdir(parents=True, exist_ok=True)
+        (out / name).write_text(name)
+    link.symlink_to(out)
+    assert call("run", finished_run.scenario, "--out", link, "--seed", 9, "--replace").code == 0
+    assert tuple((out / name).read_text() for name in kept) == kept
+    assert not any((out / name).exists() for name in outdated)
+    assert sorted(tmp_path.iterdir()) == [link, out]
+    assert link.is_symlink()
+
+
+def test_the_working_directory_is_no_output_folder(finished_run, tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    assert call("run", finished_run.scenario, "--out", ".").code == 2
+    assert not any(tmp_path.iterdir())
+
+
 def test_a_folder_that_is_no_run_is_never_replaced(finished_run: Run, tmp_path: Path) -> None:
     (tmp_path / "mine.txt").write_text("precious")
     refused = call("run", finished_run.scenario, "--out", tmp_path, "--replace")

@@ -25,7 +25,9 @@ def test_networks_are_made_once_and_replaced_only_by_sound_ones(tmp_path: Path) 
             chains_of(out, "", 1, chains, replace=replace)
     assert [home.name for home in out.rglob("genesis.json")] == names
     assert len(chains_of(out, "", 1, 0, replace=False).slaves) == 2
-    assert len(chains_of(out, "pbft", 1, 1, replace=True).slaves) == 1
+    (out / "notes.txt").touch()
+    assert chains_of(out, "pbft", 1, 1, replace=True).slaves["community-1"].engine == "pbft"
+    assert {path.name for path in out.iterdir()} == {"master", "community-1", "notes.txt"}
 
 
 def test_a_folder_of_something_else_stays(tmp_path: Path) -> None:

@@ -58,6 +58,15 @@ def test_devnet_never_removes_what_is_no_network(tmp_path: Path) -> None:
     assert (tmp_path / "letters" / "dear.txt").read_text() == "x"
 
 
+@pytest.mark.parametrize("folder", ["", "sonnfeld-validators"])
+def test_devnet_never_replaces_real_validators(tmp_path: Path, folder: str) -> None:
+    options = ("--name", "S", "--unsealed", "--market", "auction", "--local-validators", 2)
+    assert call("community", "init", tmp_path / "sonnfeld", *options).code == 0
+    before = sorted(tmp_path.rglob("*"))
+    assert call("devnet", "--out", tmp_path / folder, "--seconds", 1, "--replace").code == 2
+    assert sorted(tmp_path.rglob("*")) == before
+
+
 def test_devnet_names_what_the_network_in_the_folder_is_not(network: Devnet) -> None:
     home = network.homes["validator-1"]
     before = (home / "node.json").read_bytes()
@@ -91,7 +100,9 @@ def test_devnet_runs_a_network_which_goes_on_another_time(tmp_path: Path) -> Non
     own = read_settings(home).own
     ready = json.loads((home / "validator.log").read_text().splitlines()[0])
     assert (ready["event"], ready["address"]) == ("validator started", f"127.0.0.1:{own.port}")
+    (notes := home.with_name("notes.txt")).write_text("x")
     assert call(*command, "--replace").code == 0
+    assert notes.read_text() == "x"
     assert read_settings(home).own.public_key != own.public_key
 
 
