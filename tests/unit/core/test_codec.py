@@ -17,7 +17,7 @@ from random import Random
 
 import msgspec
 import pytest
-from hypothesis import given, reject
+from hypothesis import HealthCheck, given, reject
 from hypothesis import strategies as st
 from msgspec import inspect
 from tests.support.searches import examples
@@ -374,7 +374,7 @@ def test_the_list_of_structs_is_complete() -> None:
 
 
 @pytest.mark.parametrize("wire_type", wire_types(), ids=lambda kind: kind.__name__)
-@examples(3, 10)
+@examples(3, 10, suppress_health_check=list(HealthCheck))  # Some structs reject most random fields.
 @given(data=st.data(), choices=st.randoms(use_true_random=True))  # seeded too, and quicker
 def test_every_struct_has_one_encoding_and_round_trips(
     wire_type: type[Wire], data: st.DataObject, choices: Random

@@ -139,7 +139,12 @@ PROBES = (
     Probe("network.routing", "greedy", BY_SCORE | CERTIFIED | ALLOWANCES),
     Probe("network.curtailment", "last_in_first_out", CONGESTED),
     Probe("network.loading_max_percent", 1.0),
-    Probe("network.vm_min_pu", 0.99, {"network.reference": "csv:reversed"}),
+    # Under metered settlement, an undervoltage is reported but curtails nothing.
+    Probe(
+        "network.vm_min_pu",
+        0.99,
+        {"network.reference": "csv:reversed", "market.settlement": "firm"},
+    ),
     Probe("network.vm_max_pu", 1.01, WEAK),
     Probe("network.power_factor_permille", 700),
     Probe("carbon.import_mg_per_kwh", 500_000),
