@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.core.errors import InputError
 from gridpact.core.model import IntervalLabel, ProfileUnit
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.layout import NUMBER
 from gridpact.energy.metering.detection.time_axis import (
+    UTC_WORDS,
     find_stated_label,
     find_time_columns,
     list_time_columns,
@@ -49,6 +51,14 @@ def add_time_column(table: Table, source: ProfileSource) -> ProfileSource:
     stated = find_stated_label(table, columns) or ("start" if has_end else None)
     label = source.label or (IntervalLabel[stated.upper()] if stated else None)
     return replace(source, time_column=SUM.join(columns), label=label)
+
+
+def states_utc(table: Table, source: ProfileSource) -> bool:
+    """Test whether the name of a table's time column says that its times are in UTC."""
+    try:
+        return add_time_column(table, source).time_column in UTC_WORDS
+    except InputError:  # Reading the file reports this.
+        return False
 
 
 def label_of(labels: pl.Series, zone: tzinfo) -> IntervalLabel:

@@ -10,13 +10,14 @@ import numpy as np
 from gridpact.core.model import SUN
 from gridpact.core.text.amounts import energy_text
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.energy.metering.file_format import unit_in
 from gridpact.energy.metering.import_warnings import NAMES_MAX
 from gridpact.energy.metering.plausibility import LEAST_WH_A_DAY
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
-    from gridpact.core.model import Member, Profiles, Slot
+    from gridpact.core.model import Member, Profiles, ProfileSource, Slot
 
 SMALL_HOME_WH_A_DAY = 1_000
 """Daily energy of a very small household."""
@@ -29,6 +30,19 @@ LOAD_NIGHT_SHARE_MIN = 0.02
 SOLAR_NIGHT_SHARE_MAX = 0.005
 """Share of a solar plant's energy that a meter's offset may put into the night."""
 SOLAR_DAYTIME_SHARE_MIN = 0.7
+
+
+def check_named_unit(source: ProfileSource, series: Iterable[str]) -> str:
+    """Return a warning if all columns are named after another unit than the scenario's, or ""."""
+    columns = [column for _, column in source.long.values] if source.long else list(series)
+    units = {unit_in([column]) for column in columns if column}
+    named = units.pop() if len(units) == 1 else None
+    if source.unit is None or named is None or named is source.unit:
+        return ""
+    return (
+        f'profiles.unit is "{source.unit.name.lower()}", but the names of the columns say '
+        f'"{named.name.lower()}"; if the names are right, remove that key'
+    )
 
 
 def check_unit(

@@ -21,7 +21,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.metering.catalogue import find_profile
-from gridpact.energy.metering.file_format import UNITS
+from gridpact.energy.metering.file_format import UNITS, states_utc
 from gridpact.energy.metering.folders import files_in
 from gridpact.energy.metering.series import list_known_columns
 from gridpact.energy.metering.series_names import EXPORT, IMPORT, SUM
@@ -149,6 +149,8 @@ def read_profile_source(
             table.problem("file", str(problem))
     if tables:
         source = _with_values(table, source, tables[0])
+        if layout not in PUBLISHED and not table.has("time_zone"):
+            source = _with_stated_zone(table, source, tables)
     table.finish()
     known = tables and source.layout in {ProfileLayout.WIDE, ProfileLayout.UCI}
     return source, tables if known else None
@@ -310,6 +312,20 @@ def _with_values(table: TableReader, source: ProfileSource, file: Table) -> Prof
     pairs = (("", value), (IMPORT, imported), (EXPORT, exported))
     values = tuple((suffix, column) for suffix, column in pairs if column)
     return replace(source, long=replace(source.long, values=values))
+
+
+def _with_stated_zone(
+    table: TableReader, source: ProfileSource, files: list[Table]
+) -> ProfileSource:
+    """Use UTC instead of the scenario's zone, if the files' time columns are named after it."""
+    in_utc = [file for file in files if states_utc(file, source)]
+    if 0 < len(in_utc) < len(files):
+        table.problem(
+            "time_zone",
+            f"is missing, and only some files, such as {in_utc[0].name}, have a time column in "
+            "UTC; give the zone of all times without an offset",
+        )
+    return replace(source, time_zone="UTC") if in_utc else source
 
 
 def _read_data_policy(table: TableReader) -> DataPolicy:

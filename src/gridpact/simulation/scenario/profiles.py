@@ -29,7 +29,11 @@ from gridpact.energy.tables.calendar import (
     wall_clock,
 )
 from gridpact.simulation.scenario import simbench
-from gridpact.simulation.scenario.implausible_profiles import check_columns, check_unit
+from gridpact.simulation.scenario.implausible_profiles import (
+    check_columns,
+    check_named_unit,
+    check_unit,
+)
 from gridpact.simulation.scenario.implausible_values import IMPLAUSIBLE
 
 if TYPE_CHECKING:
@@ -259,7 +263,8 @@ def _from_files(scenario: Scenario, source: ProfileSource) -> Profiles:
     warnings = [check_columns(members, profiles)]
     # Published formats fix their unit, and UCI's clients are far larger than households.
     if source.layout not in {ProfileLayout.UCI, ProfileLayout.AUSGRID}:
-        warnings.append(check_unit(members, profiles, days))
+        named = check_named_unit(source, [*loads, *plants])
+        warnings.append(named or check_unit(members, profiles, days))
     marked = (f"profiles{IMPLAUSIBLE}{warning}" for warning in warnings if warning)
     profiles = replace(profiles, remarks=(*marked, *profiles.remarks))
     own = [member.plant.column for member in members]

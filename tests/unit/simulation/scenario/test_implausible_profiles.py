@@ -16,12 +16,14 @@ EVENING = [0] * 18 + [300] * 4 + [0] * 2
 def warn(tmp_path):
     """Return a function that lists the warnings about members, each given as its hourly Wh."""
 
-    def list_warnings(*members, unit="wh", divisor=1):
+    def list_warnings(*members, unit="wh", divisor=1, suffix=""):
         columns, tables = {}, []
         for number, member in enumerate(members):
             series = {key: wh for key, wh in member.items() if isinstance(wh, list)}
-            columns |= {f"{key}{number}": wh for key, wh in series.items()}
-            tables.append(member | {"id": f"m{number}"} | {key: f"{key}{number}" for key in series})
+            columns |= {f"{key}{number}{suffix}": wh for key, wh in series.items()}
+            tables.append(
+                member | {"id": f"m{number}"} | {key: f"{key}{number}{suffix}" for key in series}
+            )
         lines = [",".join(["start", *columns])]
         for hour in range(48):
             start = f"2024-06-0{1 + hour // 24} {hour % 24:02}:00"
@@ -82,3 +84,8 @@ def test_swapped_columns_are_reported_by_member(warn):
 )
 def test_unusual_but_real_members_are_not_reported(warn, members):
     assert warn(*members) == ()
+
+
+@pytest.mark.parametrize(("suffix", "count"), [("_kw", 1), ("_kwh", 0), ("", 0)])
+def test_a_unit_that_the_columns_contradict_gives_a_warning(warn, suffix, count):
+    assert len(warn({"load": HOME}, unit="kwh", divisor=1000, suffix=suffix)) == count

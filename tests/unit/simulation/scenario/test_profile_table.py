@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from tests.unit.energy.metering.meter_files import Village
 
+from gridpact.core.errors import InputError
 from gridpact.core.model import (
     DataPolicy,
     IntervalLabel,
@@ -186,3 +187,27 @@ def test_parquet_has_neither_delimiter_nor_decimal(tmp_path: Path) -> None:
         "profiles.decimal: has no meaning here: Parquet files have no delimiter or decimal mark"
         in messages
     )
+
+
+@pytest.mark.parametrize(
+    ("column", "keys", "zone"),
+    [
+        ("time_utc", {}, "UTC"),
+        ("Time (UTC)", {"time_column": '"Time (UTC)"'}, "UTC"),
+        ("time_utc", {"time_zone": '"+02:00"'}, "+02:00"),
+        ("Time (UTC+1)", {}, "+01:00"),
+    ],
+)
+def test_a_time_column_can_be_named_after_utc(tmp_path, column, keys, zone):
+    content = WIDE.replace("start", column) + "2024-06-01 00:00,1,0,1\n2024-06-01 00:15,1,0,1\n"
+    village = Village(tmp_path, keys={"source": '"csv"', **keys})
+    assert load_scenario(village.write(content)).profiles.time_zone == zone
+
+
+def test_files_in_utc_and_in_local_time_need_a_time_zone(tmp_path):
+    rows = "2024-06-01 00:00,1,0,1\n2024-06-01 00:15,1,0,1\n"
+    (tmp_path / "more.csv").write_text(WIDE.replace("start", "time_utc") + rows)
+    path = Village(tmp_path, keys={"source": '"csv"'}).write(WIDE + rows)
+    path.write_text(path.read_text().replace("meters.csv", "*.csv"))
+    with pytest.raises(InputError, match=r"profiles\.time_zone"):
+        load_scenario(path)

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 Label = Literal["start", "end"]
 _START = Words(r"\b(?:from|start\w*|begin\w*|von|ab|van|fra|från|d[eé]but|desde|inicio|inizio)\b")
 _END = Words(r"\b(?:to|until|end(?:e|ing|datum|zeit|time|uhrzeit)?|bis|tot|till?|fine?|hasta)\b")
-_UTC = Words(r"\b(?:utc|gmt)\b(?! ?[+-])")
+UTC_WORDS = Words(r"\b(?:utc|gmt)\b(?! ?[+-])")
 _MIDNIGHT = re.compile(
     r"(?:(?<![\d:+-])0?0:00(?::00(?:\.0+)?)?|\b12:00(?::00)? ?AM)"
     r"(?: ?(?P<zone>Z|UTC|[+-]\d\d:?\d\d))?$"
@@ -176,7 +176,7 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     stamps = data.labels(columns[:1] if numbered else columns)
     labels, codes = stamps.texts, stamps.codes.astype(np.int64)
     dates = _choose_date_order(labels, settings)
-    zone = settings.get("time_zone", "UTC" if columns[-1] in _UTC else "")
+    zone = settings.get("time_zone", "UTC" if columns[-1] in UTC_WORDS else "")
     if not zone and (numbered or columns[1:]):
         _check_zone_of_dates(data.text(columns[0]).texts, user_zone)
     if numbered:
