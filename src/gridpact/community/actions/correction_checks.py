@@ -88,11 +88,17 @@ def check_corrected_drafts(
         return
     written_off, documents = WrittenOffAmounts(office), read_latest_documents(office)
     for item in reductions:
-        text = _describe_write_off(office, documents[item.reference], item.period, written_off)
-        change = Message(
-            "The write-off falls by {credit}.", credit=_to_money(office, abs(item.cents))
+        document = documents[item.reference]
+        text = Message(
+            "{amount} of {number} ({name}) was written off. The correction of {period} lowers "
+            "that write-off by {credit}.",
+            amount=_to_money(office, abs(written_off.unpaid_cents[item.reference])),
+            number=document.number,
+            name=document.member.name,
+            period=item.period,
+            credit=_to_money(office, abs(item.cents)),
         )
-        yield Finding("corrects_write_off", Level.NOTE, join_messages(" ", text, change))
+        yield Finding("corrects_write_off", Level.NOTE, text)
 
 
 def check_missing_replacements(office: Office, bills: Sequence[ClosedBill]) -> Iterator[Finding]:

@@ -17,6 +17,7 @@ from gridpact.community.database.other_entries import (
     select_balances,
     select_vouchers,
 )
+from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.office import Office
 from gridpact.community.views.books.entries import STATES, Category
 from gridpact.community.views.books.records import charges_vat
@@ -60,6 +61,9 @@ def categorize_entry(office: Office, voucher: str, category: Category) -> None:
                 "It takes no category."
             )
             raise InputError([Problem(voucher, text)])
+        # A new name posts nothing, but changes the year's result and the accountant's files.
+        if " ".join(category.name.split()) != entry.category:
+            require_open_year(office.folder, entry.day)
         if balances[Account.SUSPENSE]:  # a category implies that the entry pays no invoice
             old = bank.select_entries(db)[int(voucher[1:])]
             bank.save_entry(db, old, replace(old, state=bank.State.IGNORED))

@@ -128,7 +128,7 @@ def get_shipped_profile(country: str) -> TaxProfile:
     if country not in profiles:
         message = Message(
             "no tax profile for {country} is included, only for {known}; "
-            "write your own as the manual page “Prices, fees and tax” describes",
+            "write your own as the manual page “VAT and tax profiles” describes",
             country=repr(country),
             known=", ".join(profiles),
         )

@@ -1,5 +1,7 @@
 """Other income and costs reach the result once, and unassigned money stays visible."""
 
+from datetime import date
+
 import pytest
 
 
@@ -22,6 +24,14 @@ def test_a_cash_entry_is_added_recategorized_and_reversed(community):
     assert community.json("entry reverse", "C1")["entries"][0]["state"] == "reversed"
     assert summarize(community) == ({}, 0, 0)
     assert "already reversed" in community.call("entry reverse", "C1").err
+
+
+def test_an_entry_of_a_locked_year_keeps_its_category(community):
+    community.run("entry add", "Postage", "--cost", "12,50")
+    community.today = date(2026, 1, 20)
+    community.run("lock", "2025")
+    assert community.call("entry categorize", "C1", "Office").code == 2
+    assert summarize(community)[0] == {"Postage": -1250}
 
 
 def test_a_bank_entry_is_in_suspense_until_it_has_a_category(community):
