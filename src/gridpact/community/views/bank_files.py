@@ -16,7 +16,7 @@ from gridpact.community.payments.batches import list_restored_files
 from gridpact.community.payments.statement_balances import covers_days
 from gridpact.community.payments.unexecuted import count_unexecuted
 from gridpact.community.views.office_copy import list_held_back, read_status
-from gridpact.core.text.translation import Message, Money
+from gridpact.core.text.translation import Message, Money, join_messages, verbatim
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
@@ -92,7 +92,12 @@ def list_earlier_files(office: Office, written: Container[Path]) -> list[Finding
     paths = [path for path in paths if path not in written and path.exists()]
     for path in sorted(set(paths).difference(list_held_back(office.folder, paths))):
         text = _describe_earlier_file(str(path)).in_browser(_describe_earlier_file(path.name))
-        findings += [Finding("file_not_booked", Level.NOTE, text), *warnings.get(path.name, ())]
+        findings.append(Finding("file_not_booked", Level.NOTE, text))
+        # Without the name, a warning could be read as one about the files that are written now.
+        findings += (
+            Finding(item.code, item.level, join_messages(": ", verbatim(path.name), item.message))
+            for item in warnings.get(path.name, ())
+        )
     return findings
 
 
