@@ -8,8 +8,17 @@ from typing import TYPE_CHECKING
 
 import polars as pl
 
-from gridpact.apps.api.sweep_table import EQUIPMENT, INPUTS, NO_BAND, SweepTable, write_table
+from gridpact.apps.api.sweep_table import (
+    EQUIPMENT,
+    FILE,
+    INPUTS,
+    LOCK,
+    NO_BAND,
+    SweepTable,
+    write_table,
+)
 from gridpact.apps.api.sweep_warnings import SEED, describe_violations, list_setting_warnings
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import make_folder, write_atomically
 from gridpact.simulation.comparison.metrics import UNEQUAL_TERMS
 from gridpact.simulation.comparison.statistics import (
@@ -31,6 +40,7 @@ if TYPE_CHECKING:
 
 MARKET_FIELDS = ("market", "market.mechanism")
 PAGE = "index.html"
+TABLES = ("members", "groups", "summary", "member_summary")
 COSTS = {"cost_mean_nano": "total_nano", "cost_without_market_mean_nano": "without_market_nano"}
 """Metrics of cost, each with the members' column whose negated mean it is."""
 GROUP_METRICS = ("members", "gain_mean_nano", "gain_min_nano", "losing_percent", "gini", *COSTS)
@@ -135,6 +145,16 @@ class SweepGains:
         return path
 
 
+def require_free_names(folder: Path) -> None:
+    """Raise InputError if a sweep would overwrite files that no sweep has written."""
+    if (folder / FILE).exists() or (folder / LOCK).exists():
+        return
+    paths = [folder / name for name in (PAGE, *(f"{table}.parquet" for table in TABLES))]
+    text = "is not from a sweep, and would be overwritten; move it, or name another folder"
+    if problems := [Problem(str(path), text) for path in paths if path.exists()]:
+        raise InputError(problems)
+
+
 def collect_gains(table: SweepTable, name: str, currency: str) -> SweepGains:
     """Build all tables from the finished runs of a sweep."""
     runs = table.frame
@@ -185,7 +205,7 @@ def write_gains(gains: SweepGains, folder: Path) -> None:
     Raises:
         StoreError: writing failed; the runs are intact.
     """
-    for name in ("members", "groups", "summary", "member_summary"):
+    for name in TABLES:
         write_table(folder / f"{name}.parquet", getattr(gains, name))
     gains.write_page(folder)
 

@@ -23,7 +23,7 @@ from gridpact.simulation.scenario.variants import Variant
 from gridpact.simulation.study import Study
 from gridpact.simulation.study.results import ACCOUNT_SUMS
 
-FILE = "runs.parquet"
+FILE, LOCK = "runs.parquet", ".lock"
 MEMBERS = "members-by-run"
 """Folder with a file for each run, named by the hash of its inputs."""
 EQUIPMENT = {
@@ -207,7 +207,7 @@ def lock_folder(folder: Path) -> Iterator[None]:
         StoreError: the folder could not be created.
     """
     make_folder(folder)
-    descriptor = os.open(folder / ".lock", os.O_RDWR | os.O_CREAT, OWNER_ONLY)
+    descriptor = os.open(folder / LOCK, os.O_RDWR | os.O_CREAT, OWNER_ONLY)
     try:
         if not take_lock(descriptor):
             raise _build_folder_error(

@@ -16,7 +16,12 @@ from typing import Any
 import polars as pl
 
 from gridpact.apps.api.runs import study_scenario
-from gridpact.apps.api.sweep_results import SweepGains, collect_gains, write_gains
+from gridpact.apps.api.sweep_results import (
+    SweepGains,
+    collect_gains,
+    require_free_names,
+    write_gains,
+)
 from gridpact.apps.api.sweep_table import FILE, FinishedRun, SweepTable, lock_folder, tabulate_run
 from gridpact.apps.api.sweep_warnings import list_setting_warnings
 from gridpact.core.errors import (
@@ -93,6 +98,8 @@ def sweep_gains(
     The arguments and errors are those of `sweep`. With `out`, the folder also receives each table
     of the result as a Parquet file, and a page with charts, `index.html`.
     """
+    if out is not None:
+        require_free_names(Path(out))
     with _run_sweep(scenario, vary, out, jobs, dask, progress) as (table, name, currency):
         gains = collect_gains(table, name, currency)
         if out is not None:

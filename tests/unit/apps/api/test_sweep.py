@@ -90,6 +90,14 @@ def test_an_interrupted_sweep_runs_only_what_is_missing(scenario, table, tmp_pat
     assert_frame_equal(pl.read_parquet(tmp_path / FILE), table)
 
 
+def test_a_first_sweep_overwrites_no_file(scenario, tmp_path):
+    (out := tmp_path / "out").mkdir()
+    (out / "summary.parquet").write_text("mine")
+    with pytest.raises(InputError):
+        gridpact.sweep_gains(scenario, {"seed": [1]}, out=out, jobs=1)
+    assert [path.read_text() for path in out.iterdir()] == ["mine"]
+
+
 def test_a_folder_takes_more_values_and_nothing_else(scenario, tmp_path, monkeypatch):
     out = tmp_path / "out"
     gridpact.sweep(scenario, {"seed": [1]}, out=out, jobs=1)
