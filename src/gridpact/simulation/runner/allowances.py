@@ -26,7 +26,9 @@ from gridpact.core.units import PERMILLE, QUANTITY_MAX, UG_PER_G
 from gridpact.ledger.allowances.keys import REGISTER, holding_key
 from gridpact.ledger.allowances.types import (
     UNITS_MAX,
+    AllocateAllowances,
     Allocation,
+    AllocationPayload,
     AllowanceHolding,
     AllowanceStatement,
     Basis,
@@ -48,7 +50,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.codec import Wire
-    from gridpact.core.model import Scenario, Slot
+    from gridpact.core.model import Member, Scenario, Slot
     from gridpact.node.client.submitter import TransactionRequest
     from gridpact.simulation.runner.outbox import Outbox
     from gridpact.simulation.runner.stored_results import RunLedger
@@ -104,13 +106,29 @@ class AllowanceRun:
             return
         cycle, days = self._find_cycle(number)
         first, last = self._day(days[0]), self._day(days[-1])
-        budget = self.policy.per_member_day * len(days) * len(self.scenario.members)
+        shares = {
+            member.participant_id: self.policy.per_member_day * self._count_days(member, days)
+            for member in self.scenario.members
+        }
+        budget = sum(shares.values())
         allocation = Allocation(Basis.EQUAL, budget, 0, first, first)
         if number:
             previous = self._day(number - self.policy.cycle_days), self._day(number - 1)
             allocation = Allocation(BASES[self.policy.later], budget, self.policy.rate, *previous)
+        stated = []
+        # The ledger's equal shares know no membership dates, so unequal ones must be stated.
+        if allocation.basis == Basis.EQUAL and len(set(shares.values())) > 1:
+            allocation = Allocation(Basis.STATED, budget, 0, first, first)
+            stated = [
+                self._by_authority(
+                    Kind.ALLOCATION,
+                    AllocateAllowances(self.scheme, cycle, name, 0),
+                    AllocationPayload(quantity),
+                )
+                for name, quantity in shares.items()
+            ]
         body = OpenCycle(self.scheme, cycle, first, last, allocation, 0)
-        await self.outbox.submit_checked([self._by_authority(Kind.OPEN_CYCLE, body)])
+        await self.outbox.submit_checked([*stated, self._by_authority(Kind.OPEN_CYCLE, body)])
 
     async def end_day(self, number: int, slots: Sequence[Slot]) -> None:
         """On a cycle's last day, verify emissions, trade and surrender allowances, and close it.
@@ -145,8 +163,15 @@ class AllowanceRun:
     def _day(self, number: int) -> str:
         return (self.scenario.first_day + timedelta(days=number)).isoformat()
 
-    def _by_authority(self, kind: Kind, body: Wire) -> TransactionRequest:
-        return self.outbox.by(ALLOWANCE_AUTHORITY, kind, body)
+    def _count_days(self, member: Member, numbers: range) -> int:
+        """Return on how many of these days of the run a member takes part."""
+        days = (self.scenario.first_day + timedelta(days=number) for number in numbers)
+        return sum((member.from_day or day) <= day <= (member.to_day or day) for day in days)
+
+    def _by_authority(
+        self, kind: Kind, body: Wire, payload: Wire | None = None
+    ) -> TransactionRequest:
+        return self.outbox.by(ALLOWANCE_AUTHORITY, kind, body, payload)
 
     async def _holdings(self) -> dict[str, AllowanceHolding]:
         """Return the allowance holdings of the members that took part in the cycle."""

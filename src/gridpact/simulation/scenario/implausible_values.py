@@ -8,6 +8,7 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError
+from gridpact.core.model import LaterAllocation
 from gridpact.core.model.devices import MC_PER_C
 from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import MICRO_PER_CURRENCY
@@ -50,6 +51,7 @@ def list_implausible_values(scenario: Scenario) -> list[str]:
     reasons.update(_check_prices(scenario))
     reasons.update(_check_carbon(scenario))
     reasons.update(_check_members(scenario))
+    reasons.update(_check_allocation(scenario))
     return [f"{key}{IMPLAUSIBLE}{reason}" for key, reason in reasons.items()]
 
 
@@ -112,6 +114,20 @@ def _check_members(scenario: Scenario) -> Iterator[tuple[str, str]]:
             yield f"{key}.to", f"{member.to_day} is before the run starts on {first}, {effect}"
         if member.from_day and member.from_day > last:
             yield f"{key}.from", f"{member.from_day} is after the run ends on {last}, {effect}"
+
+
+def _check_allocation(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """Warn if allowances follow the previous cycle although the members change."""
+    policy, first = scenario.allowances, scenario.first_day
+    if not policy or policy.later is LaterAllocation.EQUAL or scenario.days <= policy.cycle_days:
+        return
+    last = first + timedelta(days=scenario.days - 1)
+    if any((m.from_day or first) > first or (m.to_day or last) < last for m in scenario.members):
+        reason = (
+            "it follows the previous cycle, so members who join get too little, and those who "
+            'leave get one more allocation; "equal" follows the days of membership'
+        )
+        yield "allowances.allocation", reason
 
 
 def _list_sizes(scenario: Scenario) -> Iterator[tuple[str, int, str]]:

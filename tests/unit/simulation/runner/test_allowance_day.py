@@ -24,6 +24,7 @@ from gridpact.simulation.reports.page.allowance_section import (
     allowances_sentence,
 )
 from gridpact.simulation.reports.summary import run_json
+from gridpact.simulation.scenario.implausible_values import list_implausible_values
 
 TRADING = AllowancePolicy(
     rule=AllowanceRule.TRADING,
@@ -67,6 +68,22 @@ def test_members_trade_and_surrender_allowances_for_traced_emissions(village: Vi
     report = audit_ledger(village.ledger)
     assert report.ok, report.violations
     assert json.loads(json.dumps(run_json(result, None)))["allowances"][0]["due"] == first.due
+
+
+@pytest.mark.parametrize(("cycle_days", "days"), [(1, [0, 1, 1, 1, 1, 0, 1, 1]), (2, [1, 1, 2, 2])])
+def test_members_get_allowances_for_their_own_days(tmp_path, cycle_days, days):
+    first, second = date(2024, 3, 8), date(2024, 3, 9)
+    policy = replace(PERSONAL, cycle_days=cycle_days)
+    scenario = replace(traced(tmp_path), first_day=first, days=2, allowances=policy)
+    joiner, leaver, *others = sorted(scenario.members, key=lambda member: member.participant_id)
+    members = (replace(joiner, from_day=second), replace(leaver, to_day=first), *others)
+    village = run(scenario := replace(scenario, members=members), tmp_path)
+    allocated = [statement.allocated for statement in village.result.allowance_statements]
+    assert allocated == [policy.per_member_day * count for count in days]
+    assert audit_ledger(village.ledger).ok
+    assert not list_implausible_values(scenario)
+    (warning,) = list_implausible_values(replace(scenario, allowances=TRADING))
+    assert warning.startswith("allowances.allocation")
 
 
 def test_debt_carried_to_the_next_cycle_is_counted_once(tmp_path: Path) -> None:
