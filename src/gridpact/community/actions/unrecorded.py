@@ -156,16 +156,18 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
         if any(key not in accepted for key in lost):
             text = Message(
                 "Some entries were not recovered, because no draft has their hash: an address, a "
-                "reading, a manual row or the date has changed. Attach the PDFs that were sent, "
-                "state the documents' date, or accept the entries that you have issued."
+                "reading, a manual row or the date has changed, or their days can no longer be "
+                "corrected. Attach the PDFs that were sent, state the documents' date, or accept "
+                "the entries that you have issued."
             )
             yield Finding("entries_not_recovered", Level.WARNING, text)
         for key in lost:
             if key in accepted:
                 text = Message(
                     "{id} was not accepted, because the records give no such documents, or their "
-                    "date is unknown. Decide the member's earlier entries, repeat the changes "
-                    "since the backup, state the date or attach the PDFs. Otherwise reverse it.",
+                    "date is unknown. Decide the member's earlier entries, repeat the changes and "
+                    "manual rows since the backup, state the date or attach the PDFs. Reverse it "
+                    "only if the office did not issue it.",
                     id="/".join(key),
                 )
                 yield Finding("entry_not_accepted", Level.WARNING, text)
