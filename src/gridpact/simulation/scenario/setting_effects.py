@@ -149,6 +149,22 @@ def _engine_ignores_participation(setup: _Setup) -> str:
     return f"only {able} report which validators took part, and the engine is {setup.engine}"
 
 
+def _joiner_lacks_history(setup: _Setup) -> str:
+    scenario = setup.scenario
+    lacks = MARKETS[scenario.mechanism].lacks
+    if Feature.FORECASTS in lacks or scenario.forecasting is Forecasting.CERTAIN:
+        return ""
+    for member in scenario.members:
+        joins = (member.from_day - scenario.first_day).days if member.from_day else None
+        if joins is not None and -member.agent.season_days < joins < scenario.days:
+            return (
+                f"earlier readings are skipped, so {member.participant_id} may order too little "
+                f"for its first {member.agent.season_days} days; to shorten that, lower "
+                "agents.season_days"
+            )
+    return ""
+
+
 def _has_premium(scenario: Scenario) -> bool:
     return bool(scenario.certificates and scenario.certificates.premium_micro_per_kwh)
 
@@ -269,6 +285,12 @@ SETTINGS = (
         "agents.season_days",
         _any_agent(lambda agent: agent.season_days != DEFAULT_AGENT.season_days),
         (_FORECASTS,),
+    ),
+    _Row(
+        "participant.from",
+        _any_member(lambda member: member.from_day),
+        (_joiner_lacks_history,),
+        " leaves no history for forecasts: ",
     ),
     _Row(
         "agents.quoting",

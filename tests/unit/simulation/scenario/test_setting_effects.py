@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from datetime import date
 from functools import cache
 from pathlib import Path
 
@@ -108,8 +109,18 @@ def assert_money_is_reported(result: RunResult) -> None:
 def test_every_row_of_the_table_has_a_test() -> None:
     elsewhere = {"market.participation_permille", "market.mechanism", "carbon", "allowances"}
     elsewhere |= {"grid_charges", "grid_charges.distance_per_ohm", "grid_charges.regional"}
-    elsewhere |= {"import_limit", "weather"}
+    elsewhere |= {"import_limit", "weather", "participant.from"}
     assert {row.key for row in SETTINGS} - elsewhere <= FIRST_PROBES.keys()
+
+
+@pytest.mark.parametrize(
+    ("market", "days", "has_warning"),
+    [("auction", n, -7 < n < 1) for n in (-7, -6, 0, 1)] + [("sharing", 0, False)],
+)
+def test_a_member_that_joins_without_history_gives_a_warning(path, market, days, has_warning):
+    scenario = build_scenario(path, market, {"participant.from": date(2024, 3, 8 + days)})
+    warnings = [text for text in list_ineffective_settings(scenario) if "implausible" not in text]
+    assert list_warned_keys(warnings) == ({"participant.from"} if has_warning else set())
 
 
 def test_registries_without_their_prerequisites_give_warnings(path: Path) -> None:

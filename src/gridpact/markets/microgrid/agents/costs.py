@@ -111,6 +111,10 @@ def simulate_alone(data: Data, names: Sequence[str]) -> list[Costs]:
             # As in a slot without a clearing, the storage stays idle.
             except GridpactError:
                 plans = [NO_AGREEMENT] * len(names)
+            plans = [
+                plan if is_member else NO_AGREEMENT
+                for plan, is_member in zip(plans, day.is_member, strict=True)
+            ]
             result = slot_costs(day, index, names, plans, data.prices[index])
             for row, delivery in enumerate(result.deliveries):
                 day.sites.follow(row, plans[row], delivery.charged_wh)

@@ -19,6 +19,7 @@ from gridpact.markets.microgrid.settings import (
 )
 from gridpact.markets.microgrid.settlement import MicrogridReading
 from gridpact.simulation.scenario import load_profiles, prices_of
+from gridpact.simulation.scenario.homes import list_member_days
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -73,6 +74,10 @@ class Day:
         self._data = data
         self.first, self.end = data.profiles.days[number]
         self.truth = data.truth(self.first, self.end)
+        self.is_member = [
+            number in list_member_days(data.scenario, member) for member in data.scenario.members
+        ]
+        """Whether each microgrid takes part today. The others neither bid nor run their plants."""
         settings = bargaining_of(data.scenario)
         error = ForecastError(
             settings.forecast_error_permille / PERMILLE, settings.forecast_news_permille / PERMILLE

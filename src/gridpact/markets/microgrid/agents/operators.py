@@ -147,8 +147,9 @@ class MicrogridAgents:
         return solved
 
     async def _bid(self, slot: Slot, bids: Sequence[MicrogridBid]) -> None:
-        """Submit all bids, sorted by id as in a clearing."""
-        order = sorted(range(len(bids)), key=self._names.__getitem__)
+        """Submit the bids of today's members, sorted by id as in a clearing."""
+        rows = (row for row, is_member in enumerate(self._day.is_member) if is_member)
+        order = sorted(rows, key=self._names.__getitem__)
         body = PlaceBid(self._outbox.market, slot.start_s)
         verdicts = await self._outbox.send(
             self._outbox.by(
