@@ -9,7 +9,7 @@ import io
 import json
 import os
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from itertools import takewhile
 from pathlib import Path
 from typing import NamedTuple
@@ -98,6 +98,15 @@ def cells_of(variant: Variant) -> tuple[object, ...]:
     )
 
 
+def _parse_cell(cell: object) -> object:
+    """Return the parameter value that `cells_of` has stored as this cell."""
+    if isinstance(cell, str) and cell.startswith(("[", "{")):
+        with suppress(ValueError):
+            return json.loads(cell)
+    # A column with both kinds of number holds only floats.
+    return int(cell) if isinstance(cell, float) and cell.is_integer() else cell
+
+
 class SweepTable:
     """Rows of finished runs, keyed by their parameter values."""
 
@@ -151,6 +160,21 @@ class SweepTable:
             for known, variant in pairs
             if known is None or not _locate_members(self._path, known).exists()
         ]
+
+    def list_other_runs(self, variants: Collection[Variant]) -> list[Variant]:
+        """Return one stored run for each combination of texts that these variants do not use.
+
+        A text may name a data file, whose changes the variants' own hashes would then miss.
+        """
+        if self.frame.is_empty():
+            return []
+        used = {pair for variant in variants for pair in enumerate(cells_of(variant))}
+        runs = {}
+        for *cells, inputs in self.frame.select(*self.fields, INPUTS).rows():
+            if texts := frozenset(p for p in enumerate(cells) if isinstance(p[1], str)) - used:
+                changes = dict(zip(self.fields, map(_parse_cell, cells), strict=True))
+                runs[texts] = Variant(changes, inputs)
+        return list(runs.values())
 
     def add(self, run: FinishedRun) -> None:
         """Add a run and write it durably.

@@ -134,6 +134,7 @@ def _run_sweep(
     with nullcontext() if folder is None else lock_folder(folder):
         table = SweepTable(None if folder is None else folder / FILE, list(grid))
         missing = table.missing(variants)
+        _require_same_inputs(file, content, table.list_other_runs(variants), out)
         problems: list[Problem] = []
         emit = progress or (lambda *_: None)
         emit(done := len(variants) - len(missing), len(variants))
@@ -156,6 +157,20 @@ def _run_sweep(
     # Warn last, so that the results are saved even if warnings are errors.
     for warning in list_setting_warnings(table.frame, table.fields, currency):
         warnings.warn(warning, SettingWarning, stacklevel=4)
+
+
+def _require_same_inputs(
+    file: Path, content: Mapping[str, Any], runs: Iterable[Variant], out: str | Path | None
+) -> None:
+    """Raise InputError if a stored run would now read other data."""
+    for run in runs:
+        try:
+            (present,) = read_variants(file, content, {k: [v] for k, v in run.changes.items()})
+        except InputError:  # Its file is gone, so there are no newer data that contradict the run.
+            continue
+        if present.inputs_sha256 != run.inputs_sha256:
+            text = f"the data of its run with {run} have changed; name another folder"
+            raise InputError([Problem(str(out), text)])
 
 
 def _distinct(values: Iterable[object]) -> list[object]:

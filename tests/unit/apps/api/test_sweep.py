@@ -98,6 +98,22 @@ def test_a_first_sweep_overwrites_no_file(scenario, tmp_path):
     assert [path.read_text() for path in out.iterdir()] == ["mine"]
 
 
+@pytest.mark.parametrize("as_value", [str, lambda name: [name]])
+def test_a_changed_file_that_only_stored_runs_use_ends_a_sweep(tmp_path, as_value):
+    def vary(*names):
+        return {"profiles.file": list(map(as_value, names)), "seed": [1]}
+
+    scenario, out = write_scenario(tmp_path), tmp_path / "out"
+    text = (tmp_path / "homes.csv").read_text()
+    (other := tmp_path / "other.csv").write_text(text)
+    gridpact.sweep(scenario, vary("homes.csv", "other.csv"), out=out, jobs=1)
+    assert len(gridpact.sweep(scenario, vary("homes.csv"), out=out, jobs=1)) == 2
+    other.write_text(text.replace(",300,", ",301,", 1))
+    assert len(sweep_problems(scenario, vary("homes.csv"), out=out)) == 1
+    other.unlink()
+    assert len(gridpact.sweep(scenario, vary("homes.csv"), out=out, jobs=1)) == 2
+
+
 def test_a_folder_takes_more_values_and_nothing_else(scenario, tmp_path, monkeypatch):
     out = tmp_path / "out"
     gridpact.sweep(scenario, {"seed": [1]}, out=out, jobs=1)

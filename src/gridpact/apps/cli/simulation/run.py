@@ -58,7 +58,9 @@ def run(
     ] = None,
     replace: Annotated[
         bool,
-        typer.Option("--replace", help="Replace an earlier run in --out. Other files are kept."),
+        typer.Option(
+            "--replace", help="Replace an earlier run in --out, with its ledger and pages."
+        ),
     ] = False,
     as_json: Json = False,
 ) -> None:
