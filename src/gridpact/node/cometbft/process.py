@@ -131,6 +131,9 @@ class CometbftProcess:
         """Run CometBFT until it exits and return the reason."""
         log = self._home / "cometbft.log"
         try:
+            # CometBFT can hang while it shuts down after its node was killed, and then keeps its
+            # databases locked. No other node can be using it, because we hold the ledger's lock.
+            await asyncio.to_thread(kill_leftovers, self._home)
             await self._check_release()
             overrides = await self._prepare()
             self._restart.clear()
@@ -200,6 +203,17 @@ class CometbftProcess:
         self.trouble = ""
         await asyncio.sleep(STEADY_S)
         self._ends = 0
+
+
+def kill_leftovers(home: Path) -> None:
+    """Kill every CometBFT that a node has started in this folder. This needs Linux's `/proc`."""
+    processes = Path("/proc")
+    for entry in processes.iterdir() if processes.is_dir() else ():
+        with contextlib.suppress(OSError):  # The process has ended, or is another user's.
+            is_here = entry.name.isdecimal() and (entry / "cwd").samefile(home)
+            if is_here and b"\0start\0--home\0" in (entry / "cmdline").read_bytes():
+                _log.warning("killing the CometBFT of an earlier start", pid=int(entry.name))
+                os.kill(int(entry.name), signal.SIGKILL)
 
 
 def pause_after(ends: int) -> float:

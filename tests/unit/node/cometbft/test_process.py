@@ -7,6 +7,9 @@ from __future__ import annotations
 
 import asyncio
 import re
+import signal
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -158,3 +161,25 @@ def test_a_restart_applies_new_settings_without_a_pause(
 
     asyncio.run(run())
     assert log.read_text().startswith("peers: start 1\npeers: start 2\n")
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
+def test_a_program_that_an_earlier_node_left_in_the_folder_is_killed(tmp_path):
+    async def start_once():
+        supervisor = Supervisor(tmp_path, ENDS)
+        supervisor.process.start()
+        while not supervisor.starts:  # noqa: ASYNC110
+            await asyncio.sleep(0.01)
+        await supervisor.process.stop()
+
+    def start(folder, *arguments):
+        script = "read line; exit 0"
+        command = ["/bin/sh", "-c", script, "cometbft", *arguments, "--home", folder]
+        return subprocess.Popen(command, cwd=folder, stdin=subprocess.PIPE)
+
+    (other := tmp_path / "other").mkdir()
+    programs = [start(tmp_path, "start"), start(other, "start"), start(tmp_path, "inspect")]
+    asyncio.run(start_once())
+    for program in programs:
+        program.communicate()
+    assert [program.returncode for program in programs] == [-signal.SIGKILL, 0, 0]
