@@ -22,6 +22,7 @@ NO_POWER_FLOW = (
     "no power flow solution: the network cannot carry their load, and voltages, losses and carbon "
     "omit them"
 )
+READINGS_END = "nothing is counted after that day"
 _QUALITY_PHRASES = {
     Quality.ESTIMATED: ("is an estimate", "are estimates"),
     Quality.SUBSTITUTED: ("stands in for a missing one", "stand in for missing ones"),
@@ -128,4 +129,4 @@ def list_collapse_warnings(slots: int) -> tuple[str, ...]:
 
 def is_about_missing_data(warning: str) -> bool:
     """Return whether a warning says that a run lacks measured readings or power flows."""
-    return any(map(warning.endswith, [(NO_POWER_FLOW,), *_QUALITY_PHRASES.values()]))
+    return any(map(warning.endswith, [(NO_POWER_FLOW, READINGS_END), *_QUALITY_PHRASES.values()]))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -30,7 +31,6 @@ from gridpact.energy.tables.table import missing_columns
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
-    from pathlib import Path
 
     from numpy.typing import NDArray
 
@@ -117,7 +117,9 @@ def read_series(
         problems += [Problem(_name_files(source.files), fault)] if fault else []
     wh = {name: energy.wh[window.lead :] for name, energy in merged.items()}
     quality = {name: _QUALITY_OF_FLAG[e.flags[window.lead :]] for name, e in merged.items()}
-    sources = tuple(map(describe_source, source.files))
+    # A format profile decides the unit and the times, so it is an input too.
+    formats = (Path(name) for name in source.formats if name.lower().endswith(".toml"))
+    sources = tuple(map(describe_source, (*source.files, *formats)))
     return Series(*span, max(intervals_s), wh, quality, sources, tuple(notes)), problems
 
 

@@ -10,6 +10,7 @@ import numpy as np
 from gridpact.core.model import Quality
 from gridpact.core.model.wall_clock import as_long_as
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.energy.metering.import_warnings import READINGS_END
 from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import wall_text
 
@@ -91,7 +92,7 @@ def substitute_in_window(
             missing = missing & ~ended
             energy.flags[ended] = Flag.MEASURED
             end = wall_text(int(wall_ends_s[covered[-1]]))
-            note = f"{energy.name}: its readings end at {end}; nothing is counted after that day"
+            note = f"{energy.name}: its readings end at {end}; {READINGS_END}"
         unfilled = substitute_missing(energy.wh, energy.flags.copy(), missing, clock)
         energy.flags[missing] = Flag.FILLED
         if not policy.substitute_gaps:

@@ -109,7 +109,7 @@ def _check_members(scenario: Scenario) -> Iterator[tuple[str, str]]:
                 remedy = f"if you mean {micro} {scenario.currency}, write {name} = {micro}"
                 yield f"accounts.{name}_micro", f"{micro} millionths, less than a cent; {remedy}"
         key = f"participant[{member.participant_id}]"
-        effect = "so the member takes no part; check the date"
+        effect = "so the member takes no part; check the date, or simulate more days"
         if member.to_day and member.to_day < first:
             yield f"{key}.to", f"{member.to_day} is before the run starts on {first}, {effect}"
         if member.from_day and member.from_day > last:

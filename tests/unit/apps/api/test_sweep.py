@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from datetime import date
 from hashlib import sha256
 
@@ -12,7 +13,8 @@ from tests.unit.apps.cli.small_run import call, write_scenario
 
 import gridpact
 from gridpact.apps.api.sweep_table import FILE, lock_folder
-from gridpact.core.errors import InputError
+from gridpact.core.errors import InputError, SettingWarning
+from gridpact.energy.metering.import_warnings import READINGS_END
 
 GRID = {"tariff.retail": [0.32, 0.3], "market.mechanism": ["auction", "uniform"]}
 FEEDER = {
@@ -112,6 +114,27 @@ def test_a_changed_file_that_only_stored_runs_use_ends_a_sweep(tmp_path, as_valu
     assert len(sweep_problems(scenario, vary("homes.csv"), out=out)) == 1
     other.unlink()
     assert len(gridpact.sweep(scenario, vary("homes.csv"), out=out, jobs=1)) == 2
+
+
+def test_a_changed_format_profile_ends_a_sweep(tmp_path):
+    rows = (f"2025-06-0{1 + hour // 24} {hour % 24:02}:00,0.{hour % 7 + 2}" for hour in range(48))
+    (file := tmp_path / "ada.csv").write_text("\n".join(["time,load_kwh", *rows]))
+    study, out = tmp_path / "study", tmp_path / "out"
+    assert call("init", study, "--from", file).code == 0
+    gridpact.sweep(study, {"seed": [1]}, out=out, jobs=1)
+    profile = study / "format.toml"
+    profile.write_text(re.sub('(?i)unit = "kwh"', 'unit = "kw"', profile.read_text()))
+    assert len(sweep_problems(study, {"seed": [1, 2]}, out=out)) == 1
+
+
+def test_a_sweep_warns_of_readings_that_end_early(tmp_path):
+    scenario, data = write_scenario(tmp_path), tmp_path / "homes.csv"
+    lines = data.read_text().splitlines()
+    last_day = lines[-1][:10]
+    cut = (re.sub(",[^,]*", ",", row, count=1) if row[:10] == last_day else row for row in lines)
+    data.write_text("\n".join(cut))
+    with pytest.warns(SettingWarning, match=READINGS_END):
+        gridpact.sweep(scenario, {"profiles.gaps": ["substitute"]}, jobs=1)
 
 
 def test_a_folder_takes_more_values_and_nothing_else(scenario, tmp_path, monkeypatch):
