@@ -116,7 +116,8 @@ def written_aside(
     Args:
         target: folder to create or replace.
         is_replaced: tells from its relative path whether an entry of the old folder is to go, with
-            all that it contains. The others are kept. By default, none is.
+            all that it contains. The others are kept, and get a number if the new folder has their
+            name. Without this function, the whole old folder goes.
 
     Raises:
         InputError: `target` is given as `.` or `..`.
@@ -165,8 +166,8 @@ def free_name(name: str, taken: Collection[str]) -> str:
     >>> free_name("a.pdf", {"a.pdf", "a-2.pdf"})
     'a-3.pdf'
     """
-    stem, _, extension = name.rpartition(".")
-    names = chain([name], (f"{stem}-{number}.{extension}" for number in count(2)))
+    stem, suffix = os.path.splitext(name)  # noqa: PTH122 (keeps the folders of a path)
+    names = chain([name], (f"{stem}-{number}{suffix}" for number in count(2)))
     return next(candidate for candidate in names if candidate not in taken)
 
 
@@ -225,7 +226,7 @@ def _create_lock(target: Path) -> tuple[Path, int]:
 
 
 def _keep_entries(old: Path, new: Path, is_replaced: Callable[[Path], bool]) -> None:
-    """Add the entries of `old` that are not replaced to `new`, unless it has their names."""
+    """Add the entries of `old` that are not replaced to `new`."""
 
     def keep(folder: Path) -> None:
         for name in sorted(path.name for path in (old / folder).iterdir()):
@@ -239,7 +240,12 @@ def _keep_entries(old: Path, new: Path, is_replaced: Callable[[Path], bool]) -> 
                 keep(folder / name)
                 if any(source.iterdir()) and not any(copy.iterdir()):
                     copy.rmdir()
-            elif not copy.exists():
+            else:
+                if copy.exists():
+                    taken = {
+                        path.name for path in (*copy.parent.iterdir(), *source.parent.iterdir())
+                    }
+                    copy = copy.with_name(free_name(name, taken))
                 # A moved file would be lost in a crash, after which `new` is deleted.
                 try:
                     os.link(source, copy, follow_symlinks=False)

@@ -156,13 +156,15 @@ def test_a_replaced_folder_keeps_the_other_entries(tmp_path, monkeypatch, has_ha
     if not has_hard_links:
         monkeypatch.setattr(os, "link", reject_link)
     target = tmp_path / "out"
-    for name in ("own/a.tmp", "mixed/a.tmp", "mixed/mine", "rewritten"):
+    for name in ("own/a.tmp", "mixed/a.tmp", "mixed/mine", "rewritten", "rewritten-2"):
         (target / name).parent.mkdir(parents=True, exist_ok=True)
-        (target / name).write_text("old")
+        (target / name).write_text(name)
     (target / "empty").mkdir()
     (target / "link").symlink_to(tmp_path)
     with written_aside(target, lambda path: path.suffix == ".tmp") as aside:
         (aside / "rewritten").write_text("new")
-    assert {path.name for path in target.iterdir()} == {"mixed", "empty", "link", "rewritten"}
-    assert [path.read_text() for path in (target / "mixed").iterdir()] == ["old"]
+    names = {"mixed", "empty", "link", "rewritten", "rewritten-2", "rewritten-3"}
+    assert {path.name for path in target.iterdir()} == names
+    assert (target / "rewritten-3").read_text() == "rewritten"
+    assert [path.read_text() for path in (target / "mixed").iterdir()] == ["mixed/mine"]
     assert ((target / "rewritten").read_text(), (target / "link").readlink()) == ("new", tmp_path)

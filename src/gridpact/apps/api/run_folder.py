@@ -8,10 +8,14 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+import polars as pl
+
 from gridpact.core.files import write_atomically, written_aside
 from gridpact.core.model import RunResult, Scenario, SlotResult
+from gridpact.core.text.html_page import is_own_page
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.launcher import NETWORK
+from gridpact.node.membership.settings import NODE
 from gridpact.simulation.reports.export.bill_columns import BILLS
 from gridpact.simulation.reports.export.columns import SLOTS
 from gridpact.simulation.reports.export.table_files import (
@@ -22,7 +26,7 @@ from gridpact.simulation.reports.export.table_files import (
 )
 from gridpact.simulation.reports.markdown import write_markdown
 from gridpact.simulation.reports.member.page import FOLDER as MEMBERS
-from gridpact.simulation.reports.member.page import write_members
+from gridpact.simulation.reports.member.page import page_name, write_members
 from gridpact.simulation.reports.page.report import write_report
 from gridpact.simulation.reports.summary import run_json
 from gridpact.simulation.runner import moved_to, run_scenario
@@ -30,7 +34,6 @@ from gridpact.simulation.runner.stored_results import keep_ledgers_open
 from gridpact.simulation.runner.trade_log import TradeLog
 
 MANIFEST = "run.json"
-"""Marks a folder as the output of a run; only such a folder is ever replaced."""
 LEDGER = "ledger"
 REPORT = "report.html"
 _OUTPUTS = {
@@ -72,7 +75,8 @@ def run_into_folder(
         StoreError: writing failed; the previous contents of `target` are intact.
     """
     began = time.perf_counter() if started is None else started
-    with written_aside(target, _is_output) as aside:
+    outputs = list_outputs(target)
+    with written_aside(target, outputs.__contains__) as aside:
         result = run_scenario(
             scenario,
             aside / LEDGER,
@@ -89,13 +93,27 @@ def run_into_folder(
     return moved_to(described, target / LEDGER), summary
 
 
-def _is_output(path: Path) -> bool:
-    """Return whether a run writes this file or folder, given relative to its own folder."""
-    if path.parent == Path(MEMBERS):
-        return path.suffix == ".html"
-    if path.parent == Path(NETWORK):  # Users keep their grid models in a folder of this name too.
-        return path.name.startswith("validator-")
-    return path.as_posix() in _OUTPUTS
+def is_run_folder(folder: Path) -> bool:
+    """Return whether a folder has the summary of a run, and not just a file of that name."""
+    try:
+        summary = json.loads((folder / MANIFEST).read_bytes())
+    except (OSError, ValueError):
+        return False
+    return isinstance(summary, dict) and summary.keys() >= {"scenario", "traded_wh"}
+
+
+def list_outputs(folder: Path) -> set[Path]:
+    """Return the relative paths of the files and whole folders that a run has written."""
+    outputs = set(map(Path, _OUTPUTS))
+    # Users keep their grid models in a folder of this name too.
+    homes = (folder / NETWORK).glob(f"validator-*/{NODE}")
+    outputs.update(path.parent.relative_to(folder) for path in homes)
+    try:
+        members = pl.read_parquet(folder / "tables/members.parquet", glob=False)["participant"]
+        pages = list(map(page_name, members))
+    except (OSError, pl.exceptions.PolarsError):
+        pages = [path.name for path in (folder / MEMBERS).glob("*.html") if is_own_page(path)]
+    return outputs | {Path(MEMBERS, name) for name in pages}
 
 
 @keep_ledgers_open()

@@ -10,16 +10,15 @@ import polars as pl
 
 from gridpact.apps.api.sweep_table import (
     EQUIPMENT,
-    FILE,
     INPUTS,
-    LOCK,
     NO_BAND,
     SweepTable,
     write_table,
 )
 from gridpact.apps.api.sweep_warnings import SEED, describe_violations, list_setting_warnings
-from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import make_folder, write_atomically
+from gridpact.core.output_files import read_file_list, require_free, write_file_list
+from gridpact.core.text.html_page import require_own_page
 from gridpact.simulation.comparison.metrics import UNEQUAL_TERMS
 from gridpact.simulation.comparison.statistics import (
     ALL_MEMBERS,
@@ -134,25 +133,32 @@ class SweepGains:
         """Write an offline page with charts and tables, and return its path.
 
         Raises:
+            InputError: the folder has another file with the page's name.
             StoreError: the page could not be written.
         """
         from gridpact.simulation.comparison.sweep_page import render_sweep
 
         path = Path(folder) / PAGE
+        require_own_page(path)
         make_folder(path.parent)
         page = render_sweep(self.summary, self.name, self.currency, self.warning)
         write_atomically(path, page.encode(errors="replace"))
         return path
 
 
-def require_free_names(folder: Path) -> None:
-    """Raise InputError if a sweep would overwrite files that no sweep has written."""
-    if (folder / FILE).exists() or (folder / LOCK).exists():
-        return
-    paths = [folder / name for name in (PAGE, *(f"{table}.parquet" for table in TABLES))]
-    text = "is not from a sweep, and would be overwritten; move it, or name another folder"
-    if problems := [Problem(str(path), text) for path in paths if path.exists()]:
-        raise InputError(problems)
+def reserve_names(folder: Path) -> None:
+    """List the page and the tables as a folder's output before they are first written.
+
+    Raises:
+        InputError: the folder has other files of these names.
+    """
+    names, listed = (
+        {PAGE, *(f"{table}.parquet" for table in TABLES)},
+        read_file_list(folder) or set(),
+    )
+    if missing := sorted(names - listed):
+        require_free(folder / name for name in missing)
+        write_file_list(folder, names | listed)
 
 
 def collect_gains(table: SweepTable, name: str, currency: str) -> SweepGains:

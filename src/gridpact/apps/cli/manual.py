@@ -65,9 +65,9 @@ def _write_site(pages: Mapping[str, Path], cli: Any, folder: Path) -> None:
     from gridpact.apps.manual.site import site_of
 
     files = site_of(pages, cli)
-    if folder.exists() and not (
-        folder.is_dir() and {path.name for path in folder.iterdir()} <= set(files)
-    ):
+    names = {path.name for path in folder.iterdir()} if folder.is_dir() else set()
+    # Any website has an index.html, but hardly the manual's script.
+    if folder.is_file() or (names and not {"manual.js"} <= names <= set(files)):
         message = f"{folder} contains files that are not part of the manual; name another folder"
         raise InputError([Problem("--site", message)])
     with written_aside(folder) as aside:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
@@ -26,18 +25,14 @@ if TYPE_CHECKING:
 NAMES_MAX = 5
 """Maximum number of members without readings that the page names."""
 SUMMARY_FILE = Message("who-gained", context="file name")
-KINDS = (Message("Invoice"), Message("Credit note (self-billing)"), Message("Gift statement"))
-"""The kinds of document that a preview can have, after which its PDFs are named."""
 
 
-def is_page(path: Path) -> bool:
-    """Return whether a file has a name that `write_pages` uses."""
-    stems, kinds = (
-        "|".join(id_of(text.translate(language)) for text in texts for language in list_languages())
-        for texts in ([SUMMARY_FILE], KINDS)
+def is_summary(path: Path) -> bool:
+    """Return whether a file has the name of a preview's page or of one of its tables."""
+    stems = {id_of(SUMMARY_FILE.translate(language)) for language in list_languages()}
+    return str(path) == DIFFERENCES or (
+        str(path.with_suffix("")) in stems and path.suffix in {".html", ".csv"}
     )
-    pattern = rf"({stems})\.(html|csv)|[a-z0-9-]+-({kinds})(-\d+)?\.pdf"
-    return path.name == DIFFERENCES or re.fullmatch(pattern, path.name) is not None
 
 
 def write_pages(

@@ -11,8 +11,9 @@ from textwrap import fill
 
 from msgspec.json import decode, encode
 
-from gridpact.core.errors import StoreError
-from gridpact.core.files import write_atomically
+from gridpact.core.files import make_folder, write_atomically
+from gridpact.core.output_files import require_free
+from gridpact.core.text.html_page import require_own_page
 from gridpact.core.text.markup import Html, joined, tag, text_of
 from gridpact.lab.studies.plots import Plot
 from gridpact.simulation.reports.page.document import document
@@ -175,14 +176,15 @@ class Study:
         """Write the page and the data, and return the path of the page.
 
         Raises:
+            InputError: the folder has other files of these names.
             StoreError: the folder or a file could not be written.
         """
-        try:
-            folder.mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            message = f"{folder}: cannot be created: {error.strerror}; choose a writable location"
-            raise StoreError(message) from error
-        text = json.dumps(self.json, indent=1, allow_nan=False)
+        data = self.json
+        require_own_page(folder / PAGE)
+        if not (folder / PAGE).exists():  # Then only its first key shows where a file comes from.
+            require_free([folder / self.numbers_file], encode(next(iter(data), "")))
+        make_folder(folder)
+        text = json.dumps(data, indent=1, allow_nan=False)
         write_atomically(folder / self.numbers_file, f"{text}\n".encode())
         write_atomically(folder / PAGE, self.html.encode())
         for name, page in self.pages.items():

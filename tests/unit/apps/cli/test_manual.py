@@ -43,6 +43,9 @@ def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path, monkeypat
     refused = call("manual", "--site", site)
     assert (refused.code, (site / "mine.txt").read_text()) == (2, "kept")
     assert "contains files that are not part of the manual; name another folder" in refused.err
+    (blog := tmp_path / "blog").mkdir()
+    (blog / "index.html").write_text("kept")
+    assert call("manual", "--site", blog).code == 2
 
 
 RELEASED_TOPICS = """

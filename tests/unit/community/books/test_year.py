@@ -10,6 +10,7 @@ from tests.released.recordings import PASSPHRASE, copy_private
 from tests.unit.community.books.conftest import build
 
 from gridpact.community.invoicing.tax_profile import PROFILES
+from gridpact.core.output_files import FILE_LIST
 
 
 def rows_of(report, key, *columns):
@@ -134,10 +135,21 @@ def test_one_command_writes_the_year_and_keeps_text_as_text(community, tmp_path)
     assert "Gemeinschaft 223,58 €" in statement
     assert "223,20 € 44,64 € 267,84 €" in read_pdf(out / "producers/2025-m3-Sun-GmbH.pdf")
 
+    (signed := out / "accounts/2025-m2-Ben-Kern-signed.pdf").write_text("mine")
     assert community.json("books", 2025, "--out", out)["files"] == files
+    (out / FILE_LIST).unlink()  # as in the books of earlier releases
+    assert community.json("books", 2025, "--out", out)["files"] == files
+    assert signed.read_text() == "mine"
     (out / "accounts/notes.pdf").write_text("mine")
     assert "other files" in community.call("books", 2025, "--out", out).err
     assert (out / "accounts/notes.pdf").exists()
+
+
+def test_a_users_workbook_is_no_earlier_export(community, tmp_path):
+    (out := tmp_path / "books").mkdir()
+    (out / "books.xlsx").write_text("mine")
+    assert community.call("books", 2025, "--out", out).code == 2
+    assert [path.read_text() for path in out.iterdir()] == ["mine"]
 
 
 def test_documents_use_the_language_and_currency_of_the_community(empty, tmp_path):

@@ -15,7 +15,7 @@ from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar, zone_from
 from gridpact.apps.cli.simulation.init import profile_keys
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import written_aside
+from gridpact.core.output_files import FILE_LIST, replace_output
 from gridpact.core.text.translation import list_languages
 from gridpact.core.units import MICRO_PER_CENT
 
@@ -82,7 +82,7 @@ def try_(
     from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
     from gridpact.community.views.documents import Prices
     from gridpact.community.views.preview import preview
-    from gridpact.community.views.preview_pages import is_page, write_pages
+    from gridpact.community.views.preview_pages import is_summary, write_pages
 
     _check(out)
     zone_from(time_zone)
@@ -109,7 +109,10 @@ def try_(
         profile=profile,
     )
     result = read_with_questions(lambda keys: read(form=keys), profile_keys(settings or []))
-    with written_aside(out, is_page) as aside, progress_bar("writing pages", quiet=as_json) as show:
+    with (
+        replace_output(out, is_summary) as aside,
+        progress_bar("writing pages", quiet=as_json) as show,
+    ):
         names = write_pages(result, aside, show)
     if as_json:
         print_json(_summary(result, out, names))
@@ -142,12 +145,13 @@ def _fee(text: str, profile: TaxProfile) -> int:
 
 def _check(out: Path) -> None:
     """Reject an output folder that contains anything but an earlier preview and other PDFs."""
-    from gridpact.community.views.preview_pages import is_page
+    from gridpact.community.views.preview_pages import is_summary
 
-    paths = list(out.iterdir()) if out.is_dir() else []
+    names = {path.name for path in out.iterdir()} - {FILE_LIST} if out.is_dir() else set()
+    paths = list(map(Path, names))
     others = [path for path in paths if path.suffix != ".pdf"]
     # PDFs without a preview's summary could be anybody's invoices.
-    if out.is_file() or (paths and not (others and all(map(is_page, others)))):
+    if out.is_file() or (paths and not (others and all(map(is_summary, others)))):
         message = f"{out} contains files that are not from an earlier preview; name another folder"
         raise InputError([Problem("--out", message)])
 

@@ -117,15 +117,15 @@ def _check_engine(engine: str, validators: int | None) -> list[Problem]:
 
 def _choose_folder(out: Path | None, name: str, replace: bool) -> Path:
     """Return the output folder: a new one, an empty one, or an earlier run to replace."""
-    from gridpact.apps.api.run_folder import MANIFEST
+    from gridpact.apps.api.run_folder import is_run_folder
 
     if out is None:
         return choose_numbered_folder(name)
     if not out.exists() or (out.is_dir() and not any(out.iterdir())):
         return out
-    if replace and (out / MANIFEST).is_file():
+    if replace and is_run_folder(out):
         return out
-    remedy = "name another, or add --replace" if (out / MANIFEST).is_file() else "name another"
+    remedy = "name another, or add --replace" if is_run_folder(out) else "name another"
     raise InputError([Problem("--out", f"{out} is not empty; {remedy}")])
 
 

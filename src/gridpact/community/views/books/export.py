@@ -25,7 +25,8 @@ from gridpact.community.views.books.statements import (
 from gridpact.community.views.books.tables import Table, mark_rehearsal, write_csv, write_workbook
 from gridpact.community.views.summary.service import MoneyView
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically, written_aside
+from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
+from gridpact.core.output_files import FILE_LIST, replace_output
 from gridpact.core.text.translation import Message, Translator
 
 if TYPE_CHECKING:
@@ -50,18 +51,20 @@ def export_year(
     today: date,
     progress: Callable[[int, int], None] = lambda *_: None,
 ) -> list[str]:
-    """Replace `out` with the year's books, and return the names of the files.
+    """Write the year's books in place of any earlier ones, and return the names of the files.
 
     Raises:
         InputError: `out` contains anything but earlier books, or a PDF cannot be rendered.
     """
-    paths = (path.relative_to(out).as_posix() for path in out.rglob("*"))
-    if out.is_file() or not all(map(_OWN_PATH.fullmatch, paths)):
+    paths = {path.relative_to(out).as_posix() for path in out.rglob("*")}
+    # One file of such a name could be the user's own.
+    is_earlier = FILE_LIST in paths or paths >= {"books.xlsx", "journal.csv"} or not paths
+    if out.is_file() or not (is_earlier and all(map(_OWN_PATH.fullmatch, paths - {FILE_LIST}))):
         text = Message("This folder contains other files, which would be lost. Choose a new one.")
         raise InputError([Problem(str(out), text)])
     files = list_files(office, records, year, today)
     # Resolved, because the temporary folder is named after the target, and "." has no name.
-    with written_aside(out.resolve()) as aside:
+    with replace_output(out.resolve()) as aside:
         for done, (name, render) in enumerate(files.items(), start=1):
             make_folder((aside / name).parent)
             write_atomically(aside / name, render(), OWNER_ONLY)

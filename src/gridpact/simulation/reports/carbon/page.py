@@ -10,6 +10,7 @@ import numpy as np
 
 from gridpact.core.files import make_folder, write_atomically
 from gridpact.core.model.carbon import LoadKind, SourceKind
+from gridpact.core.text.html_page import require_own_page
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.carbon.checks import start_text
@@ -163,8 +164,10 @@ def write_carbon_page(folder: Path, record: CarbonRecord) -> Path:
     """Write the page into a folder, creating the folder if needed.
 
     Raises:
+        InputError: the folder has another file with the page's name.
         StoreError: the write failed.
     """
+    require_own_page(folder / PAGE)
     series = record.figures()
     snapshot = record.one
     single = [] if snapshot is None else [map_figure(snapshot.high), sankey_figure(snapshot.high)]

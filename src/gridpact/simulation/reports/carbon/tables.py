@@ -12,6 +12,7 @@ import numpy as np
 
 from gridpact.core.errors import StoreError
 from gridpact.core.model.carbon import LoadKind, SolvedFlow, SourceKind, Trace
+from gridpact.core.output_files import require_free
 from gridpact.core.spreadsheets import FORMULA, NUMBER
 from gridpact.energy.carbon.series import StoreStates, TracedPart, gains_power
 
@@ -211,9 +212,12 @@ def carbon_files(folder: Path, *, stores: bool) -> Iterator[CarbonFiles]:
     leaves them unchanged. The storage table is written only if `stores` is true.
 
     Raises:
+        InputError: the folder has other files of these names.
         StoreError: the write failed.
     """
     names = [name for name in NAMES if name != "stores" or stores]
+    # The tables of a network, from which the series may come, have the same names.
+    require_free((folder / f"{name}.csv" for name in names), b"snapshot,start_utc,")
     temporary = {name: folder / f".{name}.csv.partial" for name in names}
     files: dict[str, BinaryIO] = {}
     try:

@@ -134,6 +134,15 @@ def test_a_bus_that_does_not_balance(tmp_path: Path) -> None:
     assert "flow.json: bus b: inflow minus outflow is -0.3 MW" in done.err
 
 
+@pytest.mark.parametrize(("option", "name"), [("--out", "loads.csv"), ("--plot", "carbon.html")])
+def test_only_earlier_results_are_overwritten(tmp_path: Path, option: str, name: str) -> None:
+    command = ("trace", lines(tmp_path, charge_cycle()), option, tmp_path)
+    assert [call(*command).code for _ in range(2)] == [0, 0]
+    (tmp_path / name).write_text("mine")
+    assert call(*command).code == 2
+    assert (tmp_path / name).read_text() == "mine"
+
+
 def test_a_series_with_a_store(tmp_path: Path) -> None:
     """1 MW for two half hours at 0.5 and at the mix with the sun, then half an hour of giving."""
     out = tmp_path / "out"

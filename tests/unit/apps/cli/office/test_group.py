@@ -8,6 +8,8 @@ from pathlib import Path
 import pytest
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.core.output_files import FILE_LIST
+
 MEMBERS = "Name;Zählpunkt;Tarif\n<b>Ada</b> & Co;ada;Haushalt\n=SUM(A1);sun;\n"
 
 
@@ -38,15 +40,25 @@ def test_a_preview_replaces_an_earlier_one_only(files: tuple[Path, Path], tmp_pa
     first = call(*arguments, "--language", "en")
     assert first.json["members"][0]["allocated_wh"] > 0
     assert (out / "who-gained.html").exists()
-    earlier = set(out.iterdir())
-    (out / "minutes.pdf").touch()
+    earlier = set(out.iterdir()) - {out / FILE_LIST}
+    (out / "phone-invoice.pdf").touch()
     assert call(*arguments).code == 0
     assert not earlier & set(out.iterdir())
-    assert (out / "minutes.pdf").exists()
+    assert (out / "phone-invoice.pdf").exists()
     (out / "members.csv").write_text(MEMBERS)
     refused = call(*arguments)
     assert (refused.code, (out / "members.csv").read_text()) == (2, MEMBERS)
     assert "contains files that are not from an earlier preview" in refused.err
+
+
+def test_a_preview_without_a_file_list_loses_no_pdf(files, tmp_path: Path) -> None:
+    arguments = ("community", "try", *files, "--out", out := tmp_path / "out")
+    assert call(*arguments, "--language", "en").code == 0
+    (out / FILE_LIST).unlink()
+    (out / "phone-invoice.pdf").touch()
+    earlier = {path.name for path in out.glob("*.pdf")}
+    pages = call(*arguments, "--json").json["pages"]
+    assert {path.name for path in out.iterdir()} == {*earlier, *pages, FILE_LIST}
 
 
 def test_a_folder_of_pdfs_is_no_earlier_preview(files: tuple[Path, Path], tmp_path: Path) -> None:

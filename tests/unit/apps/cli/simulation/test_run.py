@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import polars as pl
 import pytest
 from tests.unit.apps.cli.small_run import SCENARIO, Run, call, write_scenario
 
@@ -128,7 +129,8 @@ def test_replacing_a_run_keeps_the_users_files(finished_run: Run, tmp_path: Path
     out, link = tmp_path / "out", tmp_path / "link"
     assert call("run", finished_run.scenario, "--out", out).code == 0
     kept = ("notes.txt", "tables/mine.parquet", "network/lines.csv", "sweep/1/run.json")
-    outdated = ("members/former.html", "network/validator-1/node.json", "ledger/old")
+    kept += ("members/notes.html", "network/validator-notes/todo.txt")
+    outdated = ("network/validator-1/node.json", "ledger/old")
     for name in (*kept, *outdated):
         (out / name).parent.mkdir(parents=True, exist_ok=True)
         (out / name).write_text(name)
@@ -138,6 +140,25 @@ def test_replacing_a_run_keeps_the_users_files(finished_run: Run, tmp_path: Path
     assert not any((out / name).exists() for name in outdated)
     assert sorted(tmp_path.iterdir()) == [link, out]
     assert link.is_symlink()
+
+
+@pytest.mark.parametrize("has_table", [True, False])
+def test_replacing_a_run_removes_former_members_pages(finished_run, tmp_path, has_table) -> None:
+    out = tmp_path / "out"
+    assert call("run", "--engine", "memory", "--out", out).code == 0
+    (out / "members/notes.html").write_text("mine")
+    if not has_table:
+        (out / "tables/members.parquet").unlink()
+    assert call("run", finished_run.scenario, "--out", out, "--replace").code == 0
+    members = pl.read_parquet(out / "tables/members.parquet")["participant"]
+    assert {path.stem for path in (out / "members").iterdir()} == {*members, "notes"}
+
+
+@pytest.mark.parametrize("content", ['{"scenario": "mine"}', "[]", "no JSON"])
+def test_another_file_named_like_the_summary_marks_no_run(finished_run, tmp_path, content) -> None:
+    (tmp_path / "run.json").write_text(content)
+    assert call("run", finished_run.scenario, "--out", tmp_path, "--replace").code == 2
+    assert (tmp_path / "run.json").read_text() == content
 
 
 def test_the_working_directory_is_no_output_folder(finished_run, tmp_path, monkeypatch) -> None:

@@ -9,6 +9,7 @@ import pytest
 from tests.support.searches import search, sized
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.core.errors import InputError
 from gridpact.lab.studies.protocols import faults
 from gridpact.lab.studies.protocols.comparison import build_report
 from gridpact.lab.studies.protocols.faults import (
@@ -41,6 +42,18 @@ def test_each_protocol_tolerates_the_faults_that_it_promises(
     assert measure_fault_tolerance("pbft") == FaultTolerance("pbft", 2, 2, GOES_ON, WAITS)
     assert measure_fault_tolerance("sdbft") == FaultTolerance("sdbft", 3, 3, FORKS, GOES_ON)
     assert measure_fault_tolerance("dpos").partition == FORKS
+
+
+@pytest.mark.parametrize("name", ["index.html", "consensus.json"])
+def test_a_page_overwrites_only_earlier_results(tmp_path: Path, name: str) -> None:
+    report = build_report([measure("raft", 4, 1)], [])
+    report.write(tmp_path)
+    report.write(tmp_path).unlink()
+    report.write(tmp_path).unlink()
+    (tmp_path / name).write_text("mine")
+    with pytest.raises(InputError):
+        report.write(tmp_path)
+    assert (tmp_path / name).read_text() == "mine"
 
 
 def test_page_and_numbers_have_every_run(tmp_path: Path) -> None:
