@@ -9,7 +9,7 @@ from pathlib import Path
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Role, Scenario
 from gridpact.lab.community_days import scenario_of
-from gridpact.lab.load import SEED, find_network, load_network
+from gridpact.lab.load import CHILD_PREFIX, SEED, find_network, load_network
 from gridpact.node import EnginePort, SimulatedKeys
 from gridpact.node.devnet import LEDGER, Devnet
 from gridpact.simulation.outsourcing.anchorers import Anchorers
@@ -53,7 +53,7 @@ def make_communities(
     if folder.exists() and any(folder.iterdir()):
         raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
     slaves = {}
-    for name in (f"community-{number + 1}" for number in range(chains)):
+    for name in (f"{CHILD_PREFIX}{number + 1}" for number in range(chains)):
         if scenario is None:
             slaves[name] = load_network(folder / name, engine, validators, chain=name)
         else:
@@ -68,7 +68,7 @@ def find_communities(folder: Path) -> Communities | None:
     """Return the networks that `make_communities` created, or None if the folder has none."""
     if not (folder / MASTER).is_dir():
         return None
-    names = sorted(path.name for path in folder.glob("community-*"))
+    names = sorted(path.name for path in folder.glob(f"{CHILD_PREFIX}*"))
     slaves = {name: find_network(folder / name) for name in names}
     return Communities(folder, find_network(folder / MASTER), slaves)
 

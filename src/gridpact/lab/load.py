@@ -9,14 +9,17 @@ from pathlib import Path
 from time import perf_counter
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Verdict
+from gridpact.core.model import OPERATOR, Verdict
 from gridpact.lab.workload import Signed, Workload, send, voting_on
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_hash
-from gridpact.node import EnginePort
-from gridpact.node.candidacy import CANDIDATE
+from gridpact.node import EnginePort, SimulatedKeys
 from gridpact.node.devnet import Devnet
+from gridpact.node.membership.layout import GENESIS
+from gridpact.simulation.runner.genesis import ROLES
 
 SEED = 1
+CHILD_PREFIX = "community-"
+"""Start of the name of each child chain in a test network with several chains."""
 MEMBERS = 250
 SLOTS = 8
 ORDERS_PER_SLOT = 200
@@ -102,12 +105,22 @@ def require_test_network(network: Devnet) -> None:
     text = (
         "is no validator of a test network, and is never replaced; name another folder with --out"
     )
-    if problems := [
-        Problem(str(home), text)
-        for name, home in network.homes.items()
-        if not name.startswith("validator-") or (home / CANDIDATE).exists()
-    ]:
+    homes = network.homes.values()
+    if problems := [Problem(str(home), text) for home in homes if not _is_test_validator(home)]:
         raise InputError(problems)
+
+
+def _is_test_validator(home: Path) -> bool:
+    """Return whether a folder's validator belongs to a chain with simulated keys."""
+    if not (home / GENESIS).is_file():
+        return False
+    genesis = genesis_from_json((home / GENESIS).read_bytes(), str(home / GENESIS))
+    keys = {party.party: party.public_key for party in genesis.parties}
+    if keys.get(OPERATOR) == SimulatedKeys(SEED).pair(OPERATOR)[0]:
+        return True
+    # The chains of `devnet --trade` have the keys of their scenario's seed, which is not stored.
+    is_child = genesis.chain == home.parent.name and genesis.chain.startswith(CHILD_PREFIX)
+    return is_child and keys.keys() >= ROLES.keys()
 
 
 async def workload_of(network: Devnet, engine: EnginePort) -> Workload:

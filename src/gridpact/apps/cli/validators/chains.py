@@ -82,7 +82,8 @@ def chains_of(
         return existing
     if existing is None:
         return make_communities(out, engine or SLAVE_ENGINE, validators, count, scenario)
-    replaced = {out / TRACE}
+    # A folder of this name without the encrypted packages of a tracing job is the user's.
+    replaced = {out / TRACE} if any((out / TRACE).glob("*/*.box")) else set()
     for network in existing.networks.values():
         require_test_network(network)
         replaced.update(network.homes.values())

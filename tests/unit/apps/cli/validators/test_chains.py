@@ -9,6 +9,7 @@ from tests.unit.apps.cli.small_run import call, write_scenario
 
 from gridpact.apps.cli.validators.chains import chains_of
 from gridpact.core.errors import InputError
+from gridpact.simulation.scenario import builtin_scenario
 
 
 def test_networks_are_made_once_and_replaced_only_by_sound_ones(tmp_path: Path) -> None:
@@ -28,6 +29,15 @@ def test_networks_are_made_once_and_replaced_only_by_sound_ones(tmp_path: Path) 
     (out / "notes.txt").touch()
     assert chains_of(out, "pbft", 1, 1, replace=True).slaves["community-1"].engine == "pbft"
     assert {path.name for path in out.iterdir()} == {"master", "community-1", "notes.txt"}
+
+
+@pytest.mark.parametrize("name", ["packages/community-1.box", "notes/mine.txt"])
+def test_trading_chains_are_replaced_with_their_tracing_job(tmp_path: Path, name: str) -> None:
+    chains_of(out := tmp_path / "net", "", 1, 1, builtin_scenario(), replace=False)
+    (file := out / "trace" / name).parent.mkdir(parents=True)
+    file.touch()
+    chains_of(out, "", 1, 1, replace=True)
+    assert file.exists() == (file.suffix == ".txt")
 
 
 def test_a_folder_of_something_else_stays(tmp_path: Path) -> None:

@@ -16,6 +16,7 @@ from tests.unit.apps.cli.small_run import call
 from gridpact.apps.cli.output import configure_logging
 from gridpact.apps.cli.validators import node as network_commands
 from gridpact.lab.load import load_network
+from gridpact.lab.workload import Workload
 from gridpact.node.devnet import Devnet
 from gridpact.node.replica import read_settings
 from gridpact.node.rpc import RemoteEngine
@@ -64,6 +65,16 @@ def test_devnet_never_replaces_real_validators(tmp_path: Path, folder: str) -> N
     assert call("community", "init", tmp_path / "sonnfeld", *options).code == 0
     before = sorted(tmp_path.rglob("*"))
     assert call("devnet", "--out", tmp_path / folder, "--seconds", 1, "--replace").code == 2
+    assert sorted(tmp_path.rglob("*")) == before
+
+
+@pytest.mark.parametrize("chain", ["net", "community-1"])
+def test_devnet_knows_test_validators_by_their_keys(tmp_path: Path, chain: str) -> None:
+    """The folder has the names of a test network, and no file of a candidate."""
+    real = Workload(2, 1, validators=["validator-1"], chain=chain).genesis
+    Devnet.create(out := tmp_path / "net", real, "raft")
+    before = sorted(tmp_path.rglob("*"))
+    assert call("devnet", "--out", out, "--seconds", 1, "--replace").code == 2
     assert sorted(tmp_path.rglob("*")) == before
 
 
