@@ -11,7 +11,7 @@ import typer
 from gridpact.apps.cli.output import LARGEST_SNAPSHOT_BYTES, file_bytes, progress_bar
 from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder
 from gridpact.apps.cli.proofs.exact_text import money
-from gridpact.apps.cli.proofs.report_copies import copies_of, remove_from
+from gridpact.apps.cli.proofs.report_copies import copies_of, remove_from, select_outputs
 from gridpact.core.files import OWNER_ONLY, write_atomically
 
 if TYPE_CHECKING:
@@ -86,15 +86,19 @@ def forget(
         )
         typer.echo(f"kept     {year}: {shown}; totals that must be retained by law")
     copies = copies_of(folder, participant)
+    outputs = select_outputs(folder, participant, copies)
     for path in copies:
-        action = remove_from(path, participant) if delete else "still names the participant:"
+        if path not in outputs:
+            action = "is your own file, and still names the participant:"
+        else:
+            action = remove_from(path, participant) if delete else "still names the participant:"
         typer.echo(f"{action} {path}")
     typer.echo(
         "snapshots, exports and backups elsewhere still contain the data: delete them yourself"
     )
-    if copies and not delete:
+    if outputs and not delete:
         typer.echo(
-            "remove the data from these files yourself, or run the command again with "
+            "remove the data from the run's files yourself, or run the command again with "
             "--delete-copies"
         )
 

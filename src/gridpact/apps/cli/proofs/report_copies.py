@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 from gridpact.core.errors import StoreError
@@ -35,6 +36,30 @@ def copies_of(folder: Path, participant: str) -> list[Path]:
             except OSError as error:
                 raise StoreError(f"{path}: cannot be read: {error.strerror}") from error
     return copies
+
+
+def select_outputs(folder: Path, participant: str, copies: list[Path]) -> set[Path]:
+    """Return the copies that a run has written, and the participant's exports.
+
+    The others are the user's, such as a scenario or meter data, and may exist nowhere else.
+    """
+    from gridpact.apps.api.run_folder import list_outputs
+    from gridpact.simulation.reports.member.page import FOLDER, page_name
+
+    home = folder.resolve().parent
+    outputs = {home / path for path in (*list_outputs(home), Path(FOLDER, page_name(participant)))}
+    return {
+        path for path in copies if outputs & {path, *path.parents} or _is_export(path, participant)
+    }
+
+
+def _is_export(path: Path, participant: str) -> bool:
+    try:
+        content = json.loads(path.read_bytes())
+    except (OSError, ValueError):
+        return False
+    is_export = isinstance(content, dict) and "account" in content
+    return is_export and content.get("participant") == participant
 
 
 def remove_from(path: Path, participant: str) -> str:

@@ -92,6 +92,17 @@ def test_bad_input_changes_nothing(home: Path, arguments: tuple[object, ...], te
     assert call("audit", home).out == before
 
 
+def test_the_users_own_files_in_a_run_are_only_listed(home: Path) -> None:
+    own = {"scenario.toml": 'id = "ann"', "mine.csv": "participant\nann\n", "a.json": '["ann"]'}
+    (home / "members").mkdir()
+    for name, text in {**own, "members/ann.html": "ann"}.items():
+        (home / name).write_text(text)
+    done = call("forget", "ann", home, "--seed", SEED, "--delete-copies")
+    assert {name: (home / name).read_text() for name in own} == own
+    assert all(str(home / name) in done.out for name in own)
+    assert not (home / "members/ann.html").exists()
+
+
 def test_files_outside_a_run_are_left_alone(home: Path, tmp_path: Path) -> None:
     ledger = shutil.copytree(home / "ledger", tmp_path / "mine" / "ledger")
     note = tmp_path / "mine" / "note.md"
