@@ -110,5 +110,7 @@ def substitute_in_window(
             "there is no week or day before to substitute them from: add them, or set "
             'profiles.gaps = "leave"'
         )
+    if not len(covered) or gaps[0] < covered[0] or gaps[-1] > covered[-1]:
+        remedy += "; if its member joins or leaves, set `from` or `to`"
     start, end = wall_text(int(clock.start_s[gaps[0]])), wall_text(int(wall_ends_s[gaps[-1]]))
     return note, f"{energy.name}: {len(gaps)} slots from {start} to {end} have no reading; {remedy}"

@@ -151,7 +151,8 @@ def test_a_meter_that_ends_early(tmp_path: Path) -> None:
     assert made.refusal("\n".join(lines)) == [
         (
             "meters.csv: energy_wh of b: 5 slots from 2020-05-10 19:00 to 2020-05-11 00:00 have "
-            'no reading; add them, or set profiles.gaps = "substitute"'
+            'no reading; add them, or set profiles.gaps = "substitute"; if its member joins or '
+            "leaves, set `from` or `to`"
         )
     ]
     made.keys["absurd"] = '"substitute"'
