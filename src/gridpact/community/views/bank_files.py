@@ -8,11 +8,20 @@ from typing import TYPE_CHECKING
 from stdnum import iban
 
 from gridpact.community.banking.mentions import BATCH_DELAY_MAX
+from gridpact.community.database.bank import PENDING
 from gridpact.community.findings import Finding, Level
 from gridpact.community.membership.change_requests import list_pending_requests
 from gridpact.community.membership.directory import read_people
-from gridpact.community.payments.balances import FOLDER, Due, batches_of, dues, read_owners
+from gridpact.community.payments.balances import (
+    FOLDER,
+    Due,
+    batches_of,
+    dues,
+    entries_of,
+    read_owners,
+)
 from gridpact.community.payments.batches import list_restored_files
+from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.statement_balances import covers_days
 from gridpact.community.payments.unexecuted import count_unexecuted
 from gridpact.community.views.office_copy import list_held_back, read_status
@@ -138,11 +147,26 @@ def list_missed_payments(office: Office, today: date) -> list[Due]:
     # Nothing else of a file is booked if it has one payment, or if its total is unmatched.
     days = {due.sent for due in late if due.sent}
     covered = {day for day in days if covers_days(office, day, day + BATCH_DELAY_MAX)}
-    return [
+    missed = [
         due
         for due in late
         if due.sent in covered or (due.sent and due.file in booked and due.sent <= booked[due.file])
     ]
+    executed = _list_in_short_sums(office) if missed else set()
+    return [due for due in missed if (due.file, due.item.reference) not in executed]
+
+
+def _list_in_short_sums(office: Office) -> set[tuple[str, str]]:
+    """Return file and reference of the payments in unmatched totals that lack one other payment."""
+    rows = [entry.row for entry in entries_of(office).values() if entry.state in PENDING]
+    missing = list(map(Reconciliation(office).matcher.sums.find_missing, rows)) if rows else []
+    return {
+        (batch.file, item.reference)
+        for batch in batches_of(office)
+        if any(item in missing for item in batch.items)
+        for item in batch.items
+        if item not in missing
+    }
 
 
 def _compare_account(item: BatchItem, member: Member) -> Iterator[tuple[str, Message]]:

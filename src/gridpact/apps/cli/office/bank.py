@@ -246,7 +246,8 @@ def refund(
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
     items = runner.run(ConfirmRefunds(invoices)).result
-    lines = [*_make_printer(runner.office).format_confirmations(items)]
+    by_hand = sum(finding.code == "member_erased" for finding in runner.findings)
+    lines = [*_make_printer(runner.office).format_confirmations(items, by_hand < len(items))]
     _print(({"refunds": [encode_item(item) for item in items]}, lines), as_json, runner)
 
 

@@ -98,12 +98,13 @@ class Printer:
                 yield f"{text} To refund it:"
                 yield f"  {self._hint('refund')} {self.items[reference].valid_number}"
 
-    def format_confirmations(self, items: Iterable[OpenItem]) -> Iterator[str]:
-        """Yield the refunds that were confirmed."""
+    def format_confirmations(self, items: Iterable[OpenItem], is_paid_out: bool) -> Iterator[str]:
+        """Yield the refunds that were confirmed, and the next step if a payout will have any."""
         for item in items:
             amount = self.format_cents(-item.open_cents)
             yield f"refund confirmed: {amount} on {self._name(item.reference)}"
-        yield f"The next payout includes it: {self._hint('sepa')}"
+        if is_paid_out:
+            yield f"The next payout includes it: {self._hint('sepa')}"
 
     def format_entry(self, entry: Entry, *, is_undone: bool = False) -> str:
         """Return an entry's id, amount, origin and booking, which may be a former one."""
