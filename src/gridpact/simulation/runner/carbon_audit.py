@@ -73,6 +73,14 @@ def retrace(folder: Path, scenario: Scenario) -> CarbonAudit:
     row = row_of_days(scenario.first_day, scenario.days, zone, scenario.slot_length_s)
     store = LedgerStore.open(folder, writable=False)
     try:
+        markets = {(market.market, market.slot_length_s) for market in store.genesis.markets}
+        if (scenario.market_id, scenario.slot_length_s) not in markets:
+            # No allotment would be found, and so none could differ.
+            audit.violations.append(
+                f"carbon was not traced again: the ledger has no market {scenario.market_id} with "
+                f"slots of {scenario.slot_length_s} s; give the scenario that produced the ledger"
+            )
+            return audit
         for allotment in _read_allotments(store, scenario, audit):
             _compare(allotment, scenario, row, lines, tracer, audit)
     finally:

@@ -328,6 +328,12 @@ def test_retracing_checks_members_even_if_the_connection_hash_matches(
     assert "members connected elsewhere" in audit.violations[0]
 
 
+def test_retracing_detects_another_slot_length(village: Village) -> None:
+    scenario = replace(village.scenario, slot_length_s=village.scenario.slot_length_s // 2)
+    audit = retrace(village.ledger, scenario)
+    assert (audit.slots, len(audit.violations)) == (0, 1)
+
+
 def test_retracing_rejects_a_scenario_without_carbon(village: Village) -> None:
     with pytest.raises(InputError, match="no \\[network\\] or no \\[carbon\\]"):
         retrace(village.ledger, replace(village.scenario, carbon=None))
