@@ -15,7 +15,12 @@ from gridpact.apps.api.sweep_table import (
     SweepTable,
     write_table,
 )
-from gridpact.apps.api.sweep_warnings import SEED, describe_violations, list_setting_warnings
+from gridpact.apps.api.sweep_warnings import (
+    SEED,
+    describe_changed_readings,
+    describe_violations,
+    list_setting_warnings,
+)
 from gridpact.core.files import make_folder, write_atomically
 from gridpact.core.output_files import read_file_list, require_free, write_file_list
 from gridpact.core.text.html_page import require_own_page
@@ -73,6 +78,7 @@ class SweepGains:
             *list_setting_warnings(self.runs, self.fields, self.currency),
             describe_violations(self.runs),
             self._describe_baselines(),
+            describe_changed_readings(self.runs, self.currency),
             self._describe_unmet_needs(),
             self._describe_missing_bands(),
         )

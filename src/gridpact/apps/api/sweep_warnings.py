@@ -9,6 +9,7 @@ import polars as pl
 
 from gridpact.apps.api.sweep_table import INPUTS, WARNINGS
 from gridpact.core.text.amounts import energy_text, money_with_code, real_text
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.simulation.runner.baseline import NETTING
 
 if TYPE_CHECKING:
@@ -39,6 +40,19 @@ def list_setting_warnings(runs: pl.DataFrame, fields: Sequence[str], currency: s
             f"neighbour: {NETTING}. See netting_nano in the table of runs."
         )
     return notes
+
+
+def describe_changed_readings(runs: pl.DataFrame, currency: str) -> str:
+    """Describe the gains that members would also have at the grid's tariffs; empty if none."""
+    amounts_nano = runs["at_tariffs_nano"] - runs["without_market_nano"]
+    if not (gains_nano := amounts_nano.filter(amounts_nano >= NANO_PER_CENT).to_list()):
+        return ""
+    return (
+        f"In {len(gains_nano):,} of {len(runs):,} runs, up to "
+        f"{money_with_code(max(gains_nano), currency)} of all members' gain comes from changed "
+        "meter readings, such as those of a battery that stores unsold energy, and not from the "
+        "market's prices. Compare at_tariffs_nano with without_market_nano in the table of runs."
+    )
 
 
 def describe_violations(runs: pl.DataFrame) -> str:

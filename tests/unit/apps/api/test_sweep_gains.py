@@ -174,8 +174,10 @@ def test_undefined_figures_are_empty(street, gains):
 
 
 def test_gains_from_unmet_needs_are_flagged(gains, tmp_path):
-    gains = replace(gains, runs=gains.runs.with_columns(without_market_nano=0))
+    gains = replace(gains, runs=gains.runs.with_columns(without_market_nano=0, at_tariffs_nano=0))
     assert not gains.warning
+    moved = gains.runs.with_columns(at_tariffs_nano=(pl.col("seed") - 2) * 10**9)
+    assert "2 of 6" in replace(gains, runs=moved).warning
     colder = replace(gains, runs=gains.runs.with_columns(cold_mkh=pl.col("seed") - 2))
     assert "2 of 6" in colder.warning
     emptier = gains.runs.with_columns(stored_left_wh=0, stored_left_without_market_wh=1000)
