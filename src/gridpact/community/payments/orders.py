@@ -20,24 +20,22 @@ from gridpact.community.banking.sepa_rules import (
     check_community,
     deduct_underway,
     locate,
-    make_end_to_end_id,
     schedule,
 )
 from gridpact.community.banking.sepa_xml import PaymentBlock
-from gridpact.community.database.batches import count_withdrawn_items
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_debited_mandates, select_mandate_versions
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.mandates import reuses_reference
 from gridpact.community.payments.balances import (
     account_items,
-    entries_of,
     payable_items,
     read_owners,
     read_set_offs,
     to_replace,
 )
 from gridpact.community.payments.debit_history import DebitHistory
+from gridpact.community.payments.end_to_end_ids import EndToEndIds
 from gridpact.community.payments.holds import (
     hold_for_gaps,
     hold_for_unmatched,
@@ -125,11 +123,8 @@ def _make_orders(
     people = {person.id: person for person in read_people(office.folder)}
     owners, attempts = read_owners(office), debits.attempts
     with read_database(office.folder) as db:
-        versions, withdrawn = select_mandate_versions(db), count_withdrawn_items(db)
-        debited = select_debited_mandates(db)
-    rows = (entry.row for entry in entries_of(office).values())
-    seen = {(row.end_to_end_id, row.net_cents) for row in rows}
-    sent = Counter(i.reference for batch in batches if not batch.is_withdrawn for i in batch.items)
+        versions, debited = select_mandate_versions(db), select_debited_mandates(db)
+    ids = EndToEndIds(office, batches)
     by_member: Attempts = defaultdict(list)
     first_use: dict[str, tuple[str, str]] = {}
     for reference, earlier in attempts.items():
@@ -180,15 +175,10 @@ def _make_orders(
                 for attempt in history
                 if attempt.item.iban == account and not _is_outdated_return(attempt, item)
             ]
-        # Only a deliberate repetition is counted, so only that gets a new id.
-        number = sent[item.reference] + withdrawn[item.reference] + 1
-        # The member's own transfer may have had the bare reference as its id.
-        is_taken = number > 1 or (make_end_to_end_id(item.reference), item.open_cents) in seen
-        end_to_end_id = make_end_to_end_id(item.reference, f"-R{number}" if is_taken else "")
         order = Order(
             item=item,
             history=history,
-            end_to_end_id=end_to_end_id,
+            end_to_end_id=ids.choose(item, len(earlier)),
             account_holder=member.account_holder,
             reuses_reference=reuses_reference(member, debited.get(member_id, ())),
         )

@@ -26,7 +26,7 @@ def test_an_earlier_transfer_of_one_half_leads_to_no_second_debit(june, monkeypa
     reference = next(due.item.reference for due in dues(june) if BEN in due.item.documents)
     book_entries(june, day, [(48, reference, BEN_IBAN)])
     with monkeypatch.context() as patch:  # Earlier releases kept the id that the member had used.
-        patch.setattr("gridpact.community.payments.orders.entries_of", lambda _: {})
+        patch.setattr("gridpact.community.payments.end_to_end_ids.entries_of", lambda _: {})
         assert Run(june, 7, 3).entries()[1] == (48, reference, BEN_IBAN)
     monkeypatch.setattr("gridpact.community.clock.today", lambda _: date(2026, 7, 6))
     monkeypatch.setattr("gridpact.community.clock.now", lambda _: datetime(2026, 7, 6, 9))  # noqa: DTZ001

@@ -1,0 +1,57 @@
+"""A restored office that lacks its SEPA files never repeats an id that the bank has used."""
+
+import shutil
+from datetime import date
+
+import pytest
+from tests.support.sepa_office import Run, book_entries
+from tests.unit.apps.cli.small_run import call
+from tests.unit.community.payments.test_withdrawals import replace_documents
+
+from gridpact.community.actions.bookings import book
+from gridpact.community.office import KEY, Office
+from gridpact.node.signer.keyfile import unlock
+
+
+@pytest.fixture
+def restored(june, tmp_path, monkeypatch):
+    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    return Office.open(shutil.copytree(june.folder, tmp_path / "restored"))
+
+
+def book_without_ids(office, entries):
+    rows = "".join(f"17.07.2026;{name};{cents / 100:+.2f}\n" for cents, name, _ in entries)
+    (path := office.folder.parent / "bank.csv").write_text(f"Buchungsdatum;Text;Betrag\n{rows}")
+    assert not book(office, [path], unlock(office.folder / KEY), date(2026, 8, 1)).unmatched
+
+
+@pytest.mark.parametrize("has_ids", [True, False])
+def test_the_rest_of_a_replaced_invoice_gets_the_ids_of_the_original_office(
+    june, restored, has_ids
+):
+    lost, runs = Run(june, 7, 3), []
+    entries = lost.entries() + lost.entries("payout")
+    for office in (june, restored):
+        if has_ids:
+            book_entries(office, "2026-07-17", entries)
+        else:
+            book_without_ids(office, entries)
+        assert call("community", "row", "add", office.folder, "m1", "X", "--amount", 4).code == 0
+        replace_documents(office, "2026-0001")
+        runs.append(Run(office, 7, 24))
+    assert [cents for cents, _, _ in runs[1].entries()] == [400]
+    assert runs[0].ids == runs[1].ids
+    assert set(lost.ids).isdisjoint(runs[1].ids)
+
+
+def test_a_retry_follows_the_lost_ones(june, restored):
+    used = set()
+    for day in (3, 22):
+        lost = Run(june, 7, day)
+        used.update(lost.ids)
+        for office in (june, restored):
+            book_entries(office, f"2026-07-{max(17, day + 5)}", lost.entries())
+            book_entries(office, f"2026-07-{max(18, day + 6)}", lost.entries()[:1], "AM04")
+    ((_, end_to_end_id, _),) = Run(restored, 7, 29).entries()
+    assert end_to_end_id == Run(june, 7, 29).entries()[0][1]
+    assert end_to_end_id not in used
