@@ -101,9 +101,12 @@ def _serve_folder(folder: Path, place: Place, passphrase_file: Path | None, pass
     from gridpact.apps.web.server import first_invitation
     from gridpact.apps.web.server import serve as serve_site
     from gridpact.community.office import SETTINGS
+    from gridpact.node.candidacy import CANDIDATE
     from gridpact.node.membership.settings import NODE
 
-    if homes := sorted(folder.glob(f"*/{NODE}")):
+    # A validator's own folder can have those of its retired predecessors.
+    is_single = any((folder / name).is_file() for name in (SETTINGS, NODE, CANDIDATE))
+    if not is_single and (homes := sorted(folder.glob(f"*/{NODE}"))):
         text = f"holds several validators; name one of them, such as {homes[0].parent}"
         raise InputError([Problem(str(folder), text)])
     _limit_heaps()

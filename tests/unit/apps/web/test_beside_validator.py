@@ -218,9 +218,11 @@ def test_a_member_checks_its_bill_against_the_code_of_another_validator(
     [("", "holds several validators"), ("val-1", "start its validator first")],
 )
 def test_a_folder_that_cannot_be_served_is_rejected(tmp_path, folder, message):
-    (tmp_path / "val-1").mkdir()
-    (tmp_path / "val-1" / "node.json").write_text("{}")
+    for home in ("val-1", "val-1/retired-val-0"):
+        (tmp_path / home).mkdir()
+        (tmp_path / home / "node.json").write_text("{}")
+    before = sorted(tmp_path.rglob("*"))
     (port,) = free_ports("127.0.0.1", 1)
     done = call("serve", tmp_path / folder, "--port", port)
     assert (done.code, message in done.err) == (2, True)
-    assert [path.name for path in tmp_path.rglob("*")] == ["val-1", "node.json"]
+    assert sorted(tmp_path.rglob("*")) == before
