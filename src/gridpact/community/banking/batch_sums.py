@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.attempts import trace_attempts
 from gridpact.community.banking.items import Payment
+from gridpact.community.banking.mentions import BATCH_DELAY_MAX
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -83,9 +84,20 @@ class BatchSums:
         return None
 
     def find_missing(self, row: BankRow) -> BatchItem | None:
-        """Return the one payment by which a sum falls short of the batch that it names."""
+        """Return the one payment by which a sum falls short of a batch with its id or date."""
+        if row.reason or not self._scanner.is_anonymous(row):
+            return None
+        batches = self._list_named(row)
+        if not self._scanner.scan(row).batches:
+            batches = [
+                batch
+                for batch in self._scanner.batches.values()
+                if not batch.is_withdrawn
+                and batch.day <= row.day <= batch.day + BATCH_DELAY_MAX
+                and not any(self._is_booked(batch, item) for item in batch.items)
+            ]
         missing = []
-        for batch in self._list_named(row) if self._scanner.is_anonymous(row) else ():
+        for batch in batches:
             items = [item for item in batch.items if item.reference not in batch.unexecuted]
             short_cents = sum(item.cents for item in items) - row.net_cents
             if batch.id not in self._totals:

@@ -157,14 +157,17 @@ def test_the_total_without_the_debit_pays_the_others_only(june, is_marked_first)
     assert (list_debts(june), unconfirmed_refunds(june)) == ([], {})
 
 
-def test_a_short_total_shows_only_the_payment_that_it_lacks(june):
+@pytest.mark.parametrize("has_id", [True, False])
+def test_a_short_total_shows_only_the_payment_that_it_lacks(june, has_id):
     reference = next(due.item.reference for due in dues(june) if BEN in due.item.documents)
     book_entries(june, "2026-07-02", [(48, reference, BEN_IBAN)])
     Run(june, 7, 3)
-    book_row(june, 17, batches_of(june)[0].id, "0,96")
+    book_row(june, 17, batches_of(june)[0].id if has_id else "Sammler", "0,96")
     book_row(june, 31, "Spende", "5,00")
     missed = list_missed_payments(june, date(2026, 8, 1))
     assert {due.item.documents for due in missed} == {(BEN,), (SUN,)}
+    mark(june, BEN, date(2026, 8, 1))
+    assert list_debts(june) == [(BEN, 48, False)]
 
 
 def test_the_whole_total_overrules_the_mark(june):
