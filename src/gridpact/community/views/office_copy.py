@@ -202,7 +202,9 @@ def describe_copy(folder: Path) -> list[str]:
     if status.head is not None or not status.deputy:  # Only a copy shows who can read it.
         lines.append(f"{'' if has_stand_in else '! '}{describe_deputy(status)}")
     if status.is_office and not status.is_retired:
-        lines += [f"! held back: {path}" for path in list_held_back(folder)[:10]]
+        held = list_held_back(folder)
+        lines += [f"! held back: {path}" for path in held[:10]]
+        lines += [f"! held back: {len(held) - 10} more"] if held[10:] else []
     return lines
 
 

@@ -53,7 +53,10 @@ def test_a_restored_backup_issues_nothing_until_it_is_confirmed(office, tmp_path
             issue()
     first = date(2026, 12, 1)
     assert take(office, day_file(tmp_path, first)) == [first]
+    status = ["community", "status", str(office.folder)]
+    assert "confirm-restore" in CliRunner().invoke(app, status).output
     confirm_restore(office)
+    assert "confirm-restore" not in CliRunner().invoke(app, status).output
     assert close(office, "2026-11", key, TODAY) == pages
 
 

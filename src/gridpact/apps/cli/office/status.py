@@ -24,6 +24,7 @@ def status(folder: Folder) -> None:
     Example: `gridpact community status sonnfeld`
     """
     from gridpact.community.modes.lookup import get_mode
+    from gridpact.community.office import command_line
     from gridpact.community.views.anchoring import check_anchors
     from gridpact.community.views.checks import check_statements
     from gridpact.community.views.documents import read_closed_bills
@@ -43,6 +44,7 @@ def status(folder: Folder) -> None:
         not_yet_active,
         waiting_days,
     )
+    from gridpact.community.views.restore import read_restore
     from gridpact.community.views.unrecorded import check_records
     from gridpact.core.text.amounts import counted
     from gridpact.operations.separation import find_exposure
@@ -56,6 +58,11 @@ def status(folder: Folder) -> None:
         # All other advice would be for an office that must do nothing any more.
         typer.echo("\n".join(describe_copy(folder)))
         return
+    if not read_restore(folder).is_confirmed:
+        confirm = command_line("confirm-restore", folder)
+        typer.echo(f"! This folder is a backup, and issues nothing until you run `{confirm}`.")
+        if copy is not None:
+            typer.echo("! The partners' copy is normally newer; see `gridpact manual office-loss`.")
     for finding in check_records(office):
         typer.echo(f"! {finding}")
     for line in get_mode(office).describe_status(people, clock.today(office)):
