@@ -42,7 +42,11 @@ def cluster_of(workers, failures=3):
     with (
         dask.config.set({"distributed.scheduler.allowed-failures": failures}),
         LocalCluster(
-            n_workers=workers, threads_per_worker=1, host="127.0.0.1", dashboard_address=None
+            n_workers=workers,
+            threads_per_worker=1,
+            host="127.0.0.1",
+            dashboard_address="127.0.0.1:0",  # None would still take port 8787 in every worker.
+            scheduler_kwargs={"dashboard": False},
         ) as cluster,
         Client(cluster) as client,
     ):
