@@ -14,10 +14,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from importlib.resources.abc import Traversable
+
+log = get_logger(__name__)
 
 OWNER_ONLY = 0o600
 PARTIAL, OLD, LOCK = ".partial", ".old", ".lock"
@@ -246,6 +249,7 @@ def _keep_entries(old: Path, new: Path, is_replaced: Callable[[Path], bool]) -> 
                         path.name for path in (*copy.parent.iterdir(), *source.parent.iterdir())
                     }
                     copy = copy.with_name(free_name(name, taken))
+                    log.warning("renamed a file to keep it", file=str(source), to=copy.name)
                 # A moved file would be lost in a crash, after which `new` is deleted.
                 try:
                     os.link(source, copy, follow_symlinks=False)

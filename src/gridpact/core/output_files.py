@@ -5,6 +5,7 @@ Names cannot do this: `phone-invoice.pdf` and `index.html` may be anybody's.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -12,7 +13,7 @@ from pathlib import Path
 import msgspec
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import OWNER_ONLY, walk_files, write_atomically, written_aside
+from gridpact.core.files import walk_files, write_atomically, written_aside
 
 FILE_LIST = ".gridpact-files"
 """JSON array with the relative paths of the output files in its folder."""
@@ -20,17 +21,17 @@ HEAD_BYTES = 4096
 """Length of the part of a file that is searched for a signature."""
 
 
-def read_file_list(folder: Path) -> set[str] | None:
-    """Return the paths of a folder's output files, or None if it has no readable list."""
+def read_file_list(path: Path) -> set[str] | None:
+    """Return the names in a list of output files, or None if it is missing or damaged."""
     try:
-        return msgspec.json.decode((folder / FILE_LIST).read_bytes(), type=set[str])
+        return msgspec.json.decode(path.read_bytes(), type=set[str])
     except (OSError, msgspec.DecodeError):
         return None
 
 
-def write_file_list(folder: Path, names: Iterable[str], mode: int = 0o666) -> None:
+def write_file_list(path: Path, names: Iterable[str]) -> None:
     """Record the relative paths of a folder's output files."""
-    write_atomically(folder / FILE_LIST, msgspec.json.encode(sorted(names)) + b"\n", mode)
+    write_atomically(path, msgspec.json.encode(sorted(names)) + b"\n")
 
 
 @contextmanager
@@ -44,7 +45,7 @@ def replace_output(
         is_obsolete: tells from its relative path whether a file is surely an earlier output. It is
             used only if the folder has no list, as in those of releases before 0.3.2.
     """
-    listed = read_file_list(target)
+    listed = read_file_list(target / FILE_LIST)
     written: set[str] = set()
 
     def is_replaced(path: Path) -> bool:
@@ -55,10 +56,10 @@ def replace_output(
     with written_aside(target, is_replaced) as aside:
         yield aside
         written.update(path.relative_to(aside).as_posix() for path in walk_files(aside))
-        write_file_list(aside, written, OWNER_ONLY)  # The names can be those of members.
+        write_file_list(aside / FILE_LIST, written)
 
 
-def require_free(paths: Iterable[Path], signature: bytes | None = None) -> None:
+def require_free(paths: Iterable[Path], signature: re.Pattern[bytes] | None = None) -> None:
     """Raise InputError if one of these output files exists, unless its start has the signature."""
     text = (
         "is no earlier output of this kind, and would be overwritten; move it, or name another "
@@ -72,10 +73,10 @@ def require_free(paths: Iterable[Path], signature: bytes | None = None) -> None:
         raise InputError(problems)
 
 
-def has_signature(path: Path, signature: bytes) -> bool:
-    """Return whether a file can be read and has this text near its start."""
+def has_signature(path: Path, signature: re.Pattern[bytes]) -> bool:
+    """Return whether a file can be read and has this pattern near its start."""
     try:
         with path.open("rb") as file:
-            return signature in file.read(HEAD_BYTES)
+            return signature.search(file.read(HEAD_BYTES)) is not None
     except OSError:
         return False

@@ -44,6 +44,8 @@ if TYPE_CHECKING:
 
 MARKET_FIELDS = ("market", "market.mechanism")
 PAGE = "index.html"
+FILE_LIST = ".gridpact-sweep"
+"""Lists the page and the tables. Other commands replace the files in their own list."""
 TABLES = ("members", "groups", "summary", "member_summary")
 COSTS = {"cost_mean_nano": "total_nano", "cost_without_market_mean_nano": "without_market_nano"}
 """Metrics of cost, each with the members' column whose negated mean it is."""
@@ -158,13 +160,10 @@ def reserve_names(folder: Path) -> None:
     Raises:
         InputError: the folder has other files of these names.
     """
-    names, listed = (
-        {PAGE, *(f"{table}.parquet" for table in TABLES)},
-        read_file_list(folder) or set(),
-    )
-    if missing := sorted(names - listed):
-        require_free(folder / name for name in missing)
-        write_file_list(folder, names | listed)
+    if read_file_list(folder / FILE_LIST) is None:
+        names = [PAGE, *(f"{table}.parquet" for table in TABLES)]
+        require_free(folder / name for name in names)
+        write_file_list(folder / FILE_LIST, names)
 
 
 def collect_gains(table: SweepTable, name: str, currency: str) -> SweepGains:

@@ -10,7 +10,7 @@ from typing import Annotated, Any
 import typer
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import written_aside
+from gridpact.core.output_files import replace_output
 
 
 def manual(
@@ -61,16 +61,16 @@ def _is_listed(source: str) -> bool:
 
 
 def _write_site(pages: Mapping[str, Path], cli: Any, folder: Path) -> None:
-    """Write the site into a folder that is new, empty, or holds only an earlier site."""
+    """Write the site into a folder that is new, empty, or holds an earlier site."""
     from gridpact.apps.manual.site import site_of
 
     files = site_of(pages, cli)
     names = {path.name for path in folder.iterdir()} if folder.is_dir() else set()
     # Any website has an index.html, but hardly the manual's script.
-    if folder.is_file() or (names and not {"manual.js"} <= names <= set(files)):
+    if folder.is_file() or (names and "manual.js" not in names):
         message = f"{folder} contains files that are not part of the manual; name another folder"
         raise InputError([Problem("--site", message)])
-    with written_aside(folder) as aside:
+    with replace_output(folder) as aside:
         for name, content in files.items():
             (aside / name).write_bytes(content)
     typer.echo(f"open {folder / 'index.html'}")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import re
 from collections.abc import Sequence
 from importlib.resources import files
 from pathlib import Path
@@ -13,17 +14,18 @@ from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.palette import css_variables
 
 _POLICY_END = "img-src data: blob:; base-uri 'none'; form-action 'none'"
+_SIGNATURE = re.compile(re.escape(_POLICY_END.encode()))
 """The pages of all releases have this text, which tells them from a user's own."""
 
 
 def is_own_page(path: Path) -> bool:
     """Return whether a file is a page that gridpact has written, or a copy of one."""
-    return has_signature(path, _POLICY_END.encode())
+    return has_signature(path, _SIGNATURE)
 
 
 def require_own_page(path: Path) -> None:
     """Raise InputError if a file exists and is not a page that gridpact has written."""
-    require_free([path], _POLICY_END.encode())
+    require_free([path], _SIGNATURE)
 
 
 def still_document(title: str, body: Html, language: str = "en") -> str:

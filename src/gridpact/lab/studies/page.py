@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -182,7 +183,8 @@ class Study:
         data = self.json
         require_own_page(folder / PAGE)
         if not (folder / PAGE).exists():  # Then only its first key shows where a file comes from.
-            require_free([folder / self.numbers_file], encode(next(iter(data), "")))
+            first_key = re.compile(re.escape(encode(next(iter(data), ""))))
+            require_free([folder / self.numbers_file], first_key)
         make_folder(folder)
         text = json.dumps(data, indent=1, allow_nan=False)
         write_atomically(folder / self.numbers_file, f"{text}\n".encode())

@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 
+from gridpact.core.errors import InputError
 from gridpact.core.files import write_atomically
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.text.markup import tag
@@ -72,6 +73,22 @@ def file_names(path: Path, participant: str) -> bool:
     if path.suffix == ".csv":
         return _erase_csv_rows(text, participant) != text
     return names(text, participant)
+
+
+def may_name(path: Path, participant: str) -> bool:
+    """Return whether a file of unknown layout mentions a participant, or cannot be read."""
+    from zipfile import BadZipFile
+
+    from polars.exceptions import PolarsError
+
+    try:
+        if path.suffix in {".parquet", ".xlsx"} and path.parent.name != FOLDER:
+            return file_names(path, participant)
+        # A column such as load_ann counts too.
+        text = path.read_bytes().decode(errors="replace")
+        return names(text, participant) or names(text.replace("_", " "), participant)
+    except (OSError, ValueError, BadZipFile, PolarsError, InputError):
+        return True
 
 
 def write_without(path: Path, participant: str) -> bool:

@@ -141,7 +141,8 @@ def test_one_command_writes_the_year_and_keeps_text_as_text(community, tmp_path)
     assert community.json("books", 2025, "--out", out)["files"] == files
     assert signed.read_text() == "mine"
     (out / "accounts/notes.pdf").write_text("mine")
-    assert "other files" in community.call("books", 2025, "--out", out).err
+    (out / "books.xlsx").unlink()
+    assert community.json("books", 2025, "--out", out)["files"] == files
     assert (out / "accounts/notes.pdf").exists()
 
 

@@ -15,7 +15,7 @@ from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar, zone_from
 from gridpact.apps.cli.simulation.init import profile_keys
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.output_files import FILE_LIST, replace_output
+from gridpact.core.output_files import FILE_LIST, read_file_list, replace_output
 from gridpact.core.text.translation import list_languages
 from gridpact.core.units import MICRO_PER_CENT
 
@@ -144,14 +144,14 @@ def _fee(text: str, profile: TaxProfile) -> int:
 
 
 def _check(out: Path) -> None:
-    """Reject an output folder that contains anything but an earlier preview and other PDFs."""
+    """Reject an output folder that has files, but no earlier preview."""
     from gridpact.community.views.preview_pages import is_summary
 
-    names = {path.name for path in out.iterdir()} - {FILE_LIST} if out.is_dir() else set()
-    paths = list(map(Path, names))
-    others = [path for path in paths if path.suffix != ".pdf"]
-    # PDFs without a preview's summary could be anybody's invoices.
-    if out.is_file() or (paths and not (others and all(map(is_summary, others)))):
+    names = {path.name for path in out.iterdir()} if out.is_dir() else set()
+    paths = map(Path, read_file_list(out / FILE_LIST) or names)
+    # PDFs or a table without the preview's page could be anybody's.
+    is_earlier = any(is_summary(path) and path.suffix == ".html" for path in paths)
+    if out.is_file() or (names and not is_earlier):
         message = f"{out} contains files that are not from an earlier preview; name another folder"
         raise InputError([Problem("--out", message)])
 

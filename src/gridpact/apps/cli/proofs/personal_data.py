@@ -11,7 +11,7 @@ import typer
 from gridpact.apps.cli.output import LARGEST_SNAPSHOT_BYTES, file_bytes, progress_bar
 from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder
 from gridpact.apps.cli.proofs.exact_text import money
-from gridpact.apps.cli.proofs.report_copies import copies_of, remove_from, select_outputs
+from gridpact.apps.cli.proofs.report_copies import find_copies, remove_from
 from gridpact.core.files import OWNER_ONLY, write_atomically
 
 if TYPE_CHECKING:
@@ -85,18 +85,16 @@ def forget(
             f"{LineKind(kind).name.lower()} {money(amount)}" for kind, amount in totals.items()
         )
         typer.echo(f"kept     {year}: {shown}; totals that must be retained by law")
-    copies = copies_of(folder, participant)
-    outputs = select_outputs(folder, participant, copies)
+    copies, own = find_copies(folder, participant)
     for path in copies:
-        if path not in outputs:
-            action = "is your own file, and still names the participant:"
-        else:
-            action = remove_from(path, participant) if delete else "still names the participant:"
+        action = remove_from(path, participant) if delete else "still names the participant:"
         typer.echo(f"{action} {path}")
+    for path in own:
+        typer.echo(f"check your own file, which may name the participant: {path}")
     typer.echo(
         "snapshots, exports and backups elsewhere still contain the data: delete them yourself"
     )
-    if outputs and not delete:
+    if copies and not delete:
         typer.echo(
             "remove the data from the run's files yourself, or run the command again with "
             "--delete-copies"

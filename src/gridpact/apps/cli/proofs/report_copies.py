@@ -9,7 +9,7 @@ from gridpact.core.errors import StoreError
 from gridpact.core.files import sync_folder
 
 
-def copies_of(folder: Path, participant: str) -> list[Path]:
+def find_copies(folder: Path, participant: str) -> tuple[list[Path], list[Path]]:
     """Return the files in a ledger's run folder that still mention a participant.
 
     Only a folder with a run manifest is searched, because other folders hold unrelated files.
@@ -18,39 +18,33 @@ def copies_of(folder: Path, participant: str) -> list[Path]:
         folder: the ledger folder.
         participant: the participant's id.
 
+    Returns:
+        The run's outputs with the participant's exports, and the user's own files. Those may exist
+        nowhere else, as a scenario or meter data, and count too if they cannot be read.
+
     Raises:
-        StoreError: a file cannot be read.
+        StoreError: an output cannot be read.
     """
-    from gridpact.apps.api.run_folder import MANIFEST
-    from gridpact.simulation.reports.erasure import file_names
-
-    home = folder.resolve().parent
-    if not (home / MANIFEST).is_file():
-        return []
-    copies = []
-    for path in sorted(home.rglob("*")):
-        if path.is_file() and not path.is_relative_to(folder.resolve()):
-            try:
-                if file_names(path, participant):
-                    copies.append(path)
-            except OSError as error:
-                raise StoreError(f"{path}: cannot be read: {error.strerror}") from error
-    return copies
-
-
-def select_outputs(folder: Path, participant: str, copies: list[Path]) -> set[Path]:
-    """Return the copies that a run has written, and the participant's exports.
-
-    The others are the user's, such as a scenario or meter data, and may exist nowhere else.
-    """
-    from gridpact.apps.api.run_folder import list_outputs
+    from gridpact.apps.api.run_folder import MANIFEST, list_outputs
+    from gridpact.simulation.reports.erasure import file_names, may_name
     from gridpact.simulation.reports.member.page import FOLDER, page_name
 
     home = folder.resolve().parent
+    if not (home / MANIFEST).is_file():
+        return [], []
     outputs = {home / path for path in (*list_outputs(home), Path(FOLDER, page_name(participant)))}
-    return {
-        path for path in copies if outputs & {path, *path.parents} or _is_export(path, participant)
-    }
+    copies, own = [], []
+    for path in sorted(home.rglob("*")):
+        if not path.is_file() or path.is_relative_to(folder.resolve()):
+            continue
+        if outputs & {path, *path.parents} or _is_export(path, participant):
+            try:
+                copies += [path] if file_names(path, participant) else []
+            except OSError as error:
+                raise StoreError(f"{path}: cannot be read: {error.strerror}") from error
+        elif may_name(path, participant):
+            own.append(path)
+    return copies, own
 
 
 def _is_export(path: Path, participant: str) -> bool:

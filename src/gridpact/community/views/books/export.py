@@ -26,7 +26,7 @@ from gridpact.community.views.books.tables import Table, mark_rehearsal, write_c
 from gridpact.community.views.summary.service import MoneyView
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
-from gridpact.core.output_files import FILE_LIST, replace_output
+from gridpact.core.output_files import FILE_LIST, read_file_list, replace_output
 from gridpact.core.text.translation import Message, Translator
 
 if TYPE_CHECKING:
@@ -36,11 +36,6 @@ if TYPE_CHECKING:
 
     from gridpact.community.office import Office
     from gridpact.community.views.books.records import Records
-
-_OWN_PATH = re.compile(
-    r"(result\.pdf|books\.xlsx|journal\.csv|invoices\.csv|accounts|producers|sellers"
-    r"|(accounts|producers|sellers)/\d+-m\d+[\w-]*\.pdf|sellers/\d+-m\d+[\w-]*\.csv)"
-)
 
 
 def export_year(
@@ -54,13 +49,13 @@ def export_year(
     """Write the year's books in place of any earlier ones, and return the names of the files.
 
     Raises:
-        InputError: `out` contains anything but earlier books, or a PDF cannot be rendered.
+        InputError: `out` contains files but no earlier books, or a PDF cannot be rendered.
     """
-    paths = {path.relative_to(out).as_posix() for path in out.rglob("*")}
+    names = {path.name for path in out.iterdir()} if out.is_dir() else set()
     # One file of such a name could be the user's own.
-    is_earlier = FILE_LIST in paths or paths >= {"books.xlsx", "journal.csv"} or not paths
-    if out.is_file() or not (is_earlier and all(map(_OWN_PATH.fullmatch, paths - {FILE_LIST}))):
-        text = Message("This folder contains other files, which would be lost. Choose a new one.")
+    is_earlier = {"books.xlsx", "journal.csv"} <= (read_file_list(out / FILE_LIST) or names)
+    if out.is_file() or (names and not is_earlier):
+        text = Message("This folder contains other files, but no earlier books. Choose a new one.")
         raise InputError([Problem(str(out), text)])
     files = list_files(office, records, year, today)
     # Resolved, because the temporary folder is named after the target, and "." has no name.

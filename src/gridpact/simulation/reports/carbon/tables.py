@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
@@ -25,6 +26,8 @@ if TYPE_CHECKING:
 Arrays = TypeVar("Arrays", Trace, SolvedFlow, StoreStates)
 NAMES = ("snapshots", "buses", "sources", "loads", "branches", "stores")
 """Names of all tables; `stores` is empty if there is no storage."""
+_HEADER = re.compile(rb"^\W*snapshot\W+start_utc")
+"""Start of every table, also after a spreadsheet has saved it with other separators."""
 MICROSECONDS = 1_000_000
 PLACES = {"generated": SourceKind.GENERATION, "imported": SourceKind.IMPORT}
 """Inflows by source kind; storage is counted separately, as charging minus discharging."""
@@ -217,7 +220,7 @@ def carbon_files(folder: Path, *, stores: bool) -> Iterator[CarbonFiles]:
     """
     names = [name for name in NAMES if name != "stores" or stores]
     # The tables of a network, from which the series may come, have the same names.
-    require_free((folder / f"{name}.csv" for name in names), b"snapshot,start_utc,")
+    require_free((folder / f"{name}.csv" for name in names), _HEADER)
     temporary = {name: folder / f".{name}.csv.partial" for name in names}
     files: dict[str, BinaryIO] = {}
     try:

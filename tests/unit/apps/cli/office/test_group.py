@@ -46,9 +46,7 @@ def test_a_preview_replaces_an_earlier_one_only(files: tuple[Path, Path], tmp_pa
     assert not earlier & set(out.iterdir())
     assert (out / "phone-invoice.pdf").exists()
     (out / "members.csv").write_text(MEMBERS)
-    refused = call(*arguments)
-    assert (refused.code, (out / "members.csv").read_text()) == (2, MEMBERS)
-    assert "contains files that are not from an earlier preview" in refused.err
+    assert (call(*arguments).code, (out / "members.csv").read_text()) == (0, MEMBERS)
 
 
 def test_a_preview_without_a_file_list_loses_no_pdf(files, tmp_path: Path) -> None:

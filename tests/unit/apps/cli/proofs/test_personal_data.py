@@ -94,13 +94,16 @@ def test_bad_input_changes_nothing(home: Path, arguments: tuple[object, ...], te
 
 def test_the_users_own_files_in_a_run_are_only_listed(home: Path) -> None:
     own = {"scenario.toml": 'id = "ann"', "mine.csv": "participant\nann\n", "a.json": '["ann"]'}
+    own |= {"members/ann-old.html": "<h1>ann</h1>", "homes.csv": "load_ann", "x.parquet": "PAR1"}
     (home / "members").mkdir()
+    (home / "bob.txt").write_text("bob")
     for name, text in {**own, "members/ann.html": "ann"}.items():
         (home / name).write_text(text)
     done = call("forget", "ann", home, "--seed", SEED, "--delete-copies")
     assert {name: (home / name).read_text() for name in own} == own
     assert all(str(home / name) in done.out for name in own)
     assert not (home / "members/ann.html").exists()
+    assert "bob.txt" not in done.out
 
 
 def test_files_outside_a_run_are_left_alone(home: Path, tmp_path: Path) -> None:
