@@ -10,6 +10,7 @@ from tests.unit.community.payments.test_withdrawals import replace_documents
 
 from gridpact.community.actions.bookings import book
 from gridpact.community.office import KEY, Office
+from gridpact.community.payments.batches import take_back
 from gridpact.node.signer.keyfile import unlock
 
 
@@ -42,6 +43,14 @@ def test_the_rest_of_a_replaced_invoice_gets_the_ids_of_the_original_office(
     assert [cents for cents, _, _ in runs[1].entries()] == [400]
     assert runs[0].ids == runs[1].ids
     assert set(lost.ids).isdisjoint(runs[1].ids)
+    take_back(restored, runs[1].paths["collection"].name)
+    assert {*lost.ids, *runs[1].ids}.isdisjoint(Run(restored, 7, 25).ids)
+
+
+def test_a_further_payout_gets_a_new_id(june, restored):
+    ((cents, reference, account),) = Run(june, 7, 3).entries("payout")
+    book_entries(restored, "2026-07-17", [(cents + 60, reference, account)])
+    assert Run(restored, 7, 24).entries("payout") == [(-60, f"{reference}-R2", account)]
 
 
 def test_a_retry_follows_the_lost_ones(june, restored):
