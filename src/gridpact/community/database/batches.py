@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, Literal
 
@@ -97,15 +97,6 @@ def _parse_creation_day(file: str) -> date | None:
 def select_batch_ids(db: Connection, state: BatchState) -> set[str]:
     """Return the ids of the batches in a state."""
     return {row[0] for row in db.execute("SELECT id FROM sepa_batches WHERE state = ?", (state,))}
-
-
-def count_withdrawn_items(db: Connection) -> Counter[str]:
-    """Count the items of withdrawn batches by payment reference."""
-    rows = db.execute(
-        "SELECT reference FROM sepa_items JOIN sepa_batches ON id = batch_id"
-        " WHERE state = 'withdrawn'"
-    )
-    return Counter(row[0] for row in rows)
 
 
 def insert_batch(db: Connection, batch: Batch, state: BatchState = "written") -> None:

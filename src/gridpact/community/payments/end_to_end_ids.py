@@ -7,9 +7,7 @@ from itertools import count
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.sepa_rules import make_end_to_end_id
-from gridpact.community.database.batches import count_withdrawn_items
-from gridpact.community.database.connection import read_database
-from gridpact.community.payments.balances import entries_of
+from gridpact.community.payments.balances import entries_of, read_all_batches
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -26,17 +24,17 @@ class EndToEndIds:
     """
 
     def __init__(self, office: Office, batches: Sequence[Batch]) -> None:
-        with read_database(office.folder) as db:
-            self._written = count_withdrawn_items(db)
-        self._written.update(
-            item.reference for batch in batches if not batch.is_withdrawn for item in batch.items
-        )
+        # `batches` lacks withdrawn files, and those that a crash has left unwritten.
+        known = [batch for batch in read_all_batches(office) if batch.is_withdrawn]
+        known += [batch for batch in batches if not batch.is_withdrawn]
+        items = [item for batch in known for item in batch.items]
+        self._written = Counter(item.reference for item in items)
         entries = entries_of(office).values()
         self._seen = {(entry.row.end_to_end_id, entry.row.net_cents) for entry in entries}
         # An entry that pays no invoice yet must not free its payment to be sent under a new id.
         booked = [entry for entry in entries if entry.is_from_bank and entry.payment.parts]
         self._used = {entry.row.end_to_end_id for entry in booked}
-        self._used.update(item.end_to_end_id for batch in batches for item in batch.items)
+        self._used.update(item.end_to_end_id for item in items)
         self._bookings = Counter(
             (reference, cents > 0) for entry in booked for reference, cents in entry.payment.parts
         )
