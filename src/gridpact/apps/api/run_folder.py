@@ -6,6 +6,7 @@ import dataclasses
 import json
 import time
 from collections.abc import Callable
+from functools import cache, partial
 from pathlib import Path
 
 import polars as pl
@@ -75,8 +76,9 @@ def run_into_folder(
         StoreError: writing failed; the previous contents of `target` are intact.
     """
     began = time.perf_counter() if started is None else started
-    outputs = list_outputs(target)
-    with written_aside(target, outputs.__contains__) as aside:
+    # The list is made at the end, when a folder that a killed run had moved is back in place.
+    outputs = cache(partial(list_outputs, target))
+    with written_aside(target, lambda path: path in outputs()) as aside:
         result = run_scenario(
             scenario,
             aside / LEDGER,
