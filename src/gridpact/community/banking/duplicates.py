@@ -24,6 +24,8 @@ DATE_SHIFT_MAX = timedelta(days=4)
 """Largest gap between the booking date and the value date, either of which a file may give."""
 _WINDOW = timedelta(days=40)
 """Rows further apart than this are compared only if they belong to the same batch."""
+_REPETITION = re.compile(r".+-R\d+")
+"""Pattern of the end-to-end id of a payment that the office has sent again."""
 
 
 class Likeness(Enum):
@@ -310,7 +312,9 @@ class _Search:
             if batch.id not in named and (named or gap > DATE_SHIFT_MAX):
                 return None
             is_identified = row.end_to_end_id in self.scanner.end_to_end_ids
-            if is_identified and item.end_to_end_id not in {"", row.end_to_end_id}:
+            # A restored office may not know the file of a repetition.
+            has_own_id = is_identified or _REPETITION.fullmatch(row.end_to_end_id)
+            if has_own_id and item.end_to_end_id not in {"", row.end_to_end_id}:
                 return None
             if self.scanner.is_repeated(batch, item):  # The other has the same mandate and amount.
                 return bool(named) or is_identified, -gap

@@ -1,11 +1,13 @@
-"""The end-to-end ids of the office's next direct debits and payouts."""
+"""The ids of the office's next direct debits and payouts, and of their batches."""
 
 from __future__ import annotations
 
-from collections import Counter
+import hashlib
+from collections import Counter, defaultdict
 from itertools import count
 from typing import TYPE_CHECKING
 
+from gridpact.community.banking.mentions import compact
 from gridpact.community.banking.sepa_rules import make_end_to_end_id
 from gridpact.community.payments.balances import entries_of, read_all_batches
 
@@ -16,11 +18,19 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 
+def derive_batch_id(community_id: bytes, end_to_end_id: str, cents: int) -> str:
+    """Return the id of the batch that begins with this payment."""
+    # End-to-end ids are unique, so the first one suffices. Unlike a hash of all items, it stays the
+    # same if another member's amount has changed.
+    digest = hashlib.sha256(community_id + end_to_end_id.encode()).hexdigest()
+    return f"{'DD' if cents > 0 else 'CT'}-{digest[:20]}"
+
+
 class EndToEndIds:
     """Chooses ids by which a bank rejects a payment that it has already, and no other.
 
-    A batch's id derives from its first end-to-end id. After a restore the office may lack batches,
-    so the statements count as evidence of earlier payments too.
+    After a restore the office may lack batches, so the statements count as evidence of earlier
+    payments too.
     """
 
     def __init__(self, office: Office, batches: Sequence[Batch]) -> None:
@@ -35,6 +45,12 @@ class EndToEndIds:
         booked = [entry for entry in entries if entry.is_from_bank and entry.payment.parts]
         self._used = {entry.row.end_to_end_id for entry in booked}
         self._used.update(item.end_to_end_id for item in items)
+        self._community = office.genesis_hash
+        self._texts: dict[str, str] = defaultdict(str)
+        """The texts of each reference's bank rows, in which the ids of lost batches may be."""
+        for entry in booked:
+            for reference, _ in entry.payment.parts:
+                self._texts[reference] += compact(entry.row.text + entry.row.batch_id)
         self._bookings = Counter(
             (reference, cents > 0) for entry in booked for reference, cents in entry.payment.parts
         )
@@ -51,4 +67,8 @@ class EndToEndIds:
         if not earlier and (bare, item.open_cents) not in self._seen:
             return bare
         ids = (make_end_to_end_id(reference, f"-R{number}") for number in count(earlier + 1))
-        return next(candidate for candidate in ids if candidate not in self._used)
+        return next(candidate for candidate in ids if not self._is_used(candidate, item))
+
+    def _is_used(self, end_to_end_id: str, item: OpenItem) -> bool:
+        batch_id = derive_batch_id(self._community, end_to_end_id, item.open_cents)
+        return end_to_end_id in self._used or compact(batch_id) in self._texts[item.reference]

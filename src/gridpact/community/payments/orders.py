@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 from collections import Counter, defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -35,7 +34,7 @@ from gridpact.community.payments.balances import (
     to_replace,
 )
 from gridpact.community.payments.debit_history import DebitHistory
-from gridpact.community.payments.end_to_end_ids import EndToEndIds
+from gridpact.community.payments.end_to_end_ids import EndToEndIds, derive_batch_id
 from gridpact.community.payments.holds import (
     hold_for_gaps,
     hold_for_unmatched,
@@ -349,9 +348,6 @@ def _make_blocks(transactions: Sequence[Transaction], community_id: bytes) -> li
     blocks = []
     for _, group in sorted(groups.items()):
         items = tuple(transaction.batch_item for transaction in group)
-        # End-to-end ids are unique, so the first one suffices. Unlike a hash of all items, it
-        # stays the same if another member's amount has changed.
-        digest = hashlib.sha256(community_id + items[0].end_to_end_id.encode()).hexdigest()
-        batch_id = f"{'DD' if group[0].sequence else 'CT'}-{digest[:20]}"
+        batch_id = derive_batch_id(community_id, items[0].end_to_end_id, items[0].cents)
         blocks.append(PaymentBlock(Batch(batch_id, group[0].day, items), group))
     return blocks

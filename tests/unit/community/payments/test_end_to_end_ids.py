@@ -6,10 +6,12 @@ from datetime import date
 import pytest
 from tests.support.sepa_office import Run, book_entries
 from tests.unit.apps.cli.small_run import call
+from tests.unit.community.payments.test_unexecuted import book_row
 from tests.unit.community.payments.test_withdrawals import replace_documents
 
 from gridpact.community.actions.bookings import book
 from gridpact.community.office import KEY, Office
+from gridpact.community.payments.balances import batches_of
 from gridpact.community.payments.batches import take_back
 from gridpact.node.signer.keyfile import unlock
 
@@ -64,3 +66,23 @@ def test_a_retry_follows_the_lost_ones(june, restored):
     ((_, end_to_end_id, _),) = Run(restored, 7, 29).entries()
     assert end_to_end_id == Run(june, 7, 29).entries()[0][1]
     assert end_to_end_id not in used
+
+
+def test_a_sum_shows_the_id_of_a_lost_batch(june, restored):
+    take_back(june, Run(june, 7, 3).paths["collection"].name)
+    lost = Run(june, 7, 4)  # Its ids end in -R2.
+    (entry,) = book_row(restored, 17, lost.texts("PmtInfId")[0], "1,92").unmatched
+    run = ("community", "bank", "assign", restored.folder)
+    assert call(*run, *(f"{entry.entry.label}=2026-000{n}" for n in (1, 3))).code == 0
+    assert call("community", "row", "add", restored.folder, "m1", "X", "--amount", 4).code == 0
+    replace_documents(restored, "2026-0001")
+    (batch_id,) = Run(restored, 7, 24).texts("PmtInfId")
+    assert batch_id not in lost.ids
+
+
+def test_an_early_retry_from_a_lost_file_is_no_part_of_the_first_total(june):
+    ((cents, reference, account), _) = first = Run(june, 7, 3).entries()
+    book_row(june, 17, batches_of(june)[0].id, "1,92")
+    book_entries(june, "2026-07-17", first[:1], "AM04")
+    book_entries(june, "2026-07-17", [(cents, f"{reference}-R2", account)])
+    assert Run(june, 7, 24).entries() == []
