@@ -17,6 +17,8 @@ from gridpact.core.files import walk_files, write_atomically, written_aside
 
 FILE_LIST = ".gridpact-files"
 """JSON array with the relative paths of the output files in its folder."""
+_ORIGINS = {".pdf": rb"Typst ", ".html": rb'default-src|http-equiv="refresh"'}
+"""Patterns in gridpact's files by type: the PDF writer's name, and a page's policy or redirect."""
 HEAD_BYTES = 4096
 """Length of the part of a file that is searched for a signature."""
 
@@ -51,12 +53,19 @@ def replace_output(
     def is_replaced(path: Path) -> bool:
         if (name := path.as_posix()) == FILE_LIST:
             return True
-        return (name in written or is_obsolete(path)) if listed is None else name in listed
+        if listed is not None:
+            return name in listed
+        return is_obsolete(path) or (name in written and not _is_foreign(target / path))
 
     with written_aside(target, is_replaced) as aside:
         yield aside
         written.update(path.relative_to(aside).as_posix() for path in walk_files(aside))
         write_file_list(aside / FILE_LIST, written)
+
+
+def _is_foreign(path: Path) -> bool:
+    """Return whether a file's content shows that gridpact has not written it."""
+    return path.suffix in _ORIGINS and not re.search(_ORIGINS[path.suffix], path.read_bytes())
 
 
 def require_free(paths: Iterable[Path], signature: re.Pattern[bytes] | None = None) -> None:

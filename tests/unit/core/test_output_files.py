@@ -30,7 +30,10 @@ def test_only_listed_files_are_replaced(tmp_path):
 
 @pytest.mark.parametrize("file_list", [None, "", '{"a.pdf": 1}'])
 def test_without_a_readable_list_doubtful_files_stay(tmp_path, file_list):
-    write(out := tmp_path / "out", "old", "a.pdf", "b.pdf", "obsolete.csv")
+    write(out := tmp_path / "out", "Typst 0.15", "a.pdf", "b.pdf", "obsolete.csv")
+    write(out, "mine", "c.pdf", "d.html")
     if file_list is not None:
         write(out, file_list, FILE_LIST)
-    assert replace(out, "new", "a.pdf") == {"a.pdf": "new", "b.pdf": "old"}
+    new = dict.fromkeys(("a.pdf", "c.pdf", "d.html"), "new")
+    kept = {"b.pdf": "Typst 0.15", "c-2.pdf": "mine", "d-2.html": "mine"}
+    assert replace(out, "new", *new) == new | kept

@@ -10,6 +10,7 @@ from typer.testing import CliRunner
 import gridpact
 from gridpact.apps.cli import app
 from gridpact.apps.manual.site import site_of
+from gridpact.core.output_files import FILE_LIST
 
 
 def test_every_page_is_listed_and_can_be_read():
@@ -40,7 +41,10 @@ def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path, monkeypat
         assert call("manual", "--site", site).out == f"open {site / 'index.html'}\n"
     assert set(RELEASED_TOPICS.split()) <= {path.stem for path in site.glob("*.html")}
     (site / "mine.txt").write_text("kept")
+    (site / FILE_LIST).unlink()  # as in the sites of earlier releases
+    before = {*site.iterdir(), site / FILE_LIST}
     assert (call("manual", "--site", site).code, (site / "mine.txt").read_text()) == (0, "kept")
+    assert set(site.iterdir()) == before
     (blog := tmp_path / "blog").mkdir()
     (blog / "index.html").write_text("kept")
     assert call("manual", "--site", blog).code == 2
