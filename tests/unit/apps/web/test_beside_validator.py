@@ -213,6 +213,20 @@ def test_a_member_checks_its_bill_against_the_code_of_another_validator(
     assert client.get("/record").status_code == 403
 
 
+def test_an_office_with_a_retired_validator_is_served(tmp_path, monkeypatch):
+    served, folder = [], tmp_path / "c"
+    monkeypatch.setattr("gridpact.apps.cli.serve._limit_heaps", lambda: None)
+    monkeypatch.setattr(
+        "gridpact.apps.web.server.serve", lambda site, *_, **__: served.append(site)
+    )
+    assert call("community", "init", folder, "--name", "C", "--unsealed").code == 0
+    (folder / "retired-operator").mkdir()
+    (folder / "retired-operator/node.json").write_text("{}")
+    (port,) = free_ports("127.0.0.1", 1)
+    assert call("serve", folder, "--port", port).code == 0
+    assert [site.name for site in served] == ["C"]
+
+
 @pytest.mark.parametrize(
     ("folder", "message"),
     [("", "holds several validators"), ("val-1", "start its validator first")],

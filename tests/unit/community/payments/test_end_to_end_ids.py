@@ -6,13 +6,16 @@ from datetime import date
 import pytest
 from tests.support.sepa_office import Run, book_entries
 from tests.unit.apps.cli.small_run import call
+from tests.unit.community.payments.test_reconciliation import add, row
 from tests.unit.community.payments.test_unexecuted import book_row
 from tests.unit.community.payments.test_withdrawals import replace_documents
 
 from gridpact.community.actions.bookings import book
+from gridpact.community.database.bank import State
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import batches_of
 from gridpact.community.payments.batches import take_back
+from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.node.signer.keyfile import unlock
 
 
@@ -86,3 +89,15 @@ def test_an_early_retry_from_a_lost_file_is_no_part_of_the_first_total(june):
     book_entries(june, "2026-07-17", first[:1], "AM04")
     book_entries(june, "2026-07-17", [(cents, f"{reference}-R2", account)])
     assert Run(june, 7, 24).entries() == []
+
+
+def test_an_ignored_debit_keeps_its_id_so_that_the_bank_rejects_a_second_one(june, restored):
+    first = Run(june, 7, 3).entries()
+    for office in (june, restored):
+        book_entries(office, "2026-07-17", first)
+        book_entries(office, "2026-07-18", first[:1], "AM04")
+    retry = Run(june, 7, 22).entries()
+    books = Reconciliation(restored)
+    add(books, State.IGNORED, row(96, "Debit", 28, end_to_end_id=retry[0][1]))
+    books.commit(unlock(restored.folder / KEY))
+    assert Run(restored, 7, 29).entries() == retry

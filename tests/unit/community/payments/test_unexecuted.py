@@ -170,6 +170,16 @@ def test_a_short_total_shows_only_the_payment_that_it_lacks(june, has_id):
     assert list_debts(june) == [(BEN, 48, False)]
 
 
+def test_an_entry_of_another_day_is_no_short_total(june):
+    reference = next(due.item.reference for due in dues(june) if BEN in due.item.documents)
+    book_entries(june, "2026-07-02", [(48, reference, BEN_IBAN)])
+    Run(june, 7, 3)
+    book_row(june, 17, "Spende", "5,00")
+    book_row(june, 31, "Sammler", "0,96")
+    missed = list_missed_payments(june, date(2026, 8, 1))
+    assert {due.item.documents for due in missed} == {(ADA,), (BEN,), (SUN,)}
+
+
 def test_the_whole_total_overrules_the_mark(june):
     Run(june, 7, 3)
     mark(june, BEN)

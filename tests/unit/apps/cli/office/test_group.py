@@ -59,11 +59,12 @@ def test_a_preview_without_a_file_list_loses_no_pdf(files, tmp_path: Path) -> No
     assert {path.name for path in out.iterdir()} == {*earlier, *pages, FILE_LIST}
 
 
-def test_a_folder_of_pdfs_is_no_earlier_preview(files: tuple[Path, Path], tmp_path: Path) -> None:
+@pytest.mark.parametrize("name", ["phone-invoice.pdf", "who-gained.csv"])
+def test_a_pdf_or_a_table_is_no_earlier_preview(files, tmp_path: Path, name: str) -> None:
     (out := tmp_path / "out").mkdir()
-    (out / "phone-invoice.pdf").touch()
+    (out / name).touch()
     assert call("community", "try", *files, "--out", out).code == 2
-    assert [path.name for path in out.iterdir()] == ["phone-invoice.pdf"]
+    assert [path.name for path in out.iterdir()] == [name]
 
 
 def test_a_folder_stands_for_its_meter_files(files: tuple[Path, Path], tmp_path: Path) -> None:

@@ -40,6 +40,14 @@ def test_a_folder_with_other_files_stays_as_it_is(tmp_path: Path) -> None:
     assert {path: path.read_bytes() for path in tmp_path.iterdir()} == before
 
 
+def test_a_users_page_beside_a_comparison_stays(tmp_path: Path) -> None:
+    (out := tmp_path / "out").mkdir()
+    (out / "comparison.json").write_text("{}")
+    (out / "index.html").write_text("mine")
+    done = call("compare", "markets", write_scenario(tmp_path), "--market", "auction", "--out", out)
+    assert (done.code, (out / "index.html").read_text()) == (2, "mine")
+
+
 def test_every_market_in_processes_of_their_own(tmp_path: Path) -> None:
     text = SCENARIO.replace("slot_length_s = 3600", "slot_length_s = 14_400")
     scenario, out = write_scenario(tmp_path, text), tmp_path / "out"
