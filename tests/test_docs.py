@@ -14,6 +14,9 @@ from textwrap import dedent
 import pytest
 from tests.support.community_folder import TODAY, day_file, new_office
 from tests.support.ledger_harness import genesis_with
+from tests.test_architecture import read_sources
+from tests.test_folder_layers import LAYERS as FOLDER_LAYERS
+from tests.test_office_architecture import RANKS as OFFICE_RANKS
 from tests.unit.apps.cli.small_run import call, write_scenario
 from tests.unit.community.banking.books import COMMUNITY, document, member
 
@@ -215,8 +218,14 @@ def test_what_a_country_needs(capsys: pytest.CaptureFixture[str]) -> None:
 def test_the_index_of_decision_records_is_complete():
     folder = ROOT / "docs" / "adr"
     index = (folder / "README.md").read_text(encoding="utf-8")
-    listed = set(re.findall(r"\]\((\d{3}-[\w-]+\.md)\)", index))
+    listed = set(re.findall(r"\]\(([\w-]+\.md)\)", index))
     assert listed == {path.name for path in folder.glob("*.md")} - {"README.md"}
+
+
+def test_every_decision_record_that_the_source_names_exists():
+    named = set(re.findall(r"\badr/[\w-]+\.md", "".join(read_sources().values())))
+    assert "adr/signing-keys.md" in named
+    assert [name for name in named if not (ROOT / "docs" / name).exists()] == []
 
 
 def list_architecture_paths():
@@ -238,6 +247,28 @@ def test_every_path_on_the_architecture_page_exists():
     paths = list(list_architecture_paths())
     assert [ROOT / "src/gridpact/markets/auction/matching.py"] in paths
     assert [options[-1] for options in paths if not any(map(Path.exists, options))] == []
+
+
+def read_folder_docstring(folder):
+    return ast.get_docstring(ast.parse((folder / "__init__.py").read_text(encoding="utf-8")))
+
+
+def test_every_folder_has_a_docstring_whose_files_exist():
+    for path in (ROOT / "src" / "gridpact").rglob("__init__.py"):
+        docstring = read_folder_docstring(path.parent)
+        assert docstring, path
+        names = re.findall(r"`(\w+\.py)`", docstring)
+        assert [name for name in names if not (path.parent / name).exists()] == [], path
+
+
+@pytest.mark.parametrize(
+    ("package", "layers"), [*FOLDER_LAYERS.items(), ("community", [*OFFICE_RANKS])]
+)
+def test_a_layered_package_lists_its_folders_in_the_enforced_order(package, layers):
+    folder = ROOT / "src" / "gridpact" / package
+    listed = re.findall(r"`(\w+)`", read_folder_docstring(folder))
+    assert listed == [name for name in layers if name in listed]
+    assert {path.parent.name for path in folder.glob("*/__init__.py")} <= set(listed)
 
 
 def test_the_diagrams_are_up_to_date():

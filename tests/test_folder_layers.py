@@ -1,4 +1,4 @@
-"""The layers inside the packages `ledger` and `node`, which `docs/architecture.md` explains."""
+"""The layers inside the packages `ledger` and `node`, which their docstrings list."""
 
 import pytest
 from tests.test_architecture import list_internal_imports, read_sources

@@ -201,7 +201,7 @@ class Day:
 @pytest.mark.parametrize("sealed", [False, True])
 @pytest.mark.parametrize("seed", SEEDS)
 def test_nobody_pays_more_and_the_gain_equals_the_shared_value(seed: int, sealed: bool) -> None:
-    """Source: the theorem of docs/adr/036-metered-energy-decides.md."""
+    """Source: the theorem of docs/adr/markets.md."""
     day = Day(Random(seed), sealed, 1 + seed % 3, PAYERS[seed // 2 % 3])
     day.play()
     assert all(day.bench.account(member)[1] == 0 for member in MEMBERS)

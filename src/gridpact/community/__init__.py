@@ -1,1 +1,14 @@
-"""Energy communities: members, meter readings, invoices and payments, on a ledger of their own."""
+"""Energy communities: members, meter readings, invoices and payments, on a ledger of their own.
+
+The folders form layers. Each imports only from those that are listed before it:
+
+- Formats, which know nothing about a community's folder: `invoicing`, `banking`, `tariffs`,
+  `settings`.
+- Records, which are that folder with its ledger and its database: `ledger_state`, `ledger_cache`,
+  `database`, `office`, `creation`, `mail_server`.
+- Rules, which are the calculations: `membership`, `readings`, `periods`, `trading`, `mailbox`,
+  `payments`, `contracts`, `governance`, `eda`.
+- The differences between the kinds of community: `modes`.
+- Queries and changes: `views`, `actions`. The front ends import little else, apart from plain
+  types.
+"""

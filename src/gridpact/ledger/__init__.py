@@ -1,4 +1,15 @@
-"""The deterministic state machine: kernel, transaction rules, settlement and registries."""
+"""The deterministic state machine: kernel, transaction rules, settlement and registries.
+
+The folders form layers. Each imports only from those that are listed before it:
+
+- The foundation of every market: `kernel`, `settlement`, `rules`, `orderbook`.
+- A real community's records: `days`, `policy`.
+- Features with their own transactions and state entries: `grid`, `supply`, `limits`, `goods`,
+  `certificates`, `allowances`, `anchoring`.
+- Procedures that span several features: `governance`, `accounts`, `billing`, `archive`,
+  `succession`.
+- The state machine that runs all of them: `execution`, `app`.
+"""
 
 from typing import TYPE_CHECKING
 

@@ -1,5 +1,15 @@
 """Engines, storage, signing and networking: the programs that run the ledger.
 
+The folders and modules form layers. Each imports only from those that are listed before it:
+
+- A ledger in one process: `runtime`, `protobuf`, `storage`, `transactions`, `engine`,
+  `verification`, `privacy`.
+- Keys and connections: `rpc`, `signer`, `p2p`, `membership`, `client`, `duty_key`.
+- The services of every validator, and its base class: `guard`, `office_copy`, `health`,
+  `validator`.
+- The two kinds of validator: `replica`, `cometbft`.
+- Setting up and starting: `candidacy`, `devnet`, `launcher`.
+
 The exported names are imported lazily, so that a signer, which needs none of them, starts faster.
 """
 

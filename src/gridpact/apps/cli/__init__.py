@@ -1,5 +1,7 @@
 """The `gridpact` command line. Commands parse arguments and delegate; they hold no domain logic.
 
+`tree.py` arranges the commands in groups, and each subfolder has the commands of one subject.
+
 Only the requested command is imported. `--help` imports those of a group, so each imports its
 heavy dependencies inside its function; `verify` runs with the base dependencies alone.
 """

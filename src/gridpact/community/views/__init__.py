@@ -1,1 +1,4 @@
-"""Read-only views of a community, for commands, pages and programs."""
+"""Read-only views of a community, for commands, pages and programs.
+
+`snapshot.py` is the server's current picture of a folder.
+"""

@@ -3,7 +3,7 @@
 A block is executed in `finalize_block` and becomes durable in `commit`, in one database
 transaction. After a crash in between, `info` reports the durable height and CometBFT replays the
 missing block. An empty block is not stored in the ledger and keeps the previous app hash, so an
-idle chain produces no further blocks (ADR 026).
+idle chain produces no further blocks.
 
 Validator updates take effect two heights after the block that returns them. The height in between
 is kept empty, so that the next ledger block is committed under the new weights, as on every engine.

@@ -4,7 +4,7 @@ Payloads arrive before their envelopes are committed and wait in a bounded in-me
 payloads are made durable here before this node votes for it, and are deleted once the ledger has
 them.
 
-CometBFT counts empty blocks and the ledger does not (ADR 026). CometBFT's height is therefore
+CometBFT counts empty blocks and the ledger does not. CometBFT's height is therefore
 written here before the ledger advances. A crash in between leaves an unused row, because rows are
 looked up by the ledger's own last height.
 """

@@ -3,7 +3,7 @@
 A home's share of a past slot is the local energy that it had, plus an equal part of what nobody
 used. The shares of all planning homes add up to at most the slot's supply, so homes that keep to
 them cannot overrun a slot together, and a slot that they fill stays as attractive as it was. A home
-needs only its own meter and the community's totals for this. Ours; see decision 071.
+needs only its own meter and the community's totals for this. Ours; see `docs/adr/simulation.md`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """A second implementation of the auction and of a slot's settlement, from the manual's rules.
 
 It checks the ledger's results, so it must import nothing from gridpact. Sources: `orders-csv.md`,
-`real-settlement.md`, and decisions 017 and 036. It covers members with one order a slot, without
+`real-settlement.md` and `docs/adr/markets.md`. It covers members with one order a slot, without
 preferences, and with a participation factor of 100 %.
 """
 
