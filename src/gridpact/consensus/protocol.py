@@ -56,6 +56,8 @@ class Leadership:
     """Name and weight of each voter, sorted by name."""
     rotated: Keys = ()
     """The keys in force of the validators that have replaced their first key."""
+    bans: tuple[tuple[str, int], ...] = ()
+    """Each voter that may not propose, with the number of proposer elections that it misses."""
 
 
 class View(Protocol):

@@ -21,6 +21,8 @@ class Members:
     finality = Finality.BYZANTINE
     leaders_prepare = False
     """Whether the leader sends a `Prepare`. If not, its `PrePrepare` counts as its vote."""
+    bans: tuple[tuple[str, int], ...] = ()
+    """See `Leadership.bans`. Only protocols with a proposer queue have any."""
 
     def __init__(self, weights: Mapping[str, int]) -> None:
         self.weights = dict(sorted(weights.items()))

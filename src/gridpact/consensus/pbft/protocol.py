@@ -170,9 +170,9 @@ class PbftView(View):
     def leadership(self) -> Leadership:
         """Return the current leader, term and voting weights."""
         replica = self._replica
-        voters, rotated = replica.state.members.voters, replica.state.period.rotated
-        leader = replica.presumed_leader
-        return Leadership(replica.term, leader, replica.may_propose, voters, rotated)
+        members, rotated = replica.state.members, replica.state.period.rotated
+        leader, is_ready = replica.presumed_leader, replica.may_propose
+        return Leadership(replica.term, leader, is_ready, members.voters, rotated, members.bans)
 
     def snapshot(self) -> bytes:
         """Return the data of the stable checkpoint."""

@@ -79,7 +79,8 @@ class Proposers(Members):
     def __init__(self, weights: Mapping[str, int], queue: Queue | None = None) -> None:
         super().__init__(weights)
         self.queue = queue or Queue(list(self.names), [])
-        banned = dict(self.queue.banned)
+        self.bans = tuple(self.queue.banned)
+        banned = dict(self.bans)
         others = sorted(weights.keys() - set(self.queue.waiting), key=lambda n: (n in banned, n))
         self._order = (*self.queue.waiting, *others)
         """The order of takeover. Banned delegates propose only after all others have failed."""
