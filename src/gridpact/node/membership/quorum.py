@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Collection, Mapping
+from functools import partial
 
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.quorum import byzantine_quorum, majority
@@ -16,7 +18,22 @@ def has_quorum(engine: str, weights: Mapping[str, int], names: Collection[str]) 
     >>> [has_quorum(engine, five, "abc") for engine in ("raft", "pbft", "cometbft")]
     [True, False, False]
     """
-    weight, total = sum(weights.get(name, 0) for name in set(names)), sum(weights.values())
+    return _is_quorum(engine, weights, sum(weights.get(name, 0) for name in set(names)))
+
+
+def compute_quorum_weight(engine: str, weights: Mapping[str, int]) -> int:
+    """Return the smallest voting weight that commits a block.
+
+    >>> weights = dict(zip("abcde", (24, 29, 27, 25, 22)))
+    >>> [compute_quorum_weight(engine, weights) for engine in ("raft", "pbft", "cometbft")]
+    [64, 79, 85]
+    """
+    candidates = range(sum(weights.values()) + 1)
+    return bisect_left(candidates, True, key=partial(_is_quorum, engine, weights))
+
+
+def _is_quorum(engine: str, weights: Mapping[str, int], weight: int) -> bool:
+    total = sum(weights.values())
     if not ENGINES[engine].protocol:
         return 3 * weight > 2 * total  # CometBFT
     if protocol_of(engine).finality is not Finality.BYZANTINE:
