@@ -12,6 +12,7 @@ from gridpact.apps.web.site import Part
 from gridpact.node.health.conditions import Monitor
 from gridpact.node.health.metrics import Condition
 from gridpact.node.membership.settings import NODE
+from gridpact.node.rpc.messages import NodeState
 from gridpact.node.rpc.node_state import request_node_state
 
 if TYPE_CHECKING:
@@ -23,18 +24,19 @@ _ESSENTIAL = ("operator", "price authority")
 _get_monitor = lru_cache(maxsize=8)(Monitor)
 
 
-def read_conditions(folder: Path) -> list[Condition]:
-    """Return the conditions of the validator beside this server, if there is one."""
+def read_health(folder: Path) -> tuple[NodeState | None, list[Condition]]:
+    """Return the state and the conditions of the validator beside this server, if there is one."""
     if not (folder / NODE).is_file():
-        return []
-    return _get_monitor(folder).list_conditions(request_node_state(folder))
+        return None, []
+    node = request_node_state(folder)
+    return node, _get_monitor(folder).list_conditions(node)
 
 
 @get("/health", sync_to_thread=True)
 def report_health(request: Request[Any, Any, Any]) -> Response[dict[str, Any]]:
     """List the overdue work and, without their texts, a validator's conditions."""
     service: NodeService = request.app.state.node_service
-    overdue, conditions = service.list_overdue(), read_conditions(service.folder)
+    overdue, conditions = service.list_overdue(), read_health(service.folder)[1]
     is_well = all(item["responsible"] not in _ESSENTIAL for item in overdue)
     is_well &= all(item.level != "error" for item in conditions)
     facts: dict[str, Any] = {"ok": is_well, "overdue": overdue}

@@ -27,7 +27,7 @@ _ACCOUNT = Link("/account", Message("Account", context="navigation"), "person")
 _SUPPLY = Link("/me/contracts", Message("Contracts", context="navigation"), "exchange")
 _MARKET = Link("/", Message("Market", context="navigation"), "exchange")
 _COMMUNITY = Link("/", Message("Community", context="navigation"), "sun")
-_NETWORK = Link("/network", Message("Network", context="navigation"), "network")
+_NETWORK = Link("/network", Message("Ledger", context="navigation"), "network")
 _RECORDS = _NETWORK._replace(label=Message("Records", context="navigation"))
 _AUDIT = Link("/record", Message("Audit", context="navigation"), "shield")
 _HISTORY = Link("/record/history", Message("History", context="navigation"), "clock")
@@ -88,6 +88,6 @@ def find_current(links: list[Link], path: str) -> str:
     """
     path = next((to for at, to in _SECTION_OF.items() if f"{path}/".startswith(f"{at}/")), path)
     sections = (link.path for link in links if f"{path}/".startswith(f"{link.path}/"))
-    # Users without a link to the audit reach it from the page of the network or the records.
+    # Users without a link to the audit reach it from the page of the ledger or the records.
     fallback = _NETWORK.path if f"{path}/".startswith(f"{_AUDIT.path}/") else ""
     return max(sections, key=len, default="/" if path == "/" else fallback)

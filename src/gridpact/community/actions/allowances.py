@@ -50,7 +50,7 @@ class ChangeAllowances(Action[AllowanceTerms, ProposalSummary | None]):
         if needs_approval(office):
             proposal = propose_allowances(office.folder, self.values)
             text = Message(
-                "The validators must now approve proposal {number} on the Network page.",
+                "The validators must now approve proposal {number} on the Ledger page.",
                 number=proposal.number,
             )
             return ActionOutcome(proposal, text)

@@ -75,7 +75,7 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
         if needs_approval(office):
             proposal = self._propose(office)
             text = Message(
-                "The validators must now approve proposal {number} on the Network page.",
+                "The validators must now approve proposal {number} on the Ledger page.",
                 number=proposal.number,
             )
             return ActionOutcome(proposal, text)

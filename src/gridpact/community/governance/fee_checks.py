@@ -131,7 +131,7 @@ def _advise(office: Office) -> Message:
         return Message("Proposal {number} has these fees, and is not enacted yet.", number=number)
     command = shlex.join(["gridpact", "validator", "proposal", "new", str(office.folder), "--fees"])
     return Message("Propose them with `{command}`.", command=command).in_browser(
-        Message("Propose them on the Network page: choose “New proposal”, then “Fees”.")
+        Message("Propose them on the Ledger page: choose “New proposal”, then “Fees”.")
     )
 
 

@@ -190,7 +190,7 @@ def _explain(office: Office, reason: str, final: datetime) -> Message:
         ).in_browser(
             Message(
                 "The ledger's records of the members do not add up. Run an audit on the "
-                "Network page."
+                "Ledger page."
             )
         ),
     }[reason]

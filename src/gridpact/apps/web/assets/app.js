@@ -14,12 +14,16 @@ async function refresh() {
     const page = new DOMParser().parseFromString(await response.text(), "text/html");
     for (const element of document.querySelectorAll("[data-live]")) {
       const current = page.getElementById(element.id);
-      // Replacing the element that has the focus would send a keyboard user back to the top.
-      const isInUse = element.contains(document.activeElement);
-      if (!current || isInUse) continue;
+      // Replacing the element that has the focus would send a keyboard user back to the top, unless
+      // it is a control without input whose successor can be found by its id.
+      const focused = element.contains(document.activeElement) ? document.activeElement : null;
+      const successor = focused?.matches("a, button, summary") && page.getElementById(focused.id);
+      if (!current || (focused && !successor)) continue;
       const disclosures = listDisclosures(element);
       listDisclosures(current).forEach((details, index) => (details.open = disclosures[index]?.open));
-      if (current.innerHTML !== element.innerHTML) element.replaceWith(current);
+      if (current.innerHTML === element.innerHTML) continue;
+      element.replaceWith(current);
+      if (successor) successor.focus({ preventScroll: true });
     }
   }
   setTimeout(refresh, REFRESH_MS);

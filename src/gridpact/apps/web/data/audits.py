@@ -2,19 +2,30 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
-from threading import Lock, Thread
+from threading import Event, Lock, Thread
 
 import msgspec
 
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import LEDGER
 from gridpact.core.errors import GridpactError
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.node.verification.audit import audit_ledger
 
 FILE = "last-audit.json"
+INTERVAL_S, RETRY_S = SECONDS_PER_DAY, SECONDS_PER_HOUR
+"""Time after which an automatic audit follows a finished audit, and an unfinished one."""
+WORK_S, PAUSE_S = 0.05, 0.1
+"""An automatic audit works and pauses in turns, because it shares the interpreter with pages."""
+
+
+class _AuditInterruptedError(Exception):
+    """An automatic audit makes way for more important work."""
 
 
 class AuditResult(msgspec.Struct, frozen=True):
@@ -38,6 +49,9 @@ class AuditRunner:
         self._folder = folder
         self._thread: Thread | None = None
         self._starting = Lock()
+        self._is_automatic, self._is_cancelled = False, Event()
+        self._attempted_s: int | None = None
+        self._resumed_s = 0.0
         self.progress = (0, 0)
         """Replayed and total number of blocks; the total is 0 until it is known."""
         self.last: AuditResult | None = None
@@ -50,29 +64,65 @@ class AuditRunner:
         return self._thread is not None and self._thread.is_alive()
 
     def start(self, now_s: Callable[[], int]) -> None:
-        """Start an audit, unless one is running."""
+        """Start an audit. If one is running already, it continues at full speed."""
         with self._starting:
+            self._is_automatic = False
             if not self.is_running:
-                self.progress = (0, 0)
-                # A daemon thread is safe, because nothing important is lost if the server stops.
-                self._thread = Thread(target=self._run, args=(now_s,), name="audit", daemon=True)
-                self._thread.start()
+                self._start_thread(now_s, bool)
+
+    def start_if_due(self, now_s: Callable[[], int], is_busy: Callable[[], bool]) -> None:
+        """Start an automatic audit if the last one is a day old. Any visitor may cause this call.
+
+        Args:
+            is_busy: whether the office is writing. The audit then gives up, because its snapshot
+                would keep an erasure from emptying the ledger's log.
+        """
+        with self._starting:
+            # A time in the future comes from a wrong clock, and must not end the audits.
+            is_recent = self.last is not None and abs(now_s() - self.last.ended_s) < INTERVAL_S
+            was_tried = self._attempted_s is not None and abs(now_s() - self._attempted_s) < RETRY_S
+            if not (self.is_running or is_recent or was_tried or is_busy()):
+                self._is_automatic, self._attempted_s = True, now_s()
+                self._start_thread(now_s, is_busy)
+
+    def cancel_automatic(self) -> None:
+        """End a running automatic audit without a result, and wait until it has ended."""
+        if self._is_automatic and self._thread is not None:
+            self._is_cancelled.set()
+            self._thread.join()
+
+    def _start_thread(self, now_s: Callable[[], int], is_busy: Callable[[], bool]) -> None:
+        self.progress, self._resumed_s = (0, 0), time.monotonic()
+        self._is_cancelled.clear()
+        # A daemon thread is safe, because nothing important is lost if the server stops.
+        self._thread = Thread(target=self._run, args=(now_s, is_busy), name="audit", daemon=True)
+        self._thread.start()
 
     def wait(self, seconds: float) -> None:
         """Wait up to `seconds` for the audit to finish."""
         if self._thread is not None:
             self._thread.join(seconds)
 
-    def _run(self, now_s: Callable[[], int]) -> None:
+    def _run(self, now_s: Callable[[], int], is_busy: Callable[[], bool]) -> None:
         try:
-            audit = audit_ledger(self._folder / LEDGER, progress=self._report_progress)
+            progress = partial(self._report_progress, is_busy)
+            audit = audit_ledger(self._folder / LEDGER, progress=progress)
             counts, record = (audit.height, audit.transactions), audit.record_hash
             violations, base = audit.violations, audit.base_height
+        except _AuditInterruptedError:
+            return
         except GridpactError as error:  # The ledger is missing, or of a later version.
             counts, record, violations, base = (0, 0), "", str(error).splitlines(), 0
         self.last = AuditResult(now_s(), *counts, record, violations, base)
         with suppress(GridpactError):  # On a full disk, the page still has the result.
             write_list(self._folder / FILE, [self.last])
 
-    def _report_progress(self, done: int, total: int) -> None:
+    def _report_progress(self, is_busy: Callable[[], bool], done: int, total: int) -> None:
         self.progress = (done, total)
+        if not self._is_automatic:
+            return
+        if done < total and time.monotonic() - self._resumed_s > WORK_S:
+            self._is_cancelled.wait(PAUSE_S)
+            self._resumed_s = time.monotonic()
+        if self._is_cancelled.is_set() or is_busy():
+            raise _AuditInterruptedError

@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import asyncio
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 from typing import IO, Any
 from zipfile import ZIP_DEFLATED, ZipFile
 
-from litestar import Response, get, post
+from litestar import Litestar, Response, get, post
 from litestar.response import Redirect, Stream
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.forms import get_form
-from gridpact.apps.web.network.records import get_audit_time, list_check_codes, render_records
+from gridpact.apps.web.network.records import get_audit_time, list_check_codes
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
+from gridpact.apps.web.site import Site
 from gridpact.community.office import LEDGER
+from gridpact.core.errors import GridpactError
 from gridpact.node.storage.store import DATABASE, GENESIS
 from gridpact.node.verification.backup import copy_ledger
 
@@ -26,6 +30,8 @@ DETAILS = f"{PATH}/details"
 AUDITORS = (Role.AUDITOR, Role.OPERATOR)
 WAIT_S = 1.0
 """Seconds to wait for an audit before showing its progress."""
+SCHEDULE_S = 60.0
+"""Seconds between two checks whether an automatic audit is due, and before the first."""
 CHUNK_BYTES = 2**18
 _GUARDS = [only(*AUDITORS)]
 
@@ -33,6 +39,10 @@ _GUARDS = [only(*AUDITORS)]
 @get(PATH, guards=_GUARDS, sync_to_thread=True)
 def show_audit(request: WebRequest) -> Response[Any]:
     """Show the check codes, and the progress or the result of the last audit."""
+    folder = get_context(request).folder
+    if not folder.has_validators:  # The page "Records" has both.
+        folder.audits.wait(WAIT_S)
+        return redirect(request, "/network")
     return _render_audit(request)
 
 
@@ -46,8 +56,6 @@ def _render_audit(request: WebRequest) -> Response[Any]:
     context = get_context(request)
     folder = context.folder
     folder.audits.wait(WAIT_S)
-    if not folder.has_validators and context.path != DETAILS:
-        return render_records(request, is_auditor=True)
     with folder.read_ledger() as view:
         height, last_hash = view.store.tip() or (0, b"")
         base = view.store.base()
@@ -73,6 +81,32 @@ async def start_audit(request: WebRequest) -> Redirect:
     context = get_context(request)
     context.folder.audits.start(context.site.now_s)
     return redirect(request, DETAILS if get_form(request).read_flag("details") else PATH)
+
+
+def start_audit_if_due(site: Site) -> None:
+    """Audit a community on one computer daily, since no other validator checks its ledger."""
+    folder = site.folder
+    if folder.community is not None and not folder.has_validators:
+        jobs = folder.community.jobs
+        folder.audits.start_if_due(site.now_s, lambda: bool(jobs.running) or site.is_preparing())
+
+
+@asynccontextmanager
+async def schedule_audits(app: Litestar) -> AsyncIterator[None]:
+    """Start the automatic audits while the server runs, even if nobody opens their page."""
+
+    async def repeat() -> None:
+        while True:
+            await asyncio.sleep(SCHEDULE_S)
+            with suppress(GridpactError):  # Pages report a ledger that cannot be read.
+                await asyncio.to_thread(start_audit_if_due, app.state.site)
+
+    task = asyncio.create_task(repeat())
+    try:
+        yield
+    finally:
+        task.cancel()
+        await asyncio.to_thread(app.state.site.folder.audits.cancel_automatic)
 
 
 @get(f"{PATH}/ledger.zip", guards=_GUARDS, sync_to_thread=True)

@@ -127,6 +127,11 @@ class TransactionSummary(NamedTuple):
         return _REASONS.get(self.rejection)
 
 
+def get_category(kind: int) -> Message:
+    """Return the category of a transaction type."""
+    return _CATEGORIES[_CATEGORY_OF.get(kind, -1)][0]
+
+
 def summarize_block(store: LedgerStore, height: int, zone: tzinfo | None) -> BlockSummary | None:
     """Return a block's summary; None if this ledger does not have the block."""
     if not 0 < height <= store.height() or store.record_bytes(height) is None:
@@ -135,8 +140,7 @@ def summarize_block(store: LedgerStore, height: int, zone: tzinfo | None) -> Blo
     block_hash = record_hash(record)
     if (contents := _contents_by_hash.get(block_hash)) is None:
         kinds = (decode(Envelope, stored.envelope).kind for stored in store.transactions(height))
-        counts = Counter(_CATEGORY_OF.get(kind, -1) for kind in kinds)
-        contents = [(_CATEGORIES[index][0], count) for index, count in counts.most_common()]
+        contents = Counter(map(get_category, kinds)).most_common()
         if len(_contents_by_hash) >= CACHED_BLOCKS:
             _contents_by_hash.clear()
         _contents_by_hash[block_hash] = contents
@@ -158,7 +162,7 @@ def summarize_transaction(stored: StoredTransaction) -> TransactionSummary:
     return TransactionSummary(
         stored.id.hex(),
         stored.height,
-        _CATEGORIES[_CATEGORY_OF.get(envelope.kind, -1)][0],
+        get_category(envelope.kind),
         Kind(envelope.kind).name,
         envelope.sender,
         envelope.nonce,

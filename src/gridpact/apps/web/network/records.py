@@ -1,14 +1,11 @@
-"""The page "Records", which takes the place of the network and audit pages on one computer."""
+"""Check codes, the time of the last audit and overdue work, which several pages show."""
 
 from __future__ import annotations
 
 from datetime import date, datetime
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from litestar import Response
-
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.node.duty_key import has_duties
 from gridpact.operations.duty import OverdueWork
@@ -21,30 +18,6 @@ class CheckCode(NamedTuple):
     first_day: date
     last_day: date
     code: str
-
-
-def render_records(
-    request: WebRequest, *, is_auditor: bool, is_stopped: bool = False
-) -> Response[Any]:
-    """Render the page. Visitors learn nothing about readings and invoices from it."""
-    context = get_context(request)
-    folder, is_signed_in = context.folder, context.account is not None
-    span = folder.history.find_span() if is_signed_in else None
-    is_running = is_auditor and folder.audits.is_running
-    response = render(
-        request,
-        "network/records.html",
-        last_day=span and span[1],
-        codes=list_check_codes(context.community.read()) if is_signed_in else None,
-        audited_at=get_audit_time(context),
-        is_auditor=is_auditor,
-        is_running=is_running,
-        is_stopped=is_stopped,
-        overdue=list_overdue_work(context) if is_auditor else None,
-    )
-    if is_running:
-        response.headers["refresh"] = "2"
-    return response
 
 
 def get_audit_time(context: RequestContext) -> datetime | None:

@@ -1,4 +1,4 @@
-"""The network page, and the routes of its section."""
+"""The ledger's technical page, and the routes of its section."""
 
 from __future__ import annotations
 
@@ -8,86 +8,43 @@ from typing import Any, NamedTuple
 from litestar import Response, get
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.health import read_conditions
-from gridpact.apps.web.network import approvals, audit, lookup, proposals, records
-from gridpact.apps.web.network.contents import list_blocks, summarize_block
-from gridpact.apps.web.network.validators import read_validators
+from gridpact.apps.web.network import approvals, audit, lookup, page, proposals
+from gridpact.apps.web.network.contents import list_blocks
+from gridpact.apps.web.network.status import NodeReport, ask_node, read_status
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
-from gridpact.community.views.approvals import list_waiting_approvals
-from gridpact.community.views.elections import read_election
-from gridpact.community.views.proposals import summarize_proposals
-from gridpact.consensus.engines import ENGINES
-from gridpact.ledger.rules.elections import FIXED
 from gridpact.ledger.rules.seats import get_seats
-from gridpact.node.duty_key import has_duties
-from gridpact.node.rpc.messages import PeerStatus
 from gridpact.operations.erasures import list_outstanding, read_requests
 from gridpact.operations.governance import list_market_runners
-from gridpact.operations.separation import find_exposure
 from gridpact.operations.view import StoreView
 
-DETAILS = "/network/details"
-"""The technical page, also for a community on one computer."""
 LATEST_BLOCKS = 8
 LATEST_ERASURES = 3
 
 
-@get(["/network", DETAILS])
-async def show_network(request: WebRequest) -> Response[Any]:
-    """Show the validators, the latest blocks, the last audit and overdue work."""
-    node = get_context(request).folder.node
-    peers = None if node is None else await node.engine.read_peers()
-    return await sync_to_thread(_render_network, request, peers)
+@get("/network/details")
+async def show_details(request: WebRequest) -> Response[Any]:
+    """Show the validators' roles, the latest blocks' hashes, the last audit and erasures."""
+    return await sync_to_thread(_render_details, request, await ask_node(request))
 
 
-def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[Any]:
+def _render_details(request: WebRequest, node: NodeReport) -> Response[Any]:
     context = get_context(request)
-    folder, zone = context.folder, context.now.tzinfo
-    is_auditor = context.role in audit.AUDITORS
-    if not folder.has_validators and context.path != DETAILS:
-        is_stopped = has_duties(folder.path) and not (peers and peers.is_well)
-        return records.render_records(request, is_auditor=is_auditor, is_stopped=is_stopped)
-    conditions = read_conditions(folder.path)
-    non_voters = [name for condition in conditions for name in condition.validators]
-    with folder.read_ledger() as view:
-        height, validators = view.store.height(), read_validators(view, peers, non_voters)
-        blocks = list_blocks(view.store, height, LATEST_BLOCKS, zone)
-        # Bills are proved under the last block that has transactions.
-        latest_filled = summarize_block(view.store, (view.store.last_filled() or (0,))[0], zone)
-        summaries, voter = summarize_proposals(view), proposals.find_voter(request, view)
-        runners, exposure = list_market_runners(view), find_exposure(view)
-        requests = list_waiting_approvals(view) if is_auditor else []
-        joining, erasures = get_seats(view.genesis, view).joining, _list_erasures(view, zone)
-        election, is_fixed = read_election(view), view.genesis.voting == FIXED
-    engine = ENGINES[validators.engine]
-    is_replicated = engine.network
+    zone = context.now.tzinfo
+    with context.folder.read_ledger() as view:
+        status = read_status(request, view, node)
+        blocks = list_blocks(view.store, status["height"], LATEST_BLOCKS, zone)
+        runners, joining = list_market_runners(view), get_seats(view.genesis, view).joining
+        erasures = _list_erasures(view, zone) if status["is_auditor"] else []
     return render(
         request,
-        "network/index.html",
-        height=height,
+        "network/details.html",
+        **status,
         blocks=blocks,
-        latest_filled=latest_filled,
-        validators=validators,
-        election=election,
-        shows_figures=is_auditor or not (election and election.has_small_group),
-        ignores_scores=is_fixed and engine.named_after_scores,
-        peers=peers,
-        conditions=conditions if is_auditor else [],
-        has_error=any(condition.level == "error" for condition in conditions),
-        is_replicated=is_replicated,
-        needs_node=is_replicated or has_duties(folder.path),
-        is_auditor=is_auditor,
-        audited_at=records.get_audit_time(context),
-        overdue=records.list_overdue_work(context) if is_auditor else None,
-        proposals=summaries,
-        voter=voter,
-        requests=requests,
         joining=joining,
         runners=runners,
-        exposure=exposure if is_auditor else None,
-        erasures=erasures if is_auditor else [],
+        erasures=erasures,
     )
 
 
@@ -118,7 +75,8 @@ def _list_erasures(view: StoreView, zone: tzinfo | None) -> list[_Erasure]:
 
 NETWORK = Part(
     [
-        show_network,
+        page.show_ledger,
+        show_details,
         lookup.show_blocks,
         lookup.show_block,
         lookup.show_transaction,
@@ -133,5 +91,6 @@ NETWORK = Part(
         audit.show_audit_details,
         audit.start_audit,
         audit.download_ledger,
-    ]
+    ],
+    audit.schedule_audits,
 )

@@ -1,0 +1,81 @@
+"""The public page of the ledger, which a community on one computer calls "Records"."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Any
+
+from litestar import Response, get
+from litestar.concurrency import sync_to_thread
+
+from gridpact.apps.web.network import audit, records
+from gridpact.apps.web.network.contents import summarize_block
+from gridpact.apps.web.network.readings import read_reading_days
+from gridpact.apps.web.network.scene import NARROW, WIDE, draw_scene
+from gridpact.apps.web.network.status import NodeReport, ask_node, read_status
+from gridpact.apps.web.network.stories import list_stories
+from gridpact.apps.web.network.validators import label_validator, rank_validator
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.views.anchoring import AnchorStatus, compare_with_anchors, read_contact
+from gridpact.community.views.elections import read_election
+from gridpact.ledger.anchoring.communities import is_parent_chain
+from gridpact.ledger.rules.terms import is_real_market
+
+FIRST_AUDIT_WAIT_S = 0.3
+"""Time for which the page waits for an audit when there is no earlier result to show."""
+
+
+@get("/network")
+async def show_ledger(request: WebRequest) -> Response[Any]:
+    """Show the validators, the latest blocks in words, the readings and the anchor."""
+    return await sync_to_thread(_render_ledger, request, await ask_node(request))
+
+
+def _render_ledger(request: WebRequest, node: NodeReport) -> Response[Any]:
+    context = get_context(request)
+    folder, zone = context.folder, context.now.tzinfo
+    audit.start_audit_if_due(context.site)
+    if folder.audits.last is None:
+        folder.audits.wait(FIRST_AUDIT_WAIT_S)
+    shows_everything = folder.history.shows_everything
+    with folder.read_ledger() as view:
+        status, election = read_status(request, view, node), read_election(view)
+        blocks = list_stories(view, context, shows_everything=shows_everything)
+        # Bills are proved under the last block that has transactions.
+        latest_filled = summarize_block(view.store, (view.store.last_filled() or (0,))[0], zone)
+        time_s = view.store.record(status["height"]).time_s if status["height"] else 0
+        is_parent = is_parent_chain(view.genesis)
+        has_days = folder.community or is_real_market(view, view.genesis.markets[0].market)
+        readings = read_reading_days(view, context.today) if has_days and not is_parent else None
+    validators = status["validators"]
+    labels = [context.translator.render(member.label) for member in validators.members]
+    may_see_small_groups = status["is_auditor"] or folder.is_demo
+    has_codes = context.account is not None and not folder.has_validators
+    return render(
+        request,
+        "network/ledger.html",
+        **status,
+        scenes=[draw_scene(validators, labels, canvas) for canvas in (WIDE, NARROW)],
+        label_validator=label_validator,
+        names=sorted((member.name for member in validators.everyone), key=rank_validator),
+        is_parent=is_parent,
+        blocks=blocks,
+        latest_filled=latest_filled,
+        block_age_s=max(0, int(context.now.timestamp()) - time_s) if time_s else None,
+        election=election,
+        shows_figures=may_see_small_groups or not (election and election.has_small_group),
+        readings=readings,
+        anchor=(anchor := _read_anchor(context)),
+        anchored_at=anchor and anchor.latest and datetime.fromtimestamp(anchor.latest.time_s, zone),
+        codes=records.list_check_codes(context.community.read()) if has_codes else None,
+    )
+
+
+def _read_anchor(context: RequestContext) -> AnchorStatus | None:
+    """Compare the ledger with the parent chain's latest answer; None without a parent chain."""
+    folder = context.folder
+    address = folder.community.read().office.settings.parent if folder.community else ""
+    return (
+        compare_with_anchors(folder.path, read_contact(folder.path, address)) if address else None
+    )
