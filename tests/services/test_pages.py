@@ -52,7 +52,7 @@ def test_the_main_pages_are_accessible(folder: Path, phone: Page) -> None:
     visits = {
         None: ("/", "/sign-in"),
         (Role.OPERATOR, ""): ("/office", "/office/members"),
-        (Role.MEMBER, "m1"): ("/me", "/me/invoices/2026-0001"),
+        (Role.MEMBER, "m1"): ("/me", "/me/schedule", "/me/invoices/2026-0001"),
     }
     with serving(site) as served:
         for identity, paths in visits.items():
@@ -90,11 +90,19 @@ def test_a_guest_sets_a_price_and_sees_it_trade(tmp_path: Path, scenario, phone:
         phone.get_by_text("from 12.5 ct/kWh").first.wait_for()  # the page updates itself
         assert fits_screen(phone)
 
+        phone.goto(f"{served.address}/me/schedule")
+        phone.get_by_text("Selling").first.click()
+        phone.locator("#show-sell").blur()
+        served.call(clocks[0].go_to(clocks[0].now_s + HOUR_S))
+        # The choice of selling outlasts the refresh that brings the next hour.
+        phone.get_by_role("img", name="without VAT: 13:00").wait_for()
+        assert not phone.get_by_role("img", name="any VAT").count()
+
         phone.get_by_role("link", name="Market").click()
         grid_map = phone.get_by_role("img", name="Schematic map of the grid")
-        assert "12:00" in grid_map.get_attribute("aria-label")
+        assert "13:00" in grid_map.get_attribute("aria-label")
         assert grid_map.evaluate("map => 12 * map.getScreenCTM().a") >= 11  # its text, in pixels
         assert fits_screen(phone)
         served.call(clocks[0].go_to(clocks[0].now_s + HOUR_S))
-        phone.get_by_role("img", name="13:00\N{EN DASH}14:00").wait_for()
+        phone.get_by_role("img", name="14:00\N{EN DASH}15:00").wait_for()
     site.accounts.close()

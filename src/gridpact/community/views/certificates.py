@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
-from datetime import date, datetime
+from datetime import date, datetime, time, timedelta
 from typing import NamedTuple
 
 from gridpact.community.office import MARKET
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Side
+from gridpact.core.model import Phase, Side
 from gridpact.core.model.certificates import ON_OFFER, DailyUse, Holding, Scheme, Zone
 from gridpact.core.text.times import zone_of
 from gridpact.core.units import PERMILLE, floor_divide
@@ -18,13 +18,21 @@ from gridpact.ledger.app.certificate_statements import (
     list_use_keys,
     verify_statement,
 )
-from gridpact.ledger.certificates.hourly_matching import Coverage, matched_by
-from gridpact.ledger.certificates.keys import REGISTER, holding_key, month_of, use_key, zone_key
+from gridpact.ledger.certificates.hourly_matching import Coverage, matched_by, matched_permille
+from gridpact.ledger.certificates.keys import (
+    REGISTER,
+    device_key,
+    holding_key,
+    month_of,
+    use_key,
+    zone_key,
+)
 from gridpact.ledger.days.goods import GoodsDay, goods_day_key
 from gridpact.ledger.goods.books import BOOKS_SINCE, get_books
 from gridpact.ledger.kernel.blocks import read_record, record_hash
 from gridpact.ledger.kernel.proofs import ProofError
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.ledger.rules.timetable import compute_phase_due_s, list_plans
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.prover import prove_states
 from gridpact.operations.goods import read_rules_version
@@ -58,11 +66,17 @@ class CertificateAccount(NamedTuple):
     """The months with final consumption, the latest first."""
     month: str
     """The month of `used_wh` and `hours`; empty if there is none yet."""
+    days: list[date]
+    """The days of that month with final readings, in order."""
     used_wh: int
     matched_wh: int
     hours: dict[int, Coverage]
     """Consumption by local hour of the day; empty unless the scheme matches by slot."""
     holdings: list[HeldCertificates]
+    valid_until: dict[str, date]
+    """For each month of `holdings`, the day on which the first of its certificates expires."""
+    holds_only_own: bool
+    """Whether all held certificates are from the member's own plants."""
     trades: list[CertificateTrade]
     """The trades of the days that can still be corrected, the latest first."""
     is_traded: bool
@@ -104,10 +118,13 @@ def read_certificates(view: LedgerView, member: str, month: str = "") -> Certifi
         return None
     months = sorted(set(map(month_of, view.list_names(use_key(member, "")))), reverse=True)
     month = month or next(iter(months), "")
-    keys = list_use_keys(member, month)
-    uses = [use for key in keys if (use := view.get(key, DailyUse))]
+    uses = _read_uses(view, member, month)
+    held = view.scan_by_name(holding_key(member, ""), Holding)
+    plants = {bundle.origin.device for holding in held.values() for bundle in holding.bundles}
     time_zone = zone_of(terms.terms[-1].time_zone)
-    hours = matched_by(uses, lambda start_s: datetime.fromtimestamp(start_s, time_zone).hour)
+    hours = matched_by(
+        uses.values(), lambda start_s: datetime.fromtimestamp(start_s, time_zone).hour
+    )
     trades = [
         CertificateTrade(
             date.fromisoformat(day), item.side == Side.OFFER, item.quantity_milli, item.amount_nano
@@ -120,14 +137,47 @@ def read_certificates(view: LedgerView, member: str, month: str = "") -> Certifi
         scheme=zone.scheme,
         months=months,
         month=month,
+        days=list(uses),
         used_wh=sum(hour.used_wh for hour in hours.values()),
         matched_wh=sum(hour.matched_wh for hour in hours.values()),
         hours=dict(sorted(hours.items())) if zone.scheme.same_slot else {},
-        holdings=_sum_holdings(view, member, zone.scheme),
+        holdings=_sum_holdings(held, zone.scheme),
+        valid_until={
+            month_of(day): date.fromisoformat(day) + timedelta(zone.scheme.valid_days)
+            for day in sorted(held, reverse=True)  # A month's earliest day comes last, and stays.
+            if held[day].bundles
+        },
+        holds_only_own=plants <= set(view.list_names(device_key(member, ""))),
         trades=trades[::-1],
         is_traded=read_rules_version(view) >= BOOKS_SINCE,
         lowest_ask_micro=min((ask for _, ask in get_books(view, REGISTER).asks), default=None),
     )
+
+
+def read_matched_permille(view: LedgerView, member: str, month: str) -> int | None:
+    """Return the share of a month's consumption that certificates cover; None without any."""
+    return matched_permille(_read_uses(view, member, month).values())
+
+
+def find_first_final_day(view: LedgerView, joined_on: date) -> date | None:
+    """Return the earliest date on which the next day of a membership can become final.
+
+    The result is None if the market has no timetable or no unfinished day.
+    """
+    plans = list_plans(view, view.genesis.markets[0])
+    history = view.get(terms_key(MARKET), TermsHistory)
+    if not plans or history is None:
+        return None
+    terms = history.on(str(max(joined_on, date.fromisoformat(plans[0].day.day))))
+    zone = zone_of(terms.time_zone)
+    if plan := next((plan for plan in plans if plan.day.day >= str(joined_on)), None):
+        final_s = compute_phase_due_s(view, plan, Phase.FINAL, plan.day.start_s)
+    elif terms.timetable is None:
+        return None
+    else:  # The member joins on a day that the market has not opened yet.
+        end = datetime.combine(joined_on + timedelta(days=1), time(), zone)
+        final_s = int(end.timestamp()) + terms.timetable.readings_s
+    return datetime.fromtimestamp(final_s, zone).date()
 
 
 def write_statement(store: LedgerStore, member: str, month: str) -> CertificateStatement:
@@ -146,10 +196,18 @@ def write_statement(store: LedgerStore, member: str, month: str) -> CertificateS
     return CertificateStatement(data, record.height, record_hash(record).hex())
 
 
-def _sum_holdings(view: LedgerView, member: str, scheme: Scheme) -> list[HeldCertificates]:
+def _read_uses(view: LedgerView, member: str, month: str) -> dict[date, DailyUse]:
+    return {
+        date.fromisoformat(key.rpartition("/")[2]): use
+        for key in list_use_keys(member, month)
+        if (use := view.get(key, DailyUse))
+    }
+
+
+def _sum_holdings(held: dict[str, Holding], scheme: Scheme) -> list[HeldCertificates]:
     held_wh: Counter[tuple[str, str]] = Counter()
     offered_wh: Counter[tuple[str, str]] = Counter()
-    for day, holding in view.scan_by_name(holding_key(member, ""), Holding).items():
+    for day, holding in held.items():
         for bundle in holding.bundles:
             group = month_of(day), bundle.origin.technology
             energy_wh = sum(bundle.counts) * scheme.certificate_wh

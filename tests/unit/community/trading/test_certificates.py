@@ -26,13 +26,18 @@ from tests.support.trading_invoices import (
 from tests.support.two_seats import found_stepped_consortium
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, read_form
+from tests.unit.apps.web.office_client import words_of
 
 from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.approvals import has_limit
 from gridpact.community.trading.market_days import explain_open_days, plan_day_billing
 from gridpact.community.views import certificates as certificate_views
-from gridpact.community.views.certificates import write_statement
+from gridpact.community.views.certificates import (
+    find_first_final_day,
+    read_certificates,
+    write_statement,
+)
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import Device
 from gridpact.ledger.app.certificate_statements import verify_statement
@@ -315,6 +320,41 @@ def test_the_page_has_only_the_members_own_statement(sold):
             assert client.get(f"/me/certificates{path}").status_code == 404
         rejected = client.post("/me/certificates", data={"buy_certificates_below": "-1"})
         assert rejected.status_code == 422
+
+
+def test_the_page_compares_the_month_with_the_one_before(noon, tmp_path):
+    folder = copy(noon, tmp_path)
+    report(folder, 30, sun=0)
+    trade(folder, 32, 1)
+    report(folder, 31)
+    trade(folder, 32, 7)
+    with browse(folder, "m3") as client:
+        december, november = (
+            client.get(f"/me/certificates{query}") for query in ("", "?month=2026-11")
+        )
+    # Ben's 6 kWh of a sunny day are a quarter of one day, and an eighth of two.
+    assert "25% 6.0 of 24.0 kWh Nov: 12%" in words_of(december)
+    assert ">75% at 12:00</text>" in december.text
+    assert "?month=2026-11" in december.text
+    assert ("?month=2026-12" in november.text, 'id="previous"' in november.text) == (True, False)
+
+
+def test_spare_certificates_have_their_validity_and_trading_its_state(sold):
+    account = read_certificates(Office.open(sold).view, "m1")
+    assert (account.valid_until, account.holds_only_own) == ({"2026-11": date(2027, 11, 29)}, False)
+    with browse(sold) as client:
+        assert "20.0" in words_of(client.get("/me/certificates")).partition("Trading")[2][:30]
+
+
+@pytest.mark.parametrize(("scheme", "has_chart"), [("granular", True), ("eu-go", False)])
+def test_the_empty_page_names_the_day_on_which_readings_become_final(tmp_path, scheme, has_chart):
+    folder = start(tmp_path, "auction", f"--certificates={scheme}")
+    trade(folder, 29, 1)
+    with browse(folder) as client:
+        page = client.get("/me/certificates")
+    # The first day, 29 November, waits for one more day after its end.
+    assert ("1 December" in words_of(page), 'class="plot' in page.text) == (True, has_chart)
+    assert find_first_final_day(Office.open(folder).view, date(2027, 1, 10)) == date(2027, 1, 12)
 
 
 def test_the_command_names_wrong_input(noon, tmp_path):

@@ -71,6 +71,15 @@ def measure_text(x: float, y: float, text: str, anchor: Anchor, *, is_bold: bool
     return Box(x, left, left + width, y - _ASCENT_PX, y + _DESCENT_PX)
 
 
+def hide_if_wider(width_px: float, room_percent: float) -> str:
+    """Return the classes that hide an element where a part of the chart is too narrow for it."""
+    return " ".join(
+        f"off-{index}"
+        for index, (width, _) in enumerate(RANGES)
+        if width * room_percent / 100 < width_px
+    )
+
+
 class Board:
     """The areas of a chart that its labels have taken so far, in each range of widths."""
 

@@ -21,6 +21,7 @@ from gridpact.apps.web.charts.labels import (
     Box,
     Placement,
     estimate_width,
+    hide_if_wider,
     measure_text,
 )
 
@@ -30,12 +31,13 @@ _PILL_MOVES = ((0, 0), (0, 42), (0, -16), (0, 58), (0, -32))
 _CAPTION_MOVES = ((0, 0), (0, 14), (0, -14))
 _VALUE_MOVES = ((0, 0), (4, 0), (-4, 0), (0, -5))
 """A value stays at its bar, or it would seem to belong to the next one."""
+_ICON_PX = 15
 
 
 class Mark(NamedTuple):
     """A drawn element; `kind` selects its macro."""
 
-    kind: Literal["bar", "path", "guide", "point", "label", "pill"]
+    kind: Literal["bar", "path", "guide", "point", "icon", "label", "pill"]
     attributes: dict[str, object]
     text: str = ""
     box: Box | None = None
@@ -76,12 +78,16 @@ class Plot:
     unit: str
     x_range: tuple[float, float]
     y_ticks: Sequence[Decimal]
-    """Values of the horizontal rules; the first and the last bound the vertical axis."""
+    """Values of the horizontal rules; by default, the outer two bound the vertical axis."""
     x_ticks: Sequence[tuple[float, str]] = ()
     height: int = 180
-    """Height of the area between the first and the last rule, in pixels."""
+    """Height of the area that the vertical axis spans, in pixels."""
     is_mirrored: bool = False
     """Whether values below zero are a second direction, labelled without a minus sign."""
+    y_range: tuple[float, float] | None = None
+    """Bounds of the vertical axis, for a chart that needs room beyond its rules."""
+    y_suffix: str = ""
+    """Text after each value of the vertical axis, such as a percent sign."""
     marks: list[Mark] = field(default_factory=list)
 
     def scale_x(self, x: float) -> float:
@@ -91,7 +97,7 @@ class Plot:
 
     def scale_y(self, y: float | Decimal) -> float:
         """Return a vertical position in pixels from the top."""
-        low, high = float(self.y_ticks[0]), float(self.y_ticks[-1])
+        low, high = self.y_range or (float(self.y_ticks[0]), float(self.y_ticks[-1]))
         return round(self.height * (high - float(y)) / (high - low), 1)
 
     def add_bar(self, x: Point, y: Point, style: str, title: str = "") -> None:
@@ -111,6 +117,18 @@ class Plot:
                 start = ends[value > 0]
                 ends[value > 0] += value
                 self.add_bar((x - width / 2, x + width / 2), (start, start + value), style, title)
+
+    def add_band(self, x: Point, y: Point, colour: str, text: str, icon: str = "") -> None:
+        """Add a bar in a colour such as `community`, with its icon or else its text if it fits."""
+        self.add_bar(x, y, f"f-{colour}", text)
+        room, centre = self.scale_x(x[1]) - self.scale_x(x[0]), (sum(x) / 2, sum(y) / 2)
+        if icon:
+            place = {"x": f"{self.scale_x(centre[0])}%", "y": self.scale_y(centre[1])}
+            classes = f"glyph on-{colour} {hide_if_wider(_ICON_PX, room)}"
+            self.marks.append(Mark("icon", {"class": classes, **place}, icon))
+        else:
+            hidden = hide_if_wider(estimate_width(text, is_bold=True), room)
+            self.add_label(centre, text, f"on-{colour} {hidden}", offset=(0, 4))
 
     def add_path(self, points: Iterable[Point], style: str) -> None:
         """Add a line through points, or with a fill style the area that they enclose."""
@@ -157,12 +175,13 @@ class Plot:
 
     def lay_out(self, format_number: Callable[[Decimal], str]) -> Layout:
         """Place all texts: first the axes' labels, then captions, pills and the values of bars."""
+        values = (abs(tick) if self.is_mirrored else tick for tick in self.y_ticks)
         y_ticks = [
-            (self.scale_y(tick), format_number(abs(tick) if self.is_mirrored else tick))
-            for tick in self.y_ticks
+            (self.scale_y(tick), format_number(value) + self.y_suffix)
+            for tick, value in zip(self.y_ticks, values, strict=True)
         ]
         fixed = [measure_text(0, y + 4, text, "end").shift(-7, 0) for y, text in y_ticks]
-        is_wide = min(box.left for box in fixed) < -GUTTER_PX - MARGIN_PX / 2
+        is_wide = any(box.left < -GUTTER_PX - MARGIN_PX / 2 for box in fixed)
         gutter_px = WIDE_GUTTER_PX if is_wide else GUTTER_PX
         board = Board(gutter_px, self.height + 22, fixed)
         ticks: list[tuple[float, str, Anchor]] = [

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, timedelta, tzinfo
 from functools import partial
+from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.data.expected_prices import (
@@ -157,14 +158,19 @@ def _compute(folder: MarketFolder, now: datetime, member: str) -> Forecast | Non
 
 def find_best_hours(hours: Sequence[ForecastHour]) -> list[ForecastHour]:
     """Return the earliest run of hours priced near the minimum; empty if prices hardly differ."""
-    prices = [hour.price_micro_per_kwh for hour in hours]
+    windows = list_cheapest_windows([hour.price_micro_per_kwh for hour in hours])
+    return [hours[index] for index in windows[0]] if windows else []
+
+
+def list_cheapest_windows(prices: Sequence[int]) -> list[range]:
+    """Return the indices of each run of prices near the minimum; none if they hardly differ."""
     lowest, highest = min(prices), max(prices)
     if highest - lowest < SAVING_MICRO_PER_KWH_MIN:
         return []
     limit = lowest + WINDOW_TOLERANCE * (highest - lowest)
-    first = next(index for index, price in enumerate(prices) if price <= limit)
-    end = next((index for index in range(first, len(hours)) if prices[index] > limit), len(hours))
-    return list(hours[first:end])
+    groups = groupby(range(len(prices)), lambda index: prices[index] <= limit)
+    runs = (list(indices) for is_cheap, indices in groups if is_cheap)
+    return [range(run[0], run[-1] + 1) for run in runs]
 
 
 def _index_hours(days: Mapping[date, Sequence[Slot]], zone: tzinfo | None, now_s: int) -> _Days:

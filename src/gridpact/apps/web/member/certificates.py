@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from datetime import date
+from collections.abc import Mapping
+from datetime import date, time, timedelta
+from decimal import Decimal
 from functools import partial
 from threading import Lock
 from typing import Any
@@ -26,12 +28,17 @@ from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.views.certificates import (
     CertificateAccount,
+    find_first_final_day,
     has_certificates,
     read_certificates,
+    read_matched_permille,
     write_statement,
 )
 from gridpact.core.errors import InputError
+from gridpact.core.text.formatting import NO_BREAK, get_price_unit
 from gridpact.core.text.translation import Message, Translator
+from gridpact.ledger.certificates.hourly_matching import Coverage
+from gridpact.operations.agents.instructions import Instructions
 
 PATH = "/me/certificates"
 TRADES_SHOWN = 10
@@ -41,6 +48,7 @@ _TECHNOLOGIES = {
     "hydro": Message("Hydropower"),
     "pv-rooftop": Message("Rooftop solar"),
     "pv-utility": Message("Solar park"),
+    "storage": Message("Battery"),
     "wind-offshore": Message("Offshore wind"),
     "wind-onshore": Message("Onshore wind"),
 }
@@ -97,48 +105,95 @@ def _select_fields(context: RequestContext, agent: Agent) -> Group:
 
 def _render_page(request: WebRequest, agent: Agent | None, rejected: Form | None) -> Response[str]:
     context, month = get_context(request), request.query_params.get("month", "")
+    person, translator = find_person(context), context.translator
+    points = [point for point in person.member.holdings if point.takes] if person else []
     with context.folder.read_ledger() as view:
         account = read_certificates(view, context.member, month)
-    if account is None or (month and month not in account.months):
-        raise NotFoundException
-    translator, group = context.translator, _select_fields(context, agent) if agent else Group()
+        if account is None or (month and month not in account.months):
+            raise NotFoundException
+        previous = _find_previous_month(account)
+        previous_permille = read_matched_permille(view, context.member, previous)
+        final_on = None
+        if points and not account.months:
+            final_on = find_first_final_day(view, min(point.first_day for point in points))
+    group = _select_fields(context, agent) if agent else Group()
     return render(
         request,
         "member/certificates.html",
         status=422 if rejected else 200,
         certificates=account,
-        trades=account.trades[:TRADES_SHOWN],
-        name_month=lambda name: _name_month(translator, name),
+        consumes=person is None or bool(points),
+        # A day that is overdue waits for readings, and nobody knows when they come.
+        final_on=final_on if final_on and final_on >= context.today else None,
+        earlier=max((name for name in account.months if name < account.month), default=""),
+        later=min((name for name in account.months if name > account.month), default=""),
+        previous=previous,
+        previous_permille=previous_permille,
+        parse_month=_parse_month,
+        plot=plot_matched_hours(account.hours, translator) if account.scheme.same_slot else None,
         technologies=_TECHNOLOGIES,
-        tabs=[
-            (_name_month(translator, name), f"{PATH}?month={name}", None) for name in account.months
-        ],
-        plot=_plot_hours(account, translator) if account.hours and account.used_wh else None,
+        trading=describe_trading(agent.instructions, translator) if agent else None,
+        trades=account.trades[:TRADES_SHOWN],
         agent=agent,
         fields=group.fields,
         form=rejected or build_form([group], translator),
     )
 
 
-def _name_month(translator: Translator, month: str) -> str:
-    return translator.format_month(date.fromisoformat(f"{month}-01"))
+def _parse_month(month: str) -> date:
+    return date.fromisoformat(f"{month}-01")
 
 
-def _plot_hours(account: CertificateAccount, translator: Translator) -> Plot:
-    description = Message("Consumption by hour of the day, with the part that certificates match")
-    plot = Plot(
-        translator.render(description),
-        "kWh",
-        (0, 24),
-        choose_ticks(0, max(sums.used_wh for sums in account.hours.values()) / 1000),
-        [(hour, f"{hour}:00") for hour in range(0, 24, 6)],
+def _find_previous_month(account: CertificateAccount) -> str:
+    return f"{_parse_month(account.month) - timedelta(days=1):%Y-%m}" if account.month else ""
+
+
+def describe_trading(instructions: Instructions, translator: Translator) -> Message:
+    """Say in a few words at which prices a member's agent buys and sells certificates."""
+    if not instructions.trade:
+        return Message("Switched off", context="trading")
+    unit = get_price_unit(translator.currency)
+    sell, buy = (
+        ""
+        if cents is None
+        else f"{translator.format_number(Decimal(str(cents)), 1)}{NO_BREAK}{unit}"
+        for cents in (instructions.sell_certificates_above, instructions.buy_certificates_below)
     )
-    for hour, sums in account.hours.items():
-        title = Message(
-            "{hour}:00: {percent} % matched", hour=hour, percent=(sums.permille or 0) // 10
+    if sell and buy:
+        return Message("Selling from {sell}, buying up to {buy}", sell=sell, buy=buy)
+    if sell:
+        return Message("Selling from {price}", price=sell)
+    return Message("Buying up to {price}", price=buy) if buy else Message("Not buying or selling")
+
+
+def plot_matched_hours(hours: Mapping[int, Coverage], translator: Translator) -> Plot:
+    """Draw the matched share by hour of the day; without consumption, only the empty bars."""
+    # Shares are rounded down, so that only a complete match is 100 %.
+    percents = {
+        hour: sums.permille // 10 for hour, sums in hours.items() if sums.permille is not None
+    }
+    labels = {
+        hour: translator.gettext(
+            "{percent} at {time}",
+            percent=translator.format_percent(percent, 100),
+            time=translator.format_time(time(hour)),
         )
-        parts = (sums.matched_wh, "f-community"), (sums.used_wh - sums.matched_wh, "f-grid")
-        plot.add_stack(
-            hour + 0.5, [(wh / 1000, style) for wh, style in parts], translator.render(title)
-        )
+        for hour, percent in percents.items()
+    }
+    title = translator.gettext("Share of your use with a certificate, by time of day")
+    plot = Plot(
+        f"{title}: {', '.join(labels.values())}" if labels else title,
+        translator.gettext("By time of day") if labels else "",
+        (0, 24),
+        choose_ticks(0, 100, 2),
+        [(hour, f"{hour:02}:00") for hour in range(0, 25, 6)],
+        height=132 if labels else 80,
+        y_suffix="%",
+    )
+    for hour in range(24):
+        for percent, style in ((100, "f-grid-soft"), (percents.get(hour, 0), "f-community")):
+            plot.add_stack(hour + 0.5, [(percent, style)], labels.get(hour, ""), 0.84)
+    if any(percents.values()):
+        peak = max(percents, key=lambda hour: (percents[hour], -abs(hour - 12)))
+        plot.add_point((peak + 0.5, percents[peak]), labels[peak])
     return plot

@@ -35,6 +35,7 @@ from gridpact.apps.web.member.limits import (
 )
 from gridpact.apps.web.member.payment_state import sum_open_amounts
 from gridpact.apps.web.member.periods import Length
+from gridpact.apps.web.member.schedule import offers_schedule
 from gridpact.apps.web.member.supply.signing import open_reader
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
@@ -74,6 +75,7 @@ def show_overview(
         view=view,
         best_time=find_best_time(context) if consumes and not has_left else None,
         limits=read_limits(context),
+        has_schedule=offers_schedule(context),
         has_certificates=offers_certificates(context),
         has_allowances=offers_allowances(context),
         grid=summarize_grid_limits(context, view.period.day if view and period == "day" else None),

@@ -40,6 +40,7 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         overview.show_limits,
         overview.set_limits,
         grid_limits.show_grid_limits,
+        schedule.show_schedule,
         send_energy,
         invoices.show_checker,
         invoices.download_checker,
@@ -75,7 +76,6 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
     if folder.node is not None:
         handlers += [certificates.show_certificates, certificates.save_certificate_instructions]
         handlers += [certificates.download_certificate_statement]
-        handlers.append(schedule.show_schedule)
         handlers += [allowances.show_allowances, allowances.save_allowance_prices]
     if folder.community is not None:
         handlers += [invoices.list_invoices, invoices.show_invoice, invoices.send_document]

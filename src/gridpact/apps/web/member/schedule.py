@@ -1,35 +1,67 @@
-"""The page with a member's schedule, grid limits and expected prices."""
+"""The page of a member's next hours: expected prices, the market's schedule and grid limits."""
 
 from __future__ import annotations
 
 from litestar import Response, get
 
+from gridpact.apps.web.data.forecast import forecast_prices
 from gridpact.apps.web.data.outlook import build_outlook
 from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person
+from gridpact.apps.web.member.best_time import PriceCurve, find_best_time
+from gridpact.apps.web.member.schedule_charts import (
+    COLOURS,
+    LABELS,
+    summarize_battery,
+    summarize_devices,
+)
+from gridpact.apps.web.member.time_axis import TimeAxis
 from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.views.batteries import has_scheduled_battery
-from gridpact.core.text.translation import Message
-from gridpact.operations.agents.dispatch import Action
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.member_types import Person
+from gridpact.community.views.batteries import find_current_report, has_scheduled_battery
+from gridpact.markets.microgrid.agents.battery_plan import read_battery_plan
+from gridpact.operations.agents.contract import has_schedule, list_schedule
 
-ACTIONS: dict[Action, Message] = {
-    "buy": Message("Buy", context="schedule"),
-    "sell": Message("Sell", context="schedule"),
-    "charge": Message("Charge the battery"),
-    "discharge": Message("Discharge the battery"),
-    "run load": Message("Run the load"),
-    "run generator": Message("Run the generator"),
-}
+
+def offers_schedule(context: RequestContext) -> bool:
+    """Return whether the market schedules its members' batteries, loads or generators."""
+    node = context.folder.node
+    return node is not None and has_schedule(node.genesis.markets[0].mechanism)
 
 
 @get("/me/schedule", guards=MEMBERS_ONLY, sync_to_thread=True)
 def show_schedule(request: WebRequest) -> Response[str]:
-    """Show the values that the member's home automation gets."""
+    """Show the best times, and the values that the member's home automation gets."""
     context = get_context(request)
-    find_person(context)
-    outlook = build_outlook(context.folder, context.member, context.now, context.site.currency)
-    with context.folder.read_ledger() as view:
-        has_battery = has_scheduled_battery(view, context.member)
+    folder, member, person = context.folder, context.member, find_person(context)
+    axis = TimeAxis(context.now, context.translator)
+    has_battery, plan, devices = False, None, None
+    if offers_schedule(context):
+        report = find_current_report(folder.path, member, axis.now_s)
+        with folder.read_ledger() as view:
+            has_battery = has_scheduled_battery(view, member)
+            plan = read_battery_plan(view, member, axis.now_s, report) if has_battery else None
+            devices = summarize_devices(list_schedule(view, member, axis.now_s), axis)
+    hours = forecast_prices(folder, context.now, member)
     return render(
-        request, "member/schedule.html", outlook=outlook, has_battery=has_battery, actions=ACTIONS
+        request,
+        "member/schedule.html",
+        axis=axis,
+        hours=hours,
+        curves=[PriceCurve(axis, hours, is_sale) for is_sale in _list_sides(person) if hours],
+        best_time=find_best_time(context),
+        outlook=build_outlook(folder, member, context.now, context.site.currency),
+        has_battery=has_battery,
+        plan=plan,
+        battery=summarize_battery(plan, axis) if plan else None,
+        devices=devices,
+        labels=LABELS,
+        colours=COLOURS,
     )
+
+
+def _list_sides(person: Person | None) -> list[bool]:
+    """Return False if the member can buy, and True if it can sell; both if that is unknown."""
+    points = person.member.holdings if person else ()
+    takes, gives = any(point.takes for point in points), any(point.gives for point in points)
+    return [gives] if takes != gives else [False, True]

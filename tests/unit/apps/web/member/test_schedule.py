@@ -10,7 +10,9 @@ from functools import partial
 
 import pytest
 from tests.support import community_folder, weak_feeder
+from tests.support.contract_days import DAY, found_market, instruct
 from tests.support.home_battery import advance, expect_percent, found_microgrid, read_bid_percents
+from tests.support.node_runs import at
 from tests.support.trading_community import found, run
 from tests.unit.apps.web.member.member_client import browse, switch_member
 
@@ -19,11 +21,13 @@ from gridpact.apps.web.templating import build_environment
 from gridpact.apps.web.words import Words
 from gridpact.community.membership.battery_reports import read_battery_report, save_battery_report
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import MARKET, Office
+from gridpact.community.office import LEDGER, MARKET, Office
 from gridpact.community.views.member_export import export_member
 from gridpact.ledger.rules.grid_limits import list_limits
+from gridpact.markets.microgrid.agents.battery_plan import read_battery_plan
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.agents.battery import BatteryReport
+from gridpact.operations.view import read_ledger
 
 BATTERY = "/api/household/battery"
 
@@ -77,7 +81,7 @@ def test_the_api_and_the_page_give_the_schedule_and_the_prices(own):
     ]
     assert (len(home["prices"]), home["forecast"], home["limits"]) == (24, [], None)
     assert home["state_of_charge"] == {"time": "2026-11-30T10:20:00+01:00", "percent": 40}
-    assert all(f'id="{name}"' in page for name in ("schedule", "charge", "prices"))
+    assert all(f'id="{name}"' in page for name in ("schedule", "battery", "charge", "prices"))
     assert 'id="grid-limits"' not in page
 
 
@@ -90,6 +94,61 @@ def test_the_next_bid_starts_from_the_report_and_the_rest_of_the_schedule(own, p
         assert report(own, percent).status_code == 200
     advance(own, "10:55")
     assert read_bid_percents(own)[12] == expected
+
+
+def read_plan(folder, member, battery_report=None):
+    with read_ledger(folder / LEDGER) as view:
+        return read_battery_plan(view, member, Office.open(folder).now_s(), battery_report)
+
+
+def test_the_battery_plan_continues_the_agreement_with_the_members_part_of_the_clearing(own):
+    plan = read_plan(own, "m1")
+    stored_wh = dict(plan.levels)
+    assert (plan.capacity_wh, plan.agreed_until_s) == (20_000, at(DAY, 11))
+    # 3 kW store 2.85 kWh an hour, from 10 to 12 o'clock. The evening uses all of it.
+    assert plan.levels[0] == (at(DAY, 10) + 1200, 950)
+    assert [stored_wh[at(DAY, hour)] for hour in (11, 12)] == [2_850, 5_700]
+    assert plan.levels[-1] == (at(DAY, 24), pytest.approx(0, abs=2))
+    assert read_plan(own, "m3") is None
+    advance(own, "11:20")
+    later = read_plan(own, "m1")
+    assert (later.agreed_until_s, dict(later.levels)[at(DAY, 12)]) == (at(DAY, 12), 5_700)
+
+
+def test_each_member_gets_the_plan_of_its_own_battery(own):
+    instruct(own, "m3", "load_kw=[1]", "battery={capacity_kwh=5, power_kw=1, midnight_percent=80}")
+    advance(own, "12:20")
+    assert [read_plan(own, member).levels[-1] for member in ("m1", "m3")] == [
+        (at(DAY, 24), pytest.approx(stored_wh, abs=2)) for stored_wh in (0, 4_000)
+    ]
+
+
+def test_the_battery_plan_starts_from_a_report(morning):
+    plan = read_plan(morning, "m1", BatteryReport(at(DAY, 10), 900))
+    assert plan.levels[0].stored_wh == 18_950
+    assert max(level.stored_wh for level in plan.levels) == 20_000
+
+
+def test_a_block_is_drawn_without_a_battery(tmp_path):
+    folder = found_market(tmp_path, "blocks")
+    instruct(folder, "m1", 'blocks=[{power_kw=0.5, minutes=120, start="06:00", end="18:00"}]')
+    instruct(folder, "m2", "plant_kw=30")
+    advance(folder, "05:00")
+    with browse(folder) as client:
+        page = client.get("/me/schedule").text
+        assert ('id="devices"' in page, 'id="battery"' in page) == (True, False)
+        switch_member(client, "m3")
+        assert 'id="devices"' not in client.get("/me/schedule").text
+
+
+def test_a_sharing_community_has_only_prices_and_only_for_the_members_direction(tmp_path):
+    with browse(community_folder.new_office(tmp_path).folder) as client:
+        for member, side in (("m1", "buy"), ("m2", "sell")):
+            switch_member(client, member)
+            assert 'href="/me/schedule"' in client.get("/me").text
+            page = client.get("/me/schedule").text
+            assert re.findall(r'class="stack tight (buy|sell)"', page) == [side]
+            assert 'id="schedule"' not in page
 
 
 def test_an_old_report_is_ignored_and_none_starts_below_the_reserve(own):
