@@ -15,7 +15,7 @@ from tests.support.waiting import HANG_S, extend_deadlines
 from gridpact.core.errors import InputError
 from gridpact.lab.faults.rehearsal.namespaces import Switch
 from gridpact.node import devnet
-from gridpact.node.client import submission
+from gridpact.node.client import outages, submission
 from gridpact.node.cometbft import find_program
 from gridpact.node.replica import newcomers, write_homes
 
@@ -76,7 +76,8 @@ def _with_hang_timeout(create: Callable[..., Any]) -> Callable[..., Any]:
 @pytest.fixture(autouse=True)
 def _generous_deadlines() -> Iterator[None]:
     """Wait for validator processes however slow they are."""
-    with extend_deadlines((devnet, "STOP_WAITS_S"), (submission, "ANSWER_S")):
+    outage_limits = ((outages, name) for name in ("QUORUM_S", "STOPPED_S"))
+    with extend_deadlines((devnet, "STOP_WAITS_S"), (submission, "ANSWER_S"), *outage_limits):
         yield
 
 

@@ -45,6 +45,9 @@ class Processes:
         """Send SIGKILL to the command alone, so that its children must end by themselves."""
         self.stop(name, signal.SIGKILL)
 
+    def send_signal(self, name, number):
+        self._running[name].send_signal(number)
+
     def stop(self, name, number=signal.SIGTERM):
         process = self._running.pop(name)
         process.send_signal(number)

@@ -10,6 +10,9 @@ from typing import TYPE_CHECKING
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import LOCK, take_lock
 from gridpact.core.text.translation import Message
+from gridpact.node.client.outages import find_outage
+from gridpact.node.client.submission import runs_by_itself
+from gridpact.node.membership.layout import LEDGER
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -37,5 +40,8 @@ def lock_folder(folder: Path, on_wait: Callable[[], None] = lambda: None) -> Ite
                         "another command is changing this community; try again when it has finished"
                     )
                     raise InputError([Problem(str(folder), text)])
+                # The holder may wait for a quorum. Then this program need not wait for it again.
+                if runs_by_itself(folder / LEDGER):
+                    find_outage(folder)
                 time.sleep(0.1)
         yield

@@ -17,7 +17,7 @@ from gridpact.ledger.kernel.archive import ARCHIVE
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.kernel.proofs import ProofFile
 from gridpact.ledger.rules.transactions import Claim, Kind
-from gridpact.node.client.submission import has_node, send
+from gridpact.node.client.submission import has_node, runs_by_itself, send
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.engine.local import LiveLedger, ResidentState
 from gridpact.node.storage.store import DATABASE
@@ -112,8 +112,15 @@ class LedgerCache:
                 self._state = LedgerState(entries, old, block)
             return self._state
 
-    def write(self, ledger: Path, transactions: Sequence[TransactionRequest]) -> list[Verdict]:
+    def write(
+        self,
+        ledger: Path,
+        transactions: Sequence[TransactionRequest],
+        nonces: Mapping[str, int] | None = None,
+    ) -> list[Verdict]:
         """Submit transactions as `send` does. The caller holds the lock of the community."""
+        if runs_by_itself(ledger):  # This may wait for a quorum, which must not hold up readers.
+            return send(ledger, transactions, nonces=nonces)
         with self._use_resident() as resident:
             with self._lock:
                 self._is_writing = True

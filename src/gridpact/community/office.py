@@ -46,7 +46,7 @@ from gridpact.markets.sharing.rules import (
     has_supply_contracts,
     sharing_rules,
 )
-from gridpact.node.client.submission import NONCE_RACES, pace_attempts, send
+from gridpact.node.client.submission import NONCE_RACES, pace_attempts, require_node, send
 from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import has_duties
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
@@ -372,6 +372,7 @@ class Office:
             progress: called with the number of written transactions and their total.
         Raises:
             InputError: the key is wrong, or a transaction was rejected; earlier ones stay.
+            NodeDownError: the node cannot commit; see `send`.
             StoreError: the ledger cannot be written, or another program has it open.
         """
         if tasks:
@@ -411,13 +412,26 @@ class Office:
         if self.has_pending:
             self._write([], Author(OFFICE, key.sign))
 
+    def require_node(self) -> None:
+        """Raise NodeDownError unless a write could be committed now, and on the state as read.
+
+        Call this before storing anything that the ledger must get too.
+        """
+        require_node(self.folder / LEDGER, {OFFICE: self.nonce})
+
+    @property
+    def nonce(self) -> int:
+        """The office's last nonce, when the ledger was read."""
+        party = self.value(party_key(OFFICE), Party)
+        return party.nonce if party else 0
+
     def _write(self, tasks: Sequence[Task], author: Author) -> None:
-        party, clock = self.value(party_key(OFFICE), Party), self.value(CLOCK, Clock)
-        nonce, phase = (party.nonce if party else 0), (clock.phase if clock else 0)
+        nonce, clock = self.nonce, self.value(CLOCK, Clock)
+        phase = clock.phase if clock else 0
         written = [TransactionRequest(author, task.kind, task.body, task.payload) for task in tasks]
         written.append(TransactionRequest(author, Kind.BARRIER, Barrier(phase + 1), None))
         height = self.entries.block[0]
-        verdicts = self.cache.write(self.folder / LEDGER, written)
+        verdicts = self.cache.write(self.folder / LEDGER, written, {OFFICE: nonce})
         with self.ledger() as store:
             events = store.events_after(height)
             self._entries = self.cache.read(store)

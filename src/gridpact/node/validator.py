@@ -8,6 +8,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from msgspec.structs import replace
+
 from gridpact.core.log import get_logger
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.guard.report import SigningReport
@@ -49,7 +51,7 @@ class Validator(ABC):
         self._stall = StallTimer(engine)
         self._voting = VotingMonitor(name, engine, self.report_signing, self._get_peers)
         self._local_api = LocalApi(
-            engine, self.status, waited_for, self._report_peers, self.report_state
+            engine, self.status, waited_for, self._report_peers, self._answer_monitoring
         )
         self._metrics = Metrics(self.status, self._counts, self.health)
         self._metrics.gauges = self._read_gauges
@@ -71,6 +73,7 @@ class Validator(ABC):
     def report_state(self, number: int = 0) -> NodeState:
         """Return the facts for monitoring, as the response to the request with this id."""
         health, signing = self.health(), self.report_signing()
+        own_copy = [self._name] if self._get_peers()[0].is_second_copy else []
         return NodeState(
             number,
             health.is_well,
@@ -78,10 +81,19 @@ class Validator(ABC):
             self._stall.stalled_s,
             signing.is_rolled_back,
             tuple(case.validator for case in signing.evidence),
-            tuple(signing.copies),
+            tuple(sorted({*signing.copies, *own_copy})),
             tuple(self._voting.list_non_voters()),
             self._voting.is_behind,
+            voters=tuple(health.voters),
+            bans=self._engine.leadership.bans,
         )
+
+    def _answer_monitoring(self, number: int) -> NodeState:
+        # A program that waits asks again and again, and so learns of peers that are frozen.
+        self._get_peers()[1].request_statuses()
+        senders = {transaction.envelope.sender for transaction in self._engine.iterate_due()}
+        height = self._engine.application.height
+        return replace(self.report_state(number), height=height, senders=tuple(sorted(senders)))
 
     @abstractmethod
     def _counts(self) -> Counts: ...
@@ -108,12 +120,24 @@ class Validator(ABC):
         """
         return False
 
+    def _list_unresponsive(self) -> list[str]:
+        links, statuses = self._get_peers()
+        return [name for name in statuses.list_unresponsive() if name in links.reached]
+
+    def _list_silent(self) -> list[str]:
+        """Return the validators that are connected, but do not count towards the quorum."""
+        return [*self._voting.list_non_voters(), *self._list_unresponsive()]
+
     def _describe_silent_peers(self) -> list[str]:
         names = self._voting.list_non_voters()
-        return [f"{name} cannot vote" for name in names if name != self._name]
+        return [
+            *(f"{name} cannot vote" for name in names if name != self._name),
+            *(f"{name} does not respond" for name in self._list_unresponsive()),
+        ]
 
     def _report_peers(self) -> tuple[bool, list[str]]:
-        return self.health().is_well, sorted(self._get_peers()[0].reached)
+        connected = self._get_peers()[0].reached.difference(self._list_unresponsive())
+        return self.health().is_well, sorted(connected)
 
     def status(self, number: int) -> NodeStatus:
         """Return this validator's status as the response to the request with this id."""

@@ -215,15 +215,15 @@ def test_agents_outlive_a_change_of_the_office_key(folder, monkeypatch):
 
 
 def test_an_instruction_whose_nonce_the_agent_took_is_sent_again(folder, monkeypatch):
-    read_position, outdated = Submitter._read_position, [True]
+    read_position, outdated = Submitter.read_position, [True]
 
-    async def read_before_the_agent_sends(self, written):
-        position = await read_position(self, written)
+    async def read_before_the_agent_sends(self, parties):
+        position = await read_position(self, parties)
         if outdated and outdated.pop():
             position.nonces[SUN] -= 1
         return position
 
-    monkeypatch.setattr(Submitter, "_read_position", read_before_the_agent_sends)
+    monkeypatch.setattr(Submitter, "read_position", read_before_the_agent_sends)
     assert instruct(folder, SUN, "sell_above=9")["sell_above"] == 9
     assert not outdated
 

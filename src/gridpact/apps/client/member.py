@@ -29,7 +29,7 @@ from gridpact.apps.client.messages import (
     SideName,
 )
 from gridpact.apps.client.rejections import advise_on_order
-from gridpact.apps.client.server import Server
+from gridpact.apps.client.server import Server, ServerError
 from gridpact.apps.client.signer import Signer
 from gridpact.core.codec import Name, Wire, decode
 from gridpact.core.errors import InputError, Problem
@@ -61,6 +61,8 @@ from gridpact.operations.agents.instructions import encode_instructions
 
 Result = TypeVar("Result")
 _SEND_ATTEMPTS = 3
+_REJECTED = range(400, 500)
+"""HTTP statuses of a request that the server has not passed on."""
 
 
 class MemberClient:
@@ -290,7 +292,7 @@ def _check_validators(names: Sequence[str]) -> list[str]:
     try:
         return msgspec.convert(names, list[Name])
     except msgspec.ValidationError as error:
-        text = f"{names!r} is not a list of validators' names; the Network page has them"
+        text = f"{names!r} is not a list of validators' names; the Ledger page has them"
         raise InputError([Problem("validators", text)]) from error
 
 
@@ -301,7 +303,17 @@ async def _send(
     verdict = Verdict.NONCE_USED
     for _ in range(_SEND_ATTEMPTS):
         nonce = await signer.last_nonce(server) + 1
-        (verdict,) = await server.submit([signer.sign(nonce, kind, body, payload)])
+        try:
+            (verdict,) = await server.submit([signer.sign(nonce, kind, body, payload)])
+        except ServerError as error:
+            if error.status in _REJECTED:
+                raise
+            # The server's advice is to send the same bytes again, but a new call signs anew.
+            text = (
+                f"{error}\nThe change may still take effect. A repeated call is a new transaction, "
+                "so look at the account first, once the ledger runs again."
+            )
+            raise ServerError(text, error.wait_s, error.status) from error
         if verdict == Verdict.ACCEPTED:
             return nonce
         if verdict != Verdict.NONCE_USED:  # The member's running agent signs with the same key.

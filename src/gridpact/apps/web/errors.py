@@ -14,6 +14,7 @@ from litestar.response import Redirect
 
 from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.api.problems import input_problems, request_problems
+from gridpact.apps.web.forms import describe_effect
 from gridpact.apps.web.proxy import ForeignRequestError
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest
@@ -21,6 +22,7 @@ from gridpact.community.views.office_copy import UNCONFIRMED
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
+from gridpact.node.client.outages import NodeDownError
 
 API = "/api/"
 STARTING = 503
@@ -44,7 +46,7 @@ def render_error(
 ) -> Response[str]:
     """Render an error page, with a link to the page from which the request came."""
     referrer = _ORIGIN.sub("", request.headers.get("referer", ""))
-    is_starting = status == STARTING
+    is_starting = status == STARTING and not problems
     return render(
         request,
         "error.html",
@@ -98,8 +100,9 @@ def _send_to_sign_in(request: WebRequest) -> Redirect:
 
 def explain_rejection(request: WebRequest, error: Exception) -> Response[Any]:
     """Show the office why its request was rejected."""
-    text = Message("Nothing was changed.")
-    return render_error(request, text, 422, list_problems(error))
+    problems = list_problems(error)
+    status = 503 if isinstance(error, NodeDownError) else 422
+    return render_error(request, describe_effect(problems), status, problems)
 
 
 def explain_input_error(request: WebRequest, error: InputError) -> Response[Any]:
@@ -108,8 +111,11 @@ def explain_input_error(request: WebRequest, error: InputError) -> Response[Any]
     Pages handle invalid user input themselves, so on a page this error means that a file on the
     server is unreadable. Its details may name other members, and go only to the log.
     """
+    is_outage = isinstance(error, NodeDownError)
     if request.url.path.startswith(API):
-        return Response(input_problems(error), status_code=422)
+        return Response(input_problems(error), status_code=503 if is_outage else 422)
+    if is_outage:
+        return explain_rejection(request, error)
     if error.problems[0].code == UNCONFIRMED:  # Its text has no personal values.
         text = Message("This file is not available yet. Please try again later.")
         return render_error(request, text, 409, list_problems(error))

@@ -14,6 +14,7 @@ from litestar.enums import RequestEncodingType
 from gridpact.apps.web.request_context import WebRequest
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.node.client.outages import OUTAGE_CODES
 
 PREVIEW_UPDATED = Message("The preview now has your change. Check it, and confirm again.")
 _REQUIRED = Message("Fill in this field.")
@@ -41,6 +42,13 @@ class Form:
     def is_valid(self) -> bool:
         """Whether no error has been recorded."""
         return not self.errors and not self.problems
+
+    @property
+    def headline(self) -> Message:
+        """The sentence above the errors."""
+        if self.errors:
+            return Message("Nothing was saved. Correct the marked fields.")
+        return describe_effect(self.problems)
 
     def reject(self, name: str, error: Message | Problem) -> None:
         """Record an error of a field."""
@@ -113,6 +121,14 @@ class Form:
     def read_flag(self, name: str) -> bool:
         """Return whether a checkbox is ticked."""
         return bool(self.values.get(name))
+
+
+def describe_effect(problems: Iterable[object]) -> Message:
+    """Return the sentence above the problems of a request that has failed."""
+    codes = {problem.code for problem in problems if isinstance(problem, Problem)}
+    if codes.isdisjoint((*OUTAGE_CODES, "ledger_behind")):
+        return Message("Nothing was changed.")
+    return Message("The ledger has not confirmed this change.")  # The problems say what remains.
 
 
 def build_form(fields: Iterable[tuple[str, object]]) -> Form:

@@ -21,6 +21,7 @@ from gridpact.community.database.requests import (
     insert_request,
     select_requests,
 )
+from gridpact.community.database.versions import read_version
 from gridpact.community.findings import Level, build_stop, list_findings, list_stops
 from gridpact.community.office import command_line
 from gridpact.community.views.office_copy import (
@@ -31,6 +32,7 @@ from gridpact.community.views.office_copy import (
 from gridpact.core.codec import sha256
 from gridpact.core.errors import GridpactError, InputError, Problem, StoreError
 from gridpact.core.text.translation import Message
+from gridpact.node.client.outages import NodeDownError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -45,6 +47,11 @@ if TYPE_CHECKING:
         Session,
     )
     from gridpact.community.findings import Finding
+
+_PARTLY_DONE = Message(
+    "Earlier steps of this request are stored. Repeating it completes the rest, and does nothing "
+    "twice."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -171,17 +178,22 @@ def apply_plan(
             member=plan.member,
         ),
     )
+    before = _read_versions(session)
     try:
         outcome = action.apply(session, plan.preview)
     except GridpactError as error:
+        if isinstance(error, NodeDownError) and _read_versions(session) != before:
+            error.add_problem(Problem("", _PARTLY_DONE, "partly_done"))
         stops = (
             list_stops(error)
             if isinstance(error, InputError)
             else list_findings("failed", Level.STOP, [str(error)])
         )
         findings = [*plan.findings, *stops]
+        # Entries that only the ledger lacks count as done, or a repetition would book them again.
+        summary = next((stop.message for stop in stops if stop.code == "ledger_behind"), None)
         with suppress(StoreError):  # The first error explains a full disk better.
-            finish_request(folder, number, None, findings)
+            finish_request(folder, number, summary, findings)
         raise
     if outcome.is_idle:
         delete_request(folder, number)
@@ -194,6 +206,12 @@ def apply_plan(
     rename_free_files(folder)
     findings = action.check_released_files(session.office, outcome.result)
     return replace(outcome, findings=[*outcome.findings, *findings]) if findings else outcome
+
+
+def _read_versions(session: Session) -> object:
+    """Return a value that changes when the session writes to the database or the ledger."""
+    office = session.office
+    return read_version(office.folder), office.nonce
 
 
 def perform(

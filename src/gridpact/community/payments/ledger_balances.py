@@ -14,7 +14,7 @@ from gridpact.community.database.opening_balances import OPENING_BALANCE
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import LEDGER, MARKET, Task
+from gridpact.community.office import MARKET, Task
 from gridpact.community.payments.approvals import (
     check_limit,
     find_excesses,
@@ -38,7 +38,6 @@ from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 from gridpact.ledger.supply.bills import parse_seller
 from gridpact.markets.sharing.rules import has_supply_contracts
-from gridpact.node.client.submission import require_node
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -131,7 +130,7 @@ def book_manually(
     """
     begin_tracking(office)
     if tasks := _plan_manual_bookings(office, cents, note):
-        require_node(office.folder / LEDGER)  # Sent later, they would lack their label.
+        office.require_node()  # Sent later, they would lack their label.
     require_approval(office, key, tasks)
     yield
     with _track_bookings(office):

@@ -36,7 +36,7 @@ from gridpact.community.payments.ledger_balances import (
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-from gridpact.node.client.submission import NodeDownError
+from gridpact.node.client.outages import NodeDownError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -267,8 +267,8 @@ class Reconciliation:
             if not (changes or self._adopted):
                 raise
             text = Message(
-                "The entries are booked, but the node does not answer, so the balances on the "
-                "ledger follow with the next booking. Start the node."
+                "The entries are booked, so do not enter them again. The ledger cannot commit "
+                "now, and its balances follow with the next booking at the latest."
             )
             raise LedgerBehindError([Problem("", text, "ledger_behind")]) from error
 

@@ -14,6 +14,7 @@ from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.model import Metering
 from gridpact.ledger.rules.keys import metering_key
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter
+from gridpact.node.client.outages import CommitPendingError
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
 
 if TYPE_CHECKING:
@@ -43,6 +44,8 @@ def issue_device_key(
     write_atomically(path, f'{"".join(lines)}key = "{seed.hex()}"\n'.encode(), OWNER_ONLY)
     try:
         office.write([task], key)
+    except CommitPendingError:
+        raise  # The ledger may still get the key.
     except InputError:
         path.unlink()
         raise

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import nullcontext
+from collections.abc import AsyncIterator, Collection, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, nullcontext
 from math import inf
 from pathlib import Path
 from random import SystemRandom
@@ -15,28 +15,40 @@ from nacl.bindings import crypto_sign
 
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Party, Phase, Verdict
+from gridpact.core.text.translation import Message
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, MovePhase
-from gridpact.node.client.submitter import Author, Submitter, TransactionRequest
+from gridpact.node.client.outages import (
+    FIRST_POLL_S,
+    NodeDownError,
+    Outage,
+    await_node,
+    explain_outage,
+)
+from gridpact.node.client.submitter import (
+    Author,
+    Position,
+    SubmissionOutcome,
+    Submitter,
+    TransactionRequest,
+)
 from gridpact.node.engine.embedded import EmbeddedEngine
-from gridpact.node.engine.identity import EMBEDDED, stored_engine
+from gridpact.node.engine.identity import COMETBFT, EMBEDDED, stored_engine
 from gridpact.node.engine.local import ResidentState
 from gridpact.node.membership.layout import LEDGER
 from gridpact.node.privacy.erasure import Forgotten, final_slot, remove_closed
 from gridpact.node.rpc import RemoteEngine, rpc_socket_path
-from gridpact.node.rpc.messages import PeerStatus
+from gridpact.node.rpc.messages import LocalApiError, PeerStatus
+from gridpact.node.rpc.node_state import request_node_state
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.signer.keyfile import SIGNATURE_BYTES, SigningKey
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.transactions.keys import SimulatedKeys
 
-ANSWER_S = 30
-"""Timeout for connecting to a validator."""
-PROBE_S = 1.0
-"""Interval at which a waiting command checks that its node still runs."""
-
+ANSWER_S = 22
+"""Timeout for a node's first response, which a frozen process never sends."""
 STATUS_S = 5.0
 ERASURE_S = 900
 """Timeout for an erasure, which rewrites the whole ledger."""
@@ -48,10 +60,6 @@ PAUSE_STEP_S = 0.025
 
 _writing_idle_ledger = Lock()
 """A ledger without a node has one writer at a time, so the threads of a server take turns."""
-
-
-class NodeDownError(InputError):
-    """A validator does not answer, so nothing was submitted."""
 
 
 def author_of(entries: Mapping[str, Entry], party: str, key: SigningKey) -> Author:
@@ -98,45 +106,82 @@ def send(
     written: Sequence[TransactionRequest],
     timeout_s: float = inf,
     resident: ResidentState | None = None,
+    nonces: Mapping[str, int] | None = None,
 ) -> list[Verdict]:
     """Submit transactions and wait until each is durable or rejected.
 
     Args:
         ledger: the ledger of a running node, or an idle one of the embedded engine.
         written: the transactions, in nonce order for each author.
-        timeout_s: how long to wait for a network that commits nothing.
+        timeout_s: a limit on the wait for a node's receipts, besides those of `outages`.
         resident: keeps the state of an idle ledger in memory for the next call.
+        nonces: parties' last nonces in the state on which the transactions were planned. A
+            validator gets nothing if they have changed, since the plan may be carried out already.
 
     Raises:
-        InputError: the validator is not running, or the ledger is a copy of a replicated one.
-        StoreError: another program has the ledger open, or the time has run out.
+        NodeDownError: the node cannot commit; only after a `CommitPendingError` may it do so later.
+        InputError: the ledger is a copy of a replicated one.
+        StoreError: another program has the ledger open.
     """
-    deadline, is_remote = time.monotonic() + timeout_s, has_node(ledger)
 
-    async def deliver() -> list[Verdict]:
-        engine = await (_connect(ledger.parent) if is_remote else open_embedded(ledger, resident))
-        sending = asyncio.create_task(Submitter(engine).submit(written))
+    async def deliver() -> list[SubmissionOutcome]:
+        async with _connect(ledger.parent) as engine:
+            parties = {transaction.author.party for transaction in written}
+            position = await _prepare(ledger.parent, engine, parties, nonces or {})
+            submission = Submitter(engine).submit(written, position)
+            try:
+                async with asyncio.timeout(timeout_s if timeout_s < inf else None):
+                    return await await_node(ledger.parent, submission, submits=True)
+            except (TimeoutError, LocalApiError) as error:  # the latter if the node is stopping
+                raise explain_outage(ledger.parent, Outage.STALLED, is_sent=True) from error
+
+    async def write() -> list[SubmissionOutcome]:
+        engine = await open_embedded(ledger, resident)
         try:
-            # A validator's peers may still commit the transactions, but an embedded node has none.
-            must_listen = is_remote and not runs_by_itself(ledger)
-            while not (await asyncio.wait({sending}, timeout=PROBE_S))[0]:
-                if must_listen and not is_listening(rpc_socket_path(ledger.parent)):
-                    raise StoreError(f"{ledger.parent}: its node has stopped; repeat the command")
-                if time.monotonic() > deadline:
-                    raise StoreError(
-                        f"{ledger.parent}: nothing was committed in {timeout_s:g} s, but it may "
-                        f"be later; `gridpact validator doctor {ledger.parent}` shows what is wrong"
-                    )
-            verdicts = [outcome.verdict for outcome in sending.result()]
+            outcomes = await Submitter(engine).submit(written)
         finally:
-            sending.cancel()
             await engine.close()
-        if resident is not None and isinstance(engine, EmbeddedEngine):
+        if resident is not None:
             resident.application = engine.application
-        return verdicts
+        return outcomes
 
+    is_remote = has_node(ledger)
     with nullcontext() if is_remote else _writing_idle_ledger:
-        return asyncio.run(deliver())
+        return [outcome.verdict for outcome in asyncio.run(deliver() if is_remote else write())]
+
+
+async def _prepare(
+    home: Path, engine: RemoteEngine, parties: Collection[str], nonces: Mapping[str, int]
+) -> Position:
+    """Wait until a node can commit, and return the position from which to sign; see `send`."""
+
+    async def read() -> Position:
+        if not runs_by_itself(home / LEDGER):
+            return await Submitter(engine).read_position(parties)
+        # The read takes a quorum on all engines but CometBFT, which answers from its own state.
+        is_read_local = (await engine.status()).engine == COMETBFT
+        while not await asyncio.to_thread(_is_ready, home, nonces, needs_quorum=is_read_local):  # noqa: ASYNC110
+            await asyncio.sleep(FIRST_POLL_S)
+        position = await Submitter(engine).read_position({*parties, *nonces})
+        if any(position.nonces.get(party, 0) != nonce for party, nonce in nonces.items()):
+            text = Message(
+                "An earlier change has just taken effect, so this one was not sent to the ledger. "
+                "Check the result, and repeat the request if anything is missing."
+            )
+            raise NodeDownError([Problem("", text, "ledger_changed")])
+        return position
+
+    try:
+        return await await_node(home, read())
+    except LocalApiError as error:
+        raise explain_outage(home, Outage.STOPPED, is_sent=False) from error
+
+
+def _is_ready(home: Path, parties: Collection[str], *, needs_quorum: bool) -> bool:
+    if (state := request_node_state(home)) is None or (needs_quorum and not state.has_quorum):
+        return False
+    # A command that gave up may have left transactions, whose outcome must be known first.
+    return set(parties).isdisjoint(state.senders)
 
 
 def pace_attempts() -> Iterator[int]:
@@ -200,14 +245,14 @@ def wait_until_current(ledger: Path) -> bool:
     async def read() -> None:
         engine = await RemoteEngine.connect([rpc_socket_path(ledger.parent)])
         try:
-            await engine.values([])  # A validator's reads are linearizable.
+            await await_node(ledger.parent, engine.values([]))  # The read is linearizable.
         finally:
             await engine.close()
 
     if runs_by_itself(ledger) and is_listening(rpc_socket_path(ledger.parent)):
         try:
             asyncio.run(asyncio.wait_for(read(), STATUS_S))
-        except TimeoutError:
+        except (TimeoutError, NodeDownError):
             return False
     return True
 
@@ -221,22 +266,28 @@ def has_node(ledger: Path) -> bool:
 
 
 @starts_a_loop
-def require_node(ledger: Path) -> None:
-    """Raise NodeDownError if a ledger's validator is stopped; wait for one that is starting."""
+def require_node(ledger: Path, nonces: Mapping[str, int] | None = None) -> None:
+    """Wait until a ledger's validator can commit; raise NodeDownError as `send` does."""
 
-    async def connect() -> None:
-        await (await _connect(ledger.parent)).close()
+    async def prepare() -> None:
+        async with _connect(ledger.parent) as engine:
+            await _prepare(ledger.parent, engine, (), nonces or {})
 
-    if runs_by_itself(ledger) and not is_listening(rpc_socket_path(ledger.parent)):
-        asyncio.run(connect())
+    if runs_by_itself(ledger):
+        asyncio.run(prepare())
 
 
-async def _connect(home: Path) -> RemoteEngine:
+@asynccontextmanager
+async def _connect(home: Path) -> AsyncIterator[RemoteEngine]:
     try:
-        return await asyncio.wait_for(RemoteEngine.connect([rpc_socket_path(home)]), ANSWER_S)
+        async with asyncio.timeout(ANSWER_S):
+            engine = await await_node(home, RemoteEngine.connect([rpc_socket_path(home)]))
     except TimeoutError as error:
-        text = f"its validator does not answer; start it: gridpact node {home}"
-        raise NodeDownError([Problem(str(home), text, "node_stopped")]) from error
+        raise explain_outage(home, Outage.STOPPED, is_sent=False) from error
+    try:
+        yield engine
+    finally:
+        await engine.close()
 
 
 async def open_embedded(ledger: Path, resident: ResidentState | None = None) -> EmbeddedEngine:

@@ -87,12 +87,13 @@ class Submitter:
                 )
         return outcomes
 
-    async def _read_position(self, written: Sequence[TransactionRequest]) -> Position:
-        names = sorted({transaction.author.party for transaction in written})
-        clock, *parties = await self._engine.values([CLOCK, *map(party_key, names)])
+    async def read_position(self, parties: Iterable[str]) -> Position:
+        """Return the current phase number, and the last nonce of each of these parties."""
+        names = sorted(set(parties))
+        clock, *values = await self._engine.values([CLOCK, *map(party_key, names)])
         nonces = {
             name: party.nonce
-            for name, party in zip(names, parties, strict=True)
+            for name, party in zip(names, values, strict=True)
             if isinstance(party, Party)
         }
         return Position(cast("Clock", clock).phase, nonces)
@@ -100,7 +101,8 @@ class Submitter:
     async def _submit_once(
         self, written: Sequence[TransactionRequest], position: Position | None = None
     ) -> list[SubmissionOutcome]:
-        numbered = number_transactions(written, position or await self._read_position(written))
+        position = position or await self.read_position(item.author.party for item in written)
+        numbered = number_transactions(written, position)
         # Signing is lazy, so the engine verifies earlier signatures while later ones are made.
         chain = self._engine.genesis_hash
         signed = (sign_transaction(chain, *item) for item in numbered)

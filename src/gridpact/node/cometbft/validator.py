@@ -172,7 +172,7 @@ class CometbftValidator(Validator):
         problems = [str(problem)] if (problem := self.failure or trouble) else []
         weights = dict(self.adapter.application.engine_state.validators)
         reached = {self._settings.name, *self.link.mesh.counts.reached}
-        voting = reached.difference(self._voting.list_non_voters())
+        voting = reached.difference(self._list_silent())
         is_quorate = has_quorum(self.engine.ledger.engine, weights, voting)
         reason = "; ".join([*problems, *self._describe_silent_peers()])
         return Health(is_well=not problems, reason=reason, has_quorum=is_quorate)

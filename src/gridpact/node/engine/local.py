@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from gridpact.consensus.protocol import Leadership
@@ -13,6 +13,7 @@ from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.engine.clock import describe_lag, read_header_time_s
 from gridpact.node.engine.identity import engine_state
 from gridpact.node.engine.intake import Intake, Outcome
@@ -111,7 +112,11 @@ class LocalEngine(ABC):
         return len(self._intake)
 
     def find_oldest_request(self) -> bytes | int | None:
-        """Return the id of the oldest request that waits only for consensus, or None.
+        """Return the id of the oldest request that waits only for consensus, or None."""
+        return next((transaction.id for transaction in self.iterate_due()), None)
+
+    def iterate_due(self) -> Iterator[Transaction]:
+        """Yield the pending transactions that wait only for consensus, the oldest first.
 
         A transaction behind a nonce gap, or before its time, also waits in a healthy network.
         """
@@ -120,8 +125,7 @@ class LocalEngine(ABC):
             transaction, party = waiting.transaction, application.party(waiting.sender)
             is_next = party is not None and transaction.envelope.nonce == party.nonce + 1
             if is_next and not application.is_early(transaction, time_s):
-                return transaction.id
-        return None
+                yield transaction
 
     def read_time_s(self) -> int:
         """Return the market time, which a block built now would have in its header."""

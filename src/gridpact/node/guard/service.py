@@ -27,6 +27,7 @@ TICK_S = 1.0
 """Interval of repeated requests, and the longest that a peer's statement stays unsynced."""
 PATIENCE_S = 5.0
 """Time after which a validator without a quorum of answers says so, and starts fetching blocks."""
+_ONE_COPY = "its operator must stop one copy; if no second one is known, replace the validator"
 
 _log = get_logger(__name__)
 
@@ -132,7 +133,7 @@ class GuardService:
         self.guard.on_message(peer, data, _now_ms())
         copies = self.guard.list_copies(_now_ms())
         for name in set(copies) - set(self._copies):
-            _log.error("a second copy of a validator is running", validator=name)
+            _log.error("a second copy of a validator is running", validator=name, remedy=_ONE_COPY)
         self._copies = copies
         self.flush()
 

@@ -22,6 +22,9 @@ GREETING = 0
 """Channel of the first frame; all other channels belong to the application."""
 DISMISSAL = b"removed"
 """Frame sent after the greeting to tell a removed validator why its connection is refused."""
+REPLACEMENT = b"replaced"
+"""Last frame on a connection whose validator has connected again. Only a second process can get
+it, because a process closes its own connection before it dials again."""
 PROBE_VERSION = 0
 """A peer that greets with this version only asks for a status, and replaces no connection."""
 HELLO_BYTES_MAX = 256
@@ -66,6 +69,8 @@ def reject_frame(channel: int, data: bytes) -> None:
     """Reject a frame on an outbound connection; peers send only on connections that they dial."""
     if (channel, data) == (GREETING, DISMISSAL):
         raise LinkError(Reason.REMOVED, "it reports that this validator was removed")
+    if (channel, data) == (GREETING, REPLACEMENT):
+        raise LinkError(Reason.REPLACED, "another process has connected to it as this validator")
     raise LinkError(
         Reason.MALFORMED, f"the peer sent a frame on channel {channel} of an outbound connection"
     )

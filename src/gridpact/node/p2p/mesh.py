@@ -25,6 +25,7 @@ from gridpact.node.p2p.connection import (
     GREETING,
     HEAD_BYTES,
     PROBE_VERSION,
+    REPLACEMENT,
     Connection,
     Hello,
     Limits,
@@ -35,6 +36,7 @@ from gridpact.node.p2p.connection import (
 from gridpact.node.p2p.counts import Counts
 from gridpact.node.p2p.identity import Member, client_context, pin, server_context
 from gridpact.node.p2p.rejections import LinkError, Reason
+from gridpact.node.p2p.replacements import Replacements
 from gridpact.node.p2p.sockets import describe_failure, listen, tls_errors
 from gridpact.node.p2p.status import STATUS_CHANNEL, StatusExchange
 
@@ -98,6 +100,7 @@ class Mesh:
         self._as_client = client_context(own, key, peers)
         self._hello = Hello(version, chain, own.name)
         self._received = received
+        self._replacements = Replacements(own.name, self.counts)
         self._rng = chance
         self._outbound: dict[str, Connection] = {}
         """Established outbound connections, by peer."""
@@ -334,7 +337,9 @@ class Mesh:
         before = self._inbound.get(peer)
         self._inbound[peer] = connection
         if before is not None:
+            before.send(frame_on(GREETING, REPLACEMENT))
             before.abort()
+        self._replacements.note_inbound(peer)
         connection.begin(partial(self._on_frame, peer))
         self._returned[peer].set()
 
@@ -384,7 +389,11 @@ class Mesh:
             self.connected(peer.name)
             up_at_s = loop.time()
             error = await connection.ended
-            if isinstance(error, LinkError):
+            if isinstance(error, LinkError) and error.reason is Reason.REPLACED:
+                # The peer is reachable, and the original validator gets this notice too.
+                if peer.name not in self._inbound:
+                    self._replacements.note_replacement(peer.name, len(self._peers))
+            elif isinstance(error, LinkError):
                 raise error
             return loop.time() - up_at_s
         except LinkError as error:

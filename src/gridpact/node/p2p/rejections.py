@@ -28,6 +28,8 @@ class Reason(StrEnum):
     """The connection was evicted because too many were unauthenticated."""
     REMOVED = "removed"
     """The peer was removed from the network, or reports that we were."""
+    REPLACED = "replaced"
+    """The peer reports that another process has connected to it with our certificate."""
 
 
 class LinkError(Exception):

@@ -1,7 +1,8 @@
 """Status reports between validators: clock, height, software version and ability to vote.
 
 A validator sends its status when a connection opens, when its clock was set, when it falls silent
-or votes again, and once a minute. This is the only traffic of an idle network. The encoding is
+or votes again, and once a minute. This is the only traffic of an idle network. A frozen process
+keeps its connections open, so a validator can also request its peers' statuses. The encoding is
 JSON, which ignores unknown fields, because the report must be readable between different releases.
 """
 
@@ -21,6 +22,8 @@ from gridpact.node.p2p.rejections import LinkError, Reason
 
 STATUS_CHANNEL = 255
 INTERVAL_S = 60.0
+REPLY_S = 5.0
+"""Time after which a peer that has not sent a requested status counts as unresponsive."""
 JUMP_S = 1.0
 """A change of the wall clock against the monotonic clock that is reported at once."""
 DRIFT_RATE, DRIFT_MAX_S = 0.1, 5.0
@@ -48,6 +51,8 @@ class Status(msgspec.Struct, frozen=True):
     """Its wall clock minus its monotonic clock, which changes when the clock is set."""
     office_key: Annotated[str, msgspec.Meta(max_length=64)] = ""
     """The office's public key on its ledger, in hexadecimal; empty if it reports none."""
+    wants_reply: bool | None = None
+    """Whether it requests the recipient's status; None from a release that never replies."""
 
 
 class ReceivedStatus(NamedTuple):
@@ -104,6 +109,8 @@ class StatusExchange:
         self._read_height, self._is_pushed = read_height, is_pushed
         self._send: Callable[[str, int, bytes], object] = lambda _peer, _channel, _data: None
         self._connected: set[str] = set()
+        self._requested_s: dict[str, float] = {}
+        """When each peer was asked for a status that has not arrived; also replaced whole."""
         self._origin_s = _read_origin_s()
         """The wall clock minus the monotonic clock, at the last broadcast."""
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -121,7 +128,7 @@ class StatusExchange:
         if self._timer is not None:
             self._timer.cancel()
 
-    def encode(self, dial_error: str = "") -> bytes:
+    def encode(self, dial_error: str = "", *, wants_reply: bool = False) -> bytes:
         """Return this validator's present status."""
         wall_ms = int(clock.read_wall_s() * 1000)
         height, origin_ms = self._read_height(), int(_read_origin_s() * 1000)
@@ -134,6 +141,7 @@ class StatusExchange:
             self.is_silent,
             origin_ms,
             self.office_key.hex(),
+            wants_reply,
         )
         return msgspec.json.encode(status)
 
@@ -147,6 +155,7 @@ class StatusExchange:
         """Note the end of an outbound connection, or a failed attempt to open one."""
         if peer in self._connected:
             self._connected.remove(peer)
+            self._end_request(peer)  # It may be lost with the connection.
             self.on_news()
 
     def receive(self, peer: str, data: bytes) -> None:
@@ -155,10 +164,23 @@ class StatusExchange:
         if (previous := self.peers.get(peer)) is not None:
             received = received._replace(delay_s=_estimate_delay_s(received, previous))
         self.peers = self.peers | {peer: received}
+        self._end_request(peer)
+        if received.status.wants_reply:
+            self._send(peer, STATUS_CHANNEL, self.encode())
         # All clocks jump together when the host of several virtual machines resumes.
         self.report_clock_jump()
         if received.status.height > self._read_height():
             self.on_news()
+
+    def request_statuses(self) -> None:
+        """Ask the connected peers for a sign of life. Any thread may call it."""
+        if (loop := self._loop) is not None:
+            loop.call_soon_threadsafe(self._request)
+
+    def list_unresponsive(self) -> list[str]:
+        """Return the peers that have left a request unanswered. Any thread may call it."""
+        now_s = time.monotonic()
+        return sorted(peer for peer, at_s in self._requested_s.items() if now_s - at_s >= REPLY_S)
 
     def report_clock_jump(self) -> None:
         """Broadcast early if the clock was set since the last broadcast. Any thread may call it."""
@@ -172,6 +194,19 @@ class StatusExchange:
         has_changed, self.is_silent = is_silent != self.is_silent, is_silent
         if has_changed and (loop := self._loop) is not None:
             loop.call_soon_threadsafe(self._broadcast)
+
+    def _request(self) -> None:
+        now_s = time.monotonic()
+        for peer in sorted((self._connected & self.peers.keys()) - self._requested_s.keys()):
+            received = self.peers[peer]
+            # However many programs poll this validator, a peer is asked only now and then.
+            is_recent = now_s - received.monotonic_s < REPLY_S / 2
+            if received.status.wants_reply is not None and not is_recent:
+                self._requested_s = self._requested_s | {peer: now_s}
+                self._send(peer, STATUS_CHANNEL, self.encode(wants_reply=True))
+
+    def _end_request(self, peer: str) -> None:
+        self._requested_s = {name: at_s for name, at_s in self._requested_s.items() if name != peer}
 
     def _broadcast(self) -> None:
         if self._loop is None:

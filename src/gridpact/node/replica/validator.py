@@ -185,7 +185,7 @@ class ReplicaValidator(Validator):
             return Health(is_well=False, reason=str(self.failure))
         missing = {} if self._network.links is None else dict(self._network.links.missing)
         weights = dict(self.engine.leadership.weights)
-        voting = weights.keys() - {*missing, *self._voting.list_non_voters()}
+        voting = weights.keys() - {*missing, *self._list_silent()}
         is_quorate = has_quorum(self.settings.engine, weights, voting)
         away = [f"{name} at {reason}" for name, reason in sorted(missing.items())]
         away += self._describe_silent_peers()

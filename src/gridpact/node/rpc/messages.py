@@ -192,6 +192,14 @@ class NodeState(_Message, frozen=True, tag=20):
     """Validators that report that they cannot vote, including this one."""
     is_behind: bool = False
     """Whether it stays behind its peers without receiving a block."""
+    voters: tuple[str, ...] = ()
+    """The validators that vote on the next block, which some engines choose themselves."""
+    bans: tuple[tuple[str, int], ...] = ()
+    """Each voter that may not propose, with the number of proposer elections that it misses."""
+    height: int = 0
+    """Height of its ledger."""
+    senders: tuple[str, ...] = ()
+    """The parties whose next transaction it has admitted, and not committed yet."""
 
 
 Answer = (

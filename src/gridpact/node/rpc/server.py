@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import errno
 import socket
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -42,7 +43,8 @@ def is_listening(path: Path) -> bool:
     if not path.exists():
         return False
     with socket.socket(socket.AF_UNIX) as probe, unix_address(path) as address:
-        return probe.connect_ex(address) == 0
+        probe.setblocking(False)  # Connecting to a frozen node blocks once its backlog is full.
+        return probe.connect_ex(address) in (0, errno.EAGAIN)
 
 
 def build_status(engine: LocalEngine, name: str, number: int) -> NodeStatus:

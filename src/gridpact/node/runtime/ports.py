@@ -49,7 +49,10 @@ def listening_on(
         # Strip the suffix in which `socket` repeats the address.
         reason = str(error.strerror).partition(" (while")[0]
         taken = error.errno == errno.EADDRINUSE
-        remedy = f"end the program that uses this port, or {other_address}"
+        remedy = (
+            "if this validator is running already, from a copy of its folder, do not start a "
+            f"second one; otherwise end the program that uses this port, or {other_address}"
+        )
         raise AddressError(
             f"{settings}: cannot listen on {host}:{port}: {reason}; "
             f"{remedy if taken else other_address}"

@@ -10,7 +10,7 @@ from tests.unit.apps.cli.small_run import Run, call_apart, write_scenario
 
 from gridpact.apps.cli.validators import node
 from gridpact.node import devnet
-from gridpact.node.client import submission
+from gridpact.node.client import outages, submission
 
 
 @pytest.fixture(scope="session")
@@ -27,6 +27,10 @@ def finished_run(tmp_path_factory: pytest.TempPathFactory) -> Run:
 def _generous_deadlines() -> Iterator[None]:
     """Let commands wait for validators however slow they are."""
     with extend_deadlines(
-        (node, "CONNECT_TIMEOUT_S"), (devnet, "STOP_WAITS_S"), (submission, "ANSWER_S")
+        (node, "CONNECT_TIMEOUT_S"),
+        (devnet, "STOP_WAITS_S"),
+        (submission, "ANSWER_S"),
+        (outages, "QUORUM_S"),
+        (outages, "STOPPED_S"),
     ):
         yield

@@ -11,6 +11,7 @@ import pytest
 from structlog.typing import EventDict
 from tests.support.waiting import run_on_idle_clock
 from tests.unit.node.p2p.stations import (
+    HOST,
     PATIENT,
     Place,
     Station,
@@ -24,7 +25,7 @@ from tests.unit.node.p2p.stations import (
 
 from gridpact.core.errors import InputError, InvariantError
 from gridpact.node.p2p import UNKNOWN, Limits, LinkError, Member, Reason, make_identity
-from gridpact.node.p2p.connection import frame_on
+from gridpact.node.p2p.connection import GREETING, REPLACEMENT, frame_on
 
 PIECE = bytes(2**16)
 
@@ -161,7 +162,7 @@ def test_second_connection_replaces_the_first(tmp_path: Path) -> None:
                     _,
                     writer,
                 ):
-                    assert await left(reader) == hello("a")
+                    assert await left(reader) == hello("a") + frame_on(GREETING, REPLACEMENT)
                     await a.until(lambda: from_peer(a, "c") == [b"first", b"second"])
                     writer.write(frame_on(1, b"third"))
                     await a.until(lambda: len(from_peer(a, "c")) == 3)
@@ -169,6 +170,23 @@ def test_second_connection_replaces_the_first(tmp_path: Path) -> None:
             assert not a.mesh.counts.refusals
 
     run_on_idle_clock(run())
+
+
+def test_only_the_second_copy_of_a_member_logs_that_it_is_one(
+    tmp_path: Path, logged: list[EventDict]
+) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            stations = [await here.station(name) for name in "abc"]
+            await exchange(*stations)
+            here.listeners["c"] = socket.create_server((HOST, 0))
+            copy = await here.station("c")
+            await copy.until(lambda: copy.mesh.counts.is_second_copy)
+            assert not any(station.mesh.counts.is_second_copy for station in stations)
+            assert not any(station.mesh.counts.missing for station in stations)
+
+    run_on_idle_clock(run())
+    assert [entry["validator"] for entry in logged if entry["log_level"] == "error"] == ["c"]
 
 
 async def flood(sender: Station, peer: str) -> int:

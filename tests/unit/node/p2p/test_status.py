@@ -104,3 +104,30 @@ def test_the_previous_release_and_this_one_read_each_others_status():
         exchange.receive("b", msgspec.json.encode(released))
     received = exchange.peers["b"].status
     assert (received.height, received.office_key, received.is_silent) == (7, "", False)
+
+
+def test_a_peer_that_ignores_a_request_for_its_status_is_unresponsive(monkeypatch):
+    now = SimpleNamespace(s=0.0)
+    monkeypatch.setattr(status, "time", SimpleNamespace(monotonic=lambda: now.s))
+
+    async def test():
+        own, peer, in_transit = StatusExchange(lambda: 7), StatusExchange(lambda: 7), []
+        own.start(lambda name, _channel, data: name == "b" and in_transit.append(data))
+        peer.start(lambda _name, _channel, data: own.receive("b", data))
+        own.on_connected("b")
+        peer.on_connected("a")
+        own.on_connected("older")  # A release that never replies must not count as frozen.
+        own.receive("older", b'{"wall_ms": 0, "height": 7, "software": "0.3.2", "rules": 7}')
+        for now.s in (10.0, 12.0, 14.0):
+            own.request_statuses()
+            await turn()
+            assert own.list_unresponsive() == []
+        now.s = 10 + status.REPLY_S
+        assert (own.list_unresponsive(), len(in_transit)) == (["b"], 2)
+        for data in in_transit:
+            peer.receive("a", data)
+        assert own.list_unresponsive() == []
+        own.stop()
+        peer.stop()
+
+    run_on_idle_clock(test())

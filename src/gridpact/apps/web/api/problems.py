@@ -7,6 +7,10 @@ from typing import TYPE_CHECKING
 import msgspec
 from litestar.openapi import ResponseSpec
 
+from gridpact.community.findings import list_stops
+from gridpact.core.text.translation import select_browser_variant
+from gridpact.node.client.outages import NodeDownError
+
 if TYPE_CHECKING:
     from litestar.exceptions import HTTPException
 
@@ -45,6 +49,9 @@ RESPONSES = {
 
 def input_problems(error: InputError) -> Problems:
     """Convert an InputError into a response body."""
+    if isinstance(error, NodeDownError):  # The wording for commands names the server's folder.
+        texts = (select_browser_variant(stop.message) for stop in list_stops(error))
+        return Problems([ProblemText("request", str(text)) for text in texts])
     return Problems([ProblemText(problem.where, problem.message) for problem in error.problems])
 
 

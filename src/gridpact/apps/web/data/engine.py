@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import socket
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -16,7 +15,7 @@ from gridpact.core.model import Verdict
 from gridpact.node.devnet import LEDGER
 from gridpact.node.rpc import RemoteEngine, rpc_socket_path
 from gridpact.node.rpc.messages import LocalApiError, PeerStatus
-from gridpact.node.runtime.ports import unix_address
+from gridpact.node.rpc.server import is_listening
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
@@ -105,13 +104,9 @@ class TimelyEngine:
         """
         if self._was_there:
             return
-        with socket.socket(socket.AF_UNIX) as trial:
-            try:
-                with unix_address(rpc_socket_path(self._home)) as address:
-                    trial.connect(address)
-            except OSError as error:
-                text = f"{self._home.name} is not running; its operator must start `gridpact node`"
-                raise ServiceUnavailableException(text) from error
+        if not is_listening(rpc_socket_path(self._home)):
+            text = f"{self._home.name} is not running; its operator must start `gridpact node`"
+            raise ServiceUnavailableException(text)
         self._was_there = True
         asyncio.get_running_loop().call_soon(setattr, self, "_was_there", False)
 
@@ -131,7 +126,8 @@ class TimelyEngine:
             raise ServiceUnavailableException(
                 f"{self._home.name} did not respond within {PATIENCE_S:g} s: the node is busy, "
                 "too few validators are connected, or an earlier transaction of the sender is "
-                "missing. Submitted transactions stay pending; send them again to learn the result"
+                "missing. Submitted transactions may still be committed; the same bytes can safely "
+                "be sent again to learn the result"
             )
         try:
             return task.result()

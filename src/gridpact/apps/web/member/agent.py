@@ -26,6 +26,7 @@ from gridpact.core.registry import MARKETS
 from gridpact.core.text.translation import Message, Translator
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.ledger.rules.terms import is_real_market
+from gridpact.node.client.outages import NodeDownError
 from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.agents.instructions import (
     Instructions,
@@ -107,6 +108,8 @@ def change_instructions(request: WebRequest, changes: Mapping[str, Any], form: F
         # Only the member's key signs, so this need not wait while the office closes a period.
         with _changing:
             replace(context.community.source.open_office())
+    except NodeDownError as error:
+        form.add_problems(error)
     except GridpactError as error:
         # The reason can name the server's files or other members, so only the log gets it.
         _log.error("cannot store a member's instructions", member=person.id, reason=str(error))

@@ -10,6 +10,7 @@ from litestar.exceptions import NotFoundException
 from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.member.access import MEMBERS_ONLY, find_last_day, require_person
+from gridpact.apps.web.network.validators import label_validator
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.elections import CastVote, find_obstacle
@@ -18,6 +19,7 @@ from gridpact.community.views.members import holds_own_key
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
+from gridpact.node.client.outages import NodeDownError
 
 PATH = "/me/vote"
 _log = get_logger(__name__)
@@ -47,6 +49,8 @@ def save_vote(request: WebRequest) -> Response[Any]:
         try:
             outcome = perform(request, CastVote(context.member, backed, ballot))
             return redirect(request, PATH, outcome.summary)
+        except NodeDownError as error:
+            form.add_problems(error)
         except GridpactError as error:
             # The reason can name the server's files, so only the log gets it.
             _log.error("cannot store a member's vote", member=context.member, reason=str(error))
@@ -85,6 +89,7 @@ def _render_page(request: WebRequest, rejected: Form | None) -> Response[str]:
         "member/vote.html",
         status=422 if rejected else 200,
         election=election,
+        label_validator=label_validator,
         shows_figures=not election.has_small_group,
         obstacle=_find_obstacle(context),
         form=rejected or Form({"backed": vote.backed}, selections={"ballot": vote.ballot}),

@@ -44,6 +44,7 @@ from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.seats import get_seats, separates_duties
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.candidacy import Candidate, read_candidate
+from gridpact.node.client.outages import NodeDownError
 from gridpact.node.devnet import find_engine
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
@@ -241,6 +242,9 @@ def open_duty_key(request: WebRequest) -> SigningKey:
 
 def report_error(form: Form, error: InputError | StoreError) -> None:
     """Show on a form why the ledger did not take a transaction."""
+    if isinstance(error, NodeDownError):
+        form.add_problems(error)
+        return
     if isinstance(error, StoreError):
         text = Message("The validators have not confirmed this yet. Look at the list again later.")
         form.problems.append(text)

@@ -34,6 +34,7 @@ from gridpact.community.views.office_copy import (
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.log import get_logger
 from gridpact.ledger.policy.office import get_deputy
+from gridpact.node.client.outages import find_outage
 from gridpact.node.office_copy.encryption import CopyWriter, Reference, seal_box
 from gridpact.node.office_copy.heads import ANCESTORS_MAX, Head, SignedHead, encode_for_signing
 from gridpact.node.office_copy.status import keeps_copies, read_copy_status, read_revision
@@ -226,6 +227,8 @@ def secure_records(folder: Path, key: SigningKey | None) -> list[Finding]:
             return []
         can_arrive = store.read_peers().linked and is_listening(rpc_socket_path(folder))
         if errors or not can_arrive or (folder / MARK).exists() or time.monotonic() > deadline:
+            break
+        if find_outage(folder):  # Frozen partners stay linked.
             break
         time.sleep(0.1)
     if status is not None and status.state == "current":  # only as far as the database shows

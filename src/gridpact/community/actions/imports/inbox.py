@@ -60,6 +60,7 @@ from gridpact.energy.metering.messages.files import (
     read_message_file,
 )
 from gridpact.energy.metering.messages.types import LoadCurve
+from gridpact.node.client.outages import NodeDownError
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.node.storage.errors import store_errors
 
@@ -234,6 +235,8 @@ class _InboxPass:
         _ = session.key  # A wrong passphrase is no fault of the file.
         try:
             outcome = BookPayments([path]).apply(session, plan.preview)
+        except NodeDownError:
+            raise  # That is no fault of the file either, so the next pass tries again.
         except InputError as error:
             return Hold(Reason.STATEMENT_QUESTION, str(error).splitlines())
         if plan.preview.has_news:

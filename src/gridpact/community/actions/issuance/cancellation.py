@@ -12,7 +12,6 @@ from gridpact.community.actions.issuance.issue import issue_bills, plan_issue
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import LEDGER
 from gridpact.community.payments.approvals import has_limit, require_approval
 from gridpact.community.payments.balances import list_write_off_labels
 from gridpact.community.periods.design import apply_design, read_design
@@ -29,7 +28,6 @@ from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.keys import closure_key
-from gridpact.node.client.submission import require_node
 
 if TYPE_CHECKING:
     from datetime import date
@@ -63,7 +61,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
         _require_parties(office, old, number)
         require_issued(office)
         require_open_year(office.folder, today)
-        require_node(office.folder / LEDGER)  # before a write-off is undone
+        office.require_node()  # before a write-off is undone
         if has_limit(office):
             require_approval(office, key, plan_cancellation(office, number))
         # The cancellation takes back the debt and its VAT, so a write-off would count as a payment.

@@ -17,7 +17,7 @@ from gridpact.community.database.period_facts import PeriodFacts, save_period_fa
 from gridpact.community.findings import build_stop
 from gridpact.community.json_lists import write_list
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import LEDGER, MARKET, Task, command_line
+from gridpact.community.office import MARKET, Task, command_line
 from gridpact.community.payments.approvals import has_limit, require_approval, withdraw_requests
 from gridpact.community.payments.ledger_balances import begin_tracking, update_ledger_balances
 from gridpact.community.periods.issue_log import (
@@ -44,7 +44,6 @@ from gridpact.ledger.days.types import (
 from gridpact.ledger.limits.types import Purpose
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node.client.submission import require_node
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -72,11 +71,11 @@ def issue_bills(
         the PDFs of all documents of the period.
     Raises:
         InputError: a document cannot be rendered, its number was used before, a charge waits
-            for an approval, or the office's validator is stopped.
+            for an approval, or the office's validator cannot commit.
     """
     _require_unused_numbers(office, new_bills)
     if new_bills:  # They are stored before the ledger gets them. Missing PDFs need no node.
-        require_node(office.folder / LEDGER)
+        office.require_node()
     # Numbers have no gaps, so one bill that waits holds up all, before any number is taken.
     if has_limit(office):
         require_approval(office, key, plan_issue(office, period, new_bills))

@@ -27,6 +27,7 @@ from gridpact.community.views.monthly_run import check_bank_records
 from gridpact.community.views.office_copy import UNCONFIRMED
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.node.client.outages import OUTAGE_CODES
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -40,7 +41,7 @@ FIRST_PAUSE, PAUSE_MAX = timedelta(minutes=5), timedelta(hours=4)
 MAIL_ATTEMPTS_MAX = 24
 """Attempts to send, which span about three days. After them a person has to look."""
 DEFERRED = "mail_deferred"
-_TEMPORARY_STOPS = ("approval_waiting", "node_stopped")
+_TEMPORARY_STOPS = ("approval_waiting", *OUTAGE_CODES)
 NOT_APPROVED = Message(
     "The documents differ from those that were approved, so the monthly run has stopped."
 )

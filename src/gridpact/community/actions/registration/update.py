@@ -278,6 +278,8 @@ def _warn_about_table(
 
 def apply_update(office: Office, update: Update, key: SigningKey) -> None:
     """Write an update to the database and then to the ledger. It can be repeated after a crash."""
+    if update.tasks or update.instructions:
+        office.require_node()
     if any(isinstance(task.body, SetMembership) for task in update.tasks):
         store_inferred_facts(office)
     if update.mapping:

@@ -21,6 +21,7 @@ from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
 from gridpact.ledger.supply.types import SupplyContract
+from gridpact.node.client.outages import NodeDownError
 from gridpact.node.signer.keyfile import SigningKey
 
 Action = Callable[[Office, SigningKey], SupplyContract]
@@ -82,6 +83,8 @@ def take_step(request: WebRequest, action: Action, author: str = "") -> SignedSt
     link = f"{address}{PATH}" if (address := request.app.state.address) else ""
     try:
         return perform(request, SignContractStep(action, link), author=author).result
+    except NodeDownError:
+        raise
     except GridpactError as error:
         places = {problem.where for problem in getattr(error, "problems", ())}
         if places and places <= {*FIELDS, "contract", "member", "signature"}:
@@ -107,7 +110,7 @@ def submit(
             if problem.where in FIELDS and problem.where in form.values:
                 form.reject(problem.where, Problem("", problem.message_source))
             else:
-                form.problems.append(Problem("", problem.message_source))
+                form.problems.append(Problem("", problem.message_source, problem.code))
         return None
     if not open_reader(context).can_see(contract.id):  # it was withdrawn
         return redirect(request, PATH, confirmation)
