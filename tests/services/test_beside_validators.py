@@ -60,23 +60,23 @@ def test_an_order_at_one_validator_is_on_all_ledgers(network: Devnet, members: W
         assert stored[1].verdict == Verdict.ACCEPTED
 
 
-def test_the_network_page_follows_validators_that_stop(network: Devnet) -> None:
+def test_the_ledger_page_follows_validators_that_stop(network: Devnet) -> None:
     site = open_site(network.homes["validator-1"])
     with connect(site) as client:
 
-        def wait_for(text: str) -> str:
+        def wait_for(state: str) -> str:
             deadline = time.monotonic() + HANG_S
-            while text not in (page := words_of(client.get("/network"))):
-                assert time.monotonic() < deadline, page
-            return page
+            while f'data-ledger-state="{state}"' not in (page := client.get("/network")).text:
+                assert time.monotonic() < deadline, words_of(page)
+            return page.text
 
-        wait_for("4 of 4 Enough, even if one more fails")
+        assert wait_for("well").count('data-state="online"') == 4
         network.kill("validator-3")
-        page = wait_for("3 of 4 Enough, but none to spare")
-        assert "validator-3 Unreachable 25%" in page
+        page = wait_for("degraded")
+        assert 'data-validator="validator-3" data-state="offline"' in page
         assert "127.0.0.1" not in page
         network.kill("validator-4")
-        assert "Ledger Waiting" in wait_for("2 of 4 Too few for a quorum")
+        wait_for("waiting")
         network.kill("validator-1")
-        wait_for("Ledger Stopped")
+        assert wait_for("stopped").count('data-state="unknown"') == 4
     site.accounts.close()

@@ -36,23 +36,14 @@ CHUNK_BYTES = 2**18
 _GUARDS = [only(*AUDITORS)]
 
 
-@get(PATH, guards=_GUARDS, sync_to_thread=True)
-def show_audit(request: WebRequest) -> Response[Any]:
-    """Show the check codes, and the progress or the result of the last audit."""
-    folder = get_context(request).folder
-    if not folder.has_validators:  # The page "Records" has both.
-        folder.audits.wait(WAIT_S)
-        return redirect(request, "/network")
-    return _render_audit(request)
-
-
 @get(DETAILS, guards=_GUARDS, sync_to_thread=True)
 def show_audit_details(request: WebRequest) -> Response[Any]:
     """Show the last audit with its blocks and hashes."""
-    return _render_audit(request)
+    return render_audit(request)
 
 
-def _render_audit(request: WebRequest) -> Response[Any]:
+def render_audit(request: WebRequest) -> Response[Any]:
+    """Render the check codes, and the progress or the result of the last audit."""
     context = get_context(request)
     folder = context.folder
     folder.audits.wait(WAIT_S)

@@ -16,7 +16,7 @@ from gridpact.apps.web.network.status import NodeReport, ask_node, read_status
 from gridpact.apps.web.network.stories import list_stories
 from gridpact.apps.web.network.validators import label_validator, rank_validator
 from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.views.anchoring import AnchorStatus, compare_with_anchors, read_contact
 from gridpact.community.views.elections import read_election
 from gridpact.ledger.anchoring.communities import is_parent_chain
@@ -30,6 +30,20 @@ FIRST_AUDIT_WAIT_S = 0.3
 async def show_ledger(request: WebRequest) -> Response[Any]:
     """Show the validators, the latest blocks in words, the readings and the anchor."""
     return await sync_to_thread(_render_ledger, request, await ask_node(request))
+
+
+@get(audit.PATH, guards=[only(*audit.AUDITORS)])
+async def show_audit(request: WebRequest) -> Response[Any]:
+    """Show the audit, which on one computer is a part of the page "Records"."""
+    folder = get_context(request).folder
+    if await sync_to_thread(lambda: folder.has_validators):
+        return await sync_to_thread(audit.render_audit, request)
+    await sync_to_thread(folder.audits.wait, audit.WAIT_S)
+    is_running = folder.audits.is_running
+    response = await sync_to_thread(_render_ledger, request, await ask_node(request))
+    if is_running:  # Whoever pressed the button gets the result also without script.
+        response.headers["refresh"] = "2"
+    return response
 
 
 def _render_ledger(request: WebRequest, node: NodeReport) -> Response[Any]:
@@ -58,7 +72,7 @@ def _render_ledger(request: WebRequest, node: NodeReport) -> Response[Any]:
         **status,
         scenes=[draw_scene(validators, labels, canvas) for canvas in (WIDE, NARROW)],
         label_validator=label_validator,
-        names=sorted((member.name for member in validators.everyone), key=rank_validator),
+        voter_names=sorted((member.name for member in validators.members), key=rank_validator),
         is_parent=is_parent,
         blocks=blocks,
         latest_filled=latest_filled,

@@ -87,7 +87,7 @@ NETWORK = Part(
         proposals.vote,
         approvals.show_approvals,
         approvals.answer,
-        audit.show_audit,
+        page.show_audit,
         audit.show_audit_details,
         audit.start_audit,
         audit.download_ledger,

@@ -57,7 +57,7 @@ def list_stories(
     blocks = map(read, _read_filled_records(view.store))
     notable = (block for block in blocks if block[1].subject < Subject.ROUTINE)
     # A slot's orders trickle in over many blocks, for which the fullest one stands.
-    runs = groupby(notable, key=lambda block: block[1]._replace(count=0))
+    runs = groupby(notable, key=lambda block: block[1]._replace(transactions=0))
     chosen = (max(run, key=lambda block: block[0].transactions) for _, run in runs)
     return [
         BlockStory(

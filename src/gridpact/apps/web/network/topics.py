@@ -39,6 +39,7 @@ class Subject(IntEnum):
     DAY_READINGS = auto()
     READINGS = auto()
     MEMBERS = auto()
+    TARIFF = auto()
     OTHER = auto()
     SETTLEMENT = auto()
     OPENING = auto()
@@ -59,6 +60,7 @@ _SUBJECTS = {
         Subject.DAY_READINGS: "READING_BATCH DAY_ENERGY MARKED_DAY_ENERGY",
         Subject.READINGS: "READING",
         Subject.MEMBERS: "REGISTER_PARTICIPANT",
+        Subject.TARIFF: "TARIFF DAY_TARIFF",
         Subject.ROUTINE: "BARRIER",
     }.items()
     for name in names.split()
@@ -69,7 +71,7 @@ _PHASES = {
     Phase.SETTLED: Subject.SETTLEMENT,
     Phase.FINAL: Subject.FINAL_DAY,
 }
-_OF_DAYS = {Subject.FINAL_DAY, Subject.OPENING, Subject.DAY_READINGS}
+_OF_DAYS = {Subject.FINAL_DAY, Subject.OPENING, Subject.DAY_READINGS, Subject.TARIFF}
 LISTED_SLOTS_MAX = 20
 """Number of slots above which a title names their day; a day has at least 23 hourly slots."""
 
@@ -79,7 +81,7 @@ class Topic(NamedTuple):
 
     subject: Subject
     category: Message
-    count: int
+    transactions: int
     """Number of the transactions, or 0 if they concern too few members to be counted in public."""
     times: tuple[int, ...] | tuple[date, ...]
     """The slot starts or the days that they concern, sorted."""
@@ -146,7 +148,7 @@ def _read_price(view: StoreView, start_s: int, *, shows_everything: bool) -> int
 
 def describe_topic(topic: Topic, context: RequestContext) -> Message:
     """Return the title of a block, such as "97 orders for 13:15"."""
-    count, time = topic.count, _format_times(topic, context)
+    count, time = topic.transactions, _format_times(topic, context)
     if topic.price_micro_per_kwh is not None:
         cents = context.translator.format_fraction(topic.price_micro_per_kwh, MICRO_PER_CENT, 1)
         price = f"{cents}\N{NO-BREAK SPACE}{get_price_unit(context.site.currency)}"
@@ -179,6 +181,7 @@ def describe_topic(topic: Topic, context: RequestContext) -> Message:
         Subject.ORDERS: Message("Orders for {time}", time=time),
         Subject.DAY_READINGS: Message("Readings of {day}", day=time),
         Subject.READINGS: Message("Readings for {time}", time=time),
+        Subject.TARIFF: Message("Grid prices for {day}", day=time),
         Subject.SETTLEMENT: Message("{time} settled", time=time),
         Subject.OPENING: Message("Trading opened for {time}", time=time),
     }

@@ -35,17 +35,16 @@ def test_the_codes_are_those_on_documents(auditor, folder):
     assert (report.ok, report.expected_height) == (True, 2)
 
 
-def test_one_computer_has_records_without_technical_words(auditor):
+def test_one_computer_has_records_without_validators(auditor):
     verified = ended(auditor, auditor.post("/record/replay"))
     for page in map(words_of, (verified, auditor.get("/network"))):
-        assert "Readings up to 1 December 2026 Invoices up to 30 November 2026" in page
         assert re.search("Passed.*November 2026 [0-9a-f ]{39}", page)
-        assert not re.search("(?i)validator|quorum|block|ledger", page)
+        assert not re.search("(?i)validator|quorum", page)
     auditor.cookies.clear()
     page = words_of(auditor.get("/network"))
     assert "Passed" in page
-    assert "November 2026" not in page
-    assert not re.search("(?i)validator|quorum|block|ledger", page + words_of(auditor.get("/")))
+    assert not re.search("November 2026 [0-9a-f ]{39}", page)
+    assert not re.search("(?i)validator|quorum|block|ledger", words_of(auditor.get("/")))
 
 
 def test_the_codes_stay_when_periods_change(auditor, folder):

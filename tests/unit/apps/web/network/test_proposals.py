@@ -120,6 +120,6 @@ def test_the_office_sees_which_validators_have_confirmed_an_erasure(folder):
     with clicking(folder) as client:
         assert "copies at operator, validator-2" in words_of(client.get("/office/members/m1/erase"))
         text = "Confirmed by validator-2. Waiting for operator, validator-3, validator-4."
-        assert text in words_of(client.get("/network"))
+        assert text in words_of(client.get("/network/details"))
         client.cookies.pop("session")
-        assert "Erased members" not in words_of(client.get("/network"))
+        assert "Erased members" not in words_of(client.get("/network/details"))

@@ -31,7 +31,7 @@ def test_tasks_and_counts_follow_a_command(tmp_path, monkeypatch):
     office = new_office(tmp_path)
     with clicking(office.folder) as client:
         assert "No readings yet" in words_of(client.get("/office"))
-        assert 'Readings<span class="count">1' in client.get("/network").text
+        assert 'Readings<span class="count">1' in client.get("/network/details").text
         month(office)
         assert "November 2026 is ready to bill" in words_of(client.get("/office"))
         close(office, "2026-11", unlock(office.folder / KEY), TODAY)
@@ -41,7 +41,7 @@ def test_tasks_and_counts_follow_a_command(tmp_path, monkeypatch):
         assert page.index("1 invoice is overdue") < page.index("New readings are due")
 
 
-@pytest.mark.parametrize("path", ["/network", "/record"])
+@pytest.mark.parametrize("path", ["/network/details", "/record/details"])
 def test_a_page_does_not_wait_for_slow_counts(tmp_path, monkeypatch, path):
     release = Event()
     monkeypatch.setattr(task_board.TaskBoard, "list_tasks", lambda *_: release.wait(HANG_S))
