@@ -1,9 +1,9 @@
 """Claims of [AEPS22] about bargaining between four microgrids, on a stand-in for its data.
 
-The paper prints neither loads nor device parameters, so `gridpact/data/microgrids/aeps22.json`
+Our copy lacks the paper's loads and device parameters, so `gridpact/data/microgrids/aeps22.json`
 replaces them. Its expected results were computed once with other software and are stored in the
 file. The tests check the direction of the paper's claims. Its numbers (a gain of 2,133 USD each;
-costs without the green attribute) depend on unpublished data.
+costs without the green attribute) depend on those missing data.
 
 The last tests show the payoff of misreporting and of splitting, which market rules must allow for.
 """

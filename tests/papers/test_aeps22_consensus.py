@@ -1,7 +1,7 @@
 """Claims of [AEPS22], section 3.3, about consensus between microgrids, and their limits.
 
 Microgrids 2 to 4 are delegates, 2 leads first, and 2 and 3 sell. Leaders solve the stand-in day;
-real replicas of SDBFT run in the simulator. The paper prints neither times nor prices, so outcomes
+real replicas of SDBFT run in the simulator. Our copy gives neither times nor prices, so outcomes
 are compared, and messages exactly.
 """
 
@@ -66,7 +66,7 @@ def test_a_silent_follower_does_not_block_a_commit(
 def test_a_follower_that_calls_for_the_next_leader_stops_the_paper_s_profile_only(
     market: Market, right: Result
 ) -> None:
-    """The paper does not say how such a request is checked, so its profile obeys every one."""
+    """Our copy does not say how such a request is checked, so `paper` obeys every one."""
     case = Case("refuses", refusing="mg3")
     stopped, decided = (simulate_round(market, profile, case) for profile in (PAPER, HARDENED))
     assert stopped.verdicts == decided.verdicts == {"mg3": REFUSED, "mg4": ACCEPTED}

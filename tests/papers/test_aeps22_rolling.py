@@ -1,6 +1,6 @@
 """Claims of [AEPS22] about its case study, on the stand-in day.
 
-The paper's parameters are not in its text, so single amounts cannot match; each test states what it
+Our copy lacks the paper's parameters, so single amounts cannot match; each test states what it
 compares. Expected amounts of the stand-in are those computed before this code existed. All runs are
 seeded and give the same numbers everywhere.
 """

@@ -50,7 +50,7 @@ def test_traffic_of_a_community_is_independent_of_the_number_of_communities(
 
 
 def test_nodes_in_reserve_spare_messages_and_blocks_come_within_a_second() -> None:
-    """Source: [SUN23], 3.2, which has no numbers. Group and links are ours."""
+    """Source: [SUN23], 3.2, which reports no measurement. Group and links are ours."""
     pbft, improved, _, agents = (measure(protocol, GROUP, SEED) for protocol in COMPARED)
     assert improved.messages < 0.7 * pbft.messages
     assert agents.everywhere_ms < 1000

@@ -3,8 +3,7 @@
 The paper's text names no attacks. Those below fit its threat model ("negatively treat computing
 tasks in order to reduce costs"). They run on two published networks whose flows `write_flows.py`
 solved with pandapower. Each test states the expected results of the double check, the residual
-check and the conservation check. The paper's numbers are in tables that its text does not
-reproduce.
+check and the conservation check. The paper's numbers are in a table that our copy lacks.
 """
 
 from __future__ import annotations
@@ -184,7 +183,7 @@ def test_colluders_who_exchange_shares(name: str) -> None:
 
 
 def test_diagonal_masks_show_the_degrees_of_all_nodes() -> None:
-    """Section 4 of the paper does not mention that the graph is preserved up to relabelling."""
+    """Our copy of section 4 does not mention that the graph is preserved up to relabelling."""
     problem = case("case118")
     plain = problem.matrix.toarray() != 0.0
 

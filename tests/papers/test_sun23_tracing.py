@@ -1,7 +1,7 @@
 """[SUN23], carbon-flow tracing: two published networks to all digits.
 
-The paper prints no table of its own for the tracing; its source [WANG22] and the four-bus network
-of Bialek do, and the figures below were computed from their data with other programs.
+Our copy lacks the paper's table of results. The figures below were computed with other programs,
+from the data of its source [WANG22] and of Bialek's four-bus network.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Claims of [XIONG23], section 5.1, about contracts, penalties and their distribution.
 
-The paper gives no volumes or prices, so the tests check its qualitative statements on a short
-season.
+Our copy lacks the tables of volumes and prices, so the tests check the paper's qualitative
+statements on a short season.
 """
 
 from __future__ import annotations

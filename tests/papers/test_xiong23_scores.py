@@ -1,6 +1,6 @@
 """Claims of [XIONG23], section 5.3.1: how credit moves over 200 rounds.
 
-The paper shows curves without numbers. These are the numbers that its formulas give when 15 pairs
+Our copy lacks the paper's figures. These are the numbers that its formulas give when 15 pairs
 trade equal volumes every round, so that each participant's share is 1/15.
 """
 

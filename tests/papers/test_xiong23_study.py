@@ -1,8 +1,8 @@
 """Claims of [XIONG23], section 5.2, about elections and latency, and their limits.
 
-The paper gives no delays, volumes or tariffs, so single numbers cannot match; each test states what
+Our copy gives no delays or volumes, so single numbers cannot match; each test states what
 it compares and how close. All runs are seeded and give the same numbers everywhere. "(N)" marks
-what the paper does not print but its formulas give, as computed before this code existed.
+what our copy does not show but its formulas give, as computed before this code existed.
 """
 
 from __future__ import annotations

@@ -57,7 +57,7 @@ class Storage(Wire, frozen=True):
 class MicrogridBid(Wire, frozen=True):
     """Costs and limits that one microgrid submits for a window.
 
-    Source: [AEPS22], section 2.1 and eqs. (1)-(12).
+    Source: [AEPS22], section 1.1.1 and eqs. (1)-(12).
     """
 
     load_wh: list[Quantity]

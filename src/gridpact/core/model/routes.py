@@ -64,7 +64,7 @@ class TradePaths(Wire, frozen=True):
 class PathQueue(Wire, frozen=True):
     """The paths of all trades of a slot, in one canonical form.
 
-    Source: [WANG24], section 4.1: the path queue L, whose hash the delegates compare.
+    Source: [WANG24], section 3.3.2: the path queue L, whose hash the delegates compare.
     """
 
     trades: list[TradePaths]

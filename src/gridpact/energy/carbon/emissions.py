@@ -27,7 +27,7 @@ TJ_PER_MWH = 0.0036
 class CoalCurve:
     """The power-energy-carbon curve of a thermal unit, with its correction factors.
 
-    Source: [SUN23], eq. (20)-(21) of section 3.2, in the form of [WANG22].
+    Source: [SUN23], eq. (20)-(21) of section 4.2.1, in the form of [WANG22].
     """
 
     a: float

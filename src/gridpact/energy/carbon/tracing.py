@@ -44,7 +44,7 @@ def trace(flow: SolvedFlow, t_per_mwh: FloatArray) -> Trace:
         InputError: the flow does not balance or values are out of range, by snapshot and element.
         TracingError: power circulates in a loop that no source feeds.
 
-    Source: [SUN23], section 3.1, with the equations of [WANG22]: A_u P = P_G with a virtual node in
+    Source: [SUN23], section 4.1, with the equations of [WANG22]: A_u P = P_G with a virtual node in
     every branch. Ours: signed losses, branches fed from both ends, and exact solution of loop
     flows.
     """

@@ -26,7 +26,7 @@ def route_greedily(ways: Ways, trades: Iterable[BusTrade], slot_length_s: int) -
         trades: the trades of one slot; `made` is each trade's unique number.
         slot_length_s: slot length, > 0.
 
-    Source: [WANG24], section 4.1, which mentions a routing algorithm but does not specify it.
+    Source: [WANG24], section 3.3.2, which names a routing algorithm but does not specify it.
     """
     residual_wh = ways.room_wh(slot_length_s)
     saturated = frozenset(arc for arc, capacity_wh in enumerate(residual_wh) if not capacity_wh)

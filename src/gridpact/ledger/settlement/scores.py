@@ -211,8 +211,8 @@ def after_round(
         acknowledged: validators whose acknowledgements completed the quorum or came earlier, as
             reported in a signed transaction. Those without a score are ignored.
 
-    Source: [XIONG23], eq. (19), (24), (25). Ours: the increment omega (k + 1) / k, where the source
-    prints "wk+1k"; decay is applied after the increment of the same round.
+    Source: [XIONG23], eq. (19), (24), (25). Ours: the increment omega (k + 1) / k, where our copy
+    reads "wk+1k"; decay is applied after the increment of the same round.
     """
     invariant(round_number >= 1, f"settlement rounds count from 1, not {round_number}")
     step_micro = floor_divide(rules.step_micro * (round_number + 1), round_number)

@@ -32,7 +32,7 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     (array([1500]), array([1100000]), array([500]))
 
     Source: [WANG24], section 3.2.2. Ours: the tie rules, and the private limit that admits an order
-    to stage 2 (the paper says only that the rest "refer to Pa"). The mean price Pa is defined in
+    to stage 2 (our copy says only that the rest "refer to Pa"). The mean price Pa is defined in
     `Matching`. It is reported even if one side has no energy left.
     """
     first = match_quotes(bids, offers, tie)

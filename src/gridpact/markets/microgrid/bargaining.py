@@ -4,7 +4,7 @@ Replicas solve nothing. A clearing's certificate proves that it is feasible, tha
 market's optimality gap, and that its transfers follow the bargaining rule. The valid clearing with
 the lowest cost wins, so proposing first brings no advantage.
 
-Source: [AEPS22], section 3, contract SC1 (requests, disagreement, bargain). Ours: proofs replace
+Source: [AEPS22], 2.1.1, contract SC1 (requests, disagreement, bargain). Ours: proofs replace
 trust in a leader; the deposit is the worst-case cost rather than a number chosen by the bidder.
 """
 

@@ -1,6 +1,6 @@
 """Billing of microgrids from agreements and readings: `metered -> settled`, and corrections.
 
-Source: [AEPS22], section 3, contract SC2 (check, pay).
+Source: [AEPS22], section 2.1.2, contract SC2 (check, pay).
 """
 
 from __future__ import annotations

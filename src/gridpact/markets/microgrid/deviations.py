@@ -1,8 +1,9 @@
 """Deviation settlement in a real market that has chosen it, paid out of the agreements' deposits.
 
-Source: [AEPS22], section 4.3, eq. (19), and contract SC2 of section 3. There a buyer pays for all
-agreed energy, and is compensated for the part that does not arrive. Ours: an invoice shows only
-metered energy, so the price of the missing energy is set off, and the rest is billed as damages.
+Source: [AEPS22], section 1.2, eq. (19), and contract SC2 of section 2.1.2. As we read it, a buyer
+pays for all agreed energy, and is compensated for the part that does not arrive. Ours: an invoice
+shows only metered energy, so the price of the missing energy is set off, and the rest is billed as
+damages.
 """
 
 from __future__ import annotations

@@ -41,7 +41,7 @@ class Delivery:
 def deliver(agreement: Agreement, metered: MicrogridReading) -> Delivery:
     """Allocate green energy to planned own use first, then to buyers pro rata, then to the grid.
 
-    Source: [AEPS22], section 4.3. Ours: own use is the planned amount, because serving the whole
+    Source: [AEPS22], section 1.2. Ours: own use is the planned amount, because serving the whole
     load would cancel every sale of a microgrid whose load exceeds its generation; charging is
     limited by the available green energy.
     """
@@ -95,7 +95,7 @@ def bargain_lines(
     Returns:
         Lines whose TRANSFER and COMPENSATION amounts sum to zero over all microgrids.
 
-    Source: [AEPS22], section 4.3 and eq. (19).
+    Source: [AEPS22], section 1.2 and eq. (19).
     """
     deliveries = {
         owner: deliver(agreements.get(owner, NO_AGREEMENT), reading)

@@ -44,7 +44,7 @@ def suggested_price(rules: RequestRules, recent: RecentTrades, band: range) -> i
     >>> suggested_price(scarce, recent, band)
     155000
 
-    Source: [CESDT23], (5) and (6). Ours: the printed sums add energies to prices, so scarcity is a
+    Source: [CESDT23], (5) and (6). Ours: our copy's sums add energies to prices, so scarcity is a
     ratio here; the price stays in the band; all gates have equal weight.
     """
     lowest, highest = band[0], band[-1]

@@ -1,8 +1,8 @@
 """Reputation points, which determine the members of the voting committee.
 
-[SUN23] says only that performance moves validators between a consensus group and a reserve. Ours:
-the rules. A member that attests every checkpoint keeps its seat, even if Byzantine leaders omit its
-attestations.
+Our copy of [SUN23] says only that performance moves validators between a consensus group and a
+reserve. Ours: the rules. A member that attests every checkpoint keeps its seat, even if Byzantine
+leaders omit its attestations.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ K has a row (a, b, c) for each unit, T a column (P, 1, 1/P), and theta = eta xi 
 Known leak: K' equals K up to a change of basis and a factor per unit, and T' equals T up to the
 same basis. A provider can therefore recognise units with equal power or proportional curves.
 
-Source: [SUN23], section 4.2.2-4.2.3, eq. (23)-(36), as far as the paper specifies them.
+Source: [SUN23], section 4.2.2-4.2.3, eq. (23)-(36), reconstructed, as our copy lacks the formulas.
 """
 
 from __future__ import annotations

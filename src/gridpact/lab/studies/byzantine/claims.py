@@ -69,7 +69,7 @@ def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Cho
         ),
         Claim(
             "case 1, with the follower always requesting a leader change",
-            "the others check the request first; the text does not say how",
+            "the others check the request first; our copy does not say how",
             ours(CALLING_FOLLOWER),
             "one request changes the leader in the paper's profile; the hardened profile needs "
             "more requests than there can be Byzantine delegates",
@@ -127,7 +127,7 @@ def cost_claims(blocks: Sequence[Block]) -> list[Claim]:
         ),
         Claim(
             "fewer messages make clearing faster",
-            "yes; no times are given",
+            "yes; our copy gives no times",
             "; ".join(
                 f"{compare(size, lambda block: block.took_ms)}{SPACE}ms" for size in (few, many)
             ),

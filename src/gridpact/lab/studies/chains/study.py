@@ -5,7 +5,7 @@ commits and executes the orders of all communities. With separate chains, four v
 one community, and the parent chain records one anchor per community. Messages and commit latency
 are simulated; execution time is measured.
 
-Source: [SUN23], 3.1 and 3.2, which gives no numbers.
+Source: [SUN23], 3.1 and 3.2, which argue without measurements.
 """
 
 from __future__ import annotations

@@ -49,7 +49,7 @@ RETAIL = [
 ]
 """Hourly retail price, in micro-dollars per kWh.
 
-Ours: the paper's table 2 is not in its text. The hours are those of Ausgrid's time-of-use tariff on
+Ours: our copy of the paper lacks table 2. The hours are those of Ausgrid's time-of-use tariff on
 working days; the prices are invented within its range.
 """
 BATTERY = Battery(
@@ -83,7 +83,7 @@ class ProfileSet:
         """Scale the loads so that PV plants on half of the households cover the total consumption.
 
         Source: [CESDT23], 4.2: generation exceeds consumption if more than 50 % of the households
-        generate. Ours: the scaling, because the paper gives no totals.
+        generate. Ours: the scaling, because our copy lacks the loads of figure 4.
         """
         factor = self.pv_wh.sum(axis=1).mean() / 2 / self.load_wh.sum(axis=1).mean()
         return replace(self, load_wh=np.rint(self.load_wh * factor).astype(np.int64))

@@ -63,8 +63,8 @@ LEAD = (
     "in percent of the cost of the same loads supplied by the grid alone.\n\nLoads are mean "
     "November days of 16 households in New South Wales. As in the paper, they are scaled so that "
     "PV plants on half of the households cover the total consumption. Generation is computed for "
-    "Sydney under a clear sky. The paper's text gives neither its tariff nor its loads and "
-    "plants, so individual numbers can differ."
+    "Sydney under a clear sky. Our copy of the paper lacks the table of its tariff and the "
+    "figures of its loads and plants, so a result that differs does not refute the paper."
 )
 
 
@@ -123,14 +123,16 @@ class CommunityResults:
                 "yes",
                 f"{percent(generators[0])} at {SHARES[0]} %, {percent(generators[-1])} at "
                 f"{SHARES[-1]} %",
-                "no: each earns less" if generators[-1] > generators[0] else "none",
+                "with our stand-in data, each earns less"
+                if generators[-1] > generators[0]
+                else "none",
             ),
             Claim(
                 "the market reduces grid import in the peak hours, if half of the homes generate",
                 "yes",
                 f"{peaks[1]:.2f} instead of {peaks[0]:.2f} kWh per home from {PEAK_HOURS[0]}:00 "
                 f"to {PEAK_HOURS[-1] + 1}:00",
-                "the paper gives no totals",
+                "our copy lacks the figures with the paper's amounts",
             ),
             Claim(
                 NOON_BY_SIZE,

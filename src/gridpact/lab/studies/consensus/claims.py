@@ -71,7 +71,7 @@ def credit_curves(
 
 
 def score_claims() -> list[Claim]:
-    """List key values of our credit score curves; the paper plots its curves without numbers."""
+    """List key values of our credit score curves; our copy of the paper lacks their figures."""
     complying, defaulting = credit_curves(900)
     mild = credit_curves(60, 100)[1]
     after_first = complying[29] * DECAY
@@ -90,7 +90,8 @@ def score_claims() -> list[Claim]:
         ("time until credit is below 1, with a shortfall of 10 %", f"{mild_below} rounds"),
     ]
     return [
-        Claim(name, NOT_GIVEN, ours, "computed from the paper's formulas") for name, ours in rows
+        Claim(name, "not in our copy", ours, "computed from the paper's formulas")
+        for name, ours in rows
     ]
 
 
@@ -103,8 +104,8 @@ def election_claims(won: dict[str, int], plain: dict[str, int]) -> list[Claim]:
             "weighted Raft: elections won by participants 1 / 2 / 5",
             " / ".join(map(str, PAPER_WON.values())),
             " / ".join(str(won[name]) for name in PAPER_WON),
-            f"shape only; other participants won {others}. We chose the volumes, because the "
-            "paper gives none",
+            f"shape only; other participants won {others}. We chose the volumes, because our "
+            "copy lacks the paper's",
         ),
         Claim(
             "plain Raft: elections won by each of 30 participants",
@@ -145,7 +146,7 @@ def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
             "total time saved after 200 rounds",
             "about 9 %",
             f"{format_saving(near, PAPER)} with round trips {near}",
-            f"{gap_to(0.09, savings[near][PAPER])}; the paper gives no delays",
+            f"{gap_to(0.09, savings[near][PAPER])}; our copy gives no delays",
         ),
         Claim(
             f"time saved with round trips {wide}",
@@ -189,7 +190,7 @@ def failure_claims(far: CorrelationPoint, crash: dict[str, Mean]) -> list[Claim]
             "time saved if the heaviest members are farthest away, without the participation score",
             NOT_GIVEN,
             f"{percent(far.without_part.mean)} \u00b1 {100 * far.without_part.error:.1f}",
-            "depends on the spread of the scores, which the paper does not give",
+            "depends on the spread of the scores, which our copy does not give",
         ),
         Claim(
             "time saved after the 8 heaviest followers crash",

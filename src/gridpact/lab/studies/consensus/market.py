@@ -3,7 +3,7 @@
 The set-up follows [XIONG23], section 5: 15 generators and 15 consumers trade once a day,
 participants 17 and 29 default, 1 and 3 sell green certificates, 16 and 25 buy them, and 1, 2 and 5
 "have more transactions and fewer defaults". Volumes, positions and probabilities are ours, because
-the paper prints none.
+our copy of the paper lacks its tables.
 """
 
 from __future__ import annotations

@@ -60,8 +60,8 @@ SEED = 0
 
 LEAD = (
     "Claims of Xiong et al. (2023) about Raft with scores as voting weights, simulated from the "
-    "paper's formulas with 30 participants. The paper gives no delays, volumes or tariffs, so "
-    "trends can match but individual numbers cannot."
+    "paper's formulas with 30 participants. Our copy of the paper lacks its tables and figures, "
+    "and gives no delays or volumes, so trends can match but individual numbers cannot."
 )
 
 

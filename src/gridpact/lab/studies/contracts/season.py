@@ -25,11 +25,11 @@ from gridpact.markets.bilateral.rules import BilateralRules
 
 ROUNDS = 200
 DEFAULT_EVERY = 2
-"""Days from one default to the next; the paper does not say how often."""
+"""Days from one default to the next; our copy of the paper does not say how often."""
 TARIFF = SlotTariff(750_000, 400_000, 40_000, "study", "")
 """Retail 0.75, feed-in 0.40 and network fee 0.04 yuan/kWh. Source: [XIONG23], section 5.1."""
 PRICES = (450_000, 660_000)
-"""Bounds of the random contract prices; the paper prints none."""
+"""Bounds of the random contract prices; our copy lacks the paper's tables 1 and 2."""
 
 
 Change = Callable[[list[FileContract]], list[FileContract]]

@@ -105,7 +105,7 @@ def _claims(season: Season, literal: Season) -> list[Claim]:
             "buyers pay less than 0.75, sellers get more than 0.40 yuan/kWh",
             "yes",
             f"at most {paid:.2f}, at least {got:.2f}",
-            "the paper gives no prices; ours are random",
+            "our copy lacks the paper's tables; our prices are random",
         ),
         Claim(
             "members with more credit get a larger share of the fines",
@@ -135,7 +135,7 @@ def _claims(season: Season, literal: Season) -> list[Claim]:
         ),
         Claim(
             f"total fines in {ROUNDS} days under the published formulas",
-            "not given",
+            "not in our copy",
             f"{-fines[0]:.0f} yuan; {-fines[1]:.0f} under our rules",
             "as published, a lost point costs one yuan regardless of the energy",
         ),

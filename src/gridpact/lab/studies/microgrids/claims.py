@@ -39,7 +39,7 @@ def bargain_claims(
     return [
         Claim(
             "costs without trade",
-            "not in the text",
+            "not in our copy",
             _amounts(green.alone) + " USD",
             "a stand-in day",
         ),

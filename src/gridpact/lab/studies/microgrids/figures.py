@@ -142,7 +142,7 @@ def penalty_plot(compared: Sequence[Comparison]) -> Plot:
         "Daily total of all sellers, as a mean over seeds with its standard error. Both methods "
         "see the same forecasts, so their difference is more certain than the error bars "
         "suggest. The saving of rolling clearing depends on how fast errors grow with lead time, "
-        "which the paper's text does not give.",
+        "whose formula our copy of the paper lacks.",
         ("forecast error", "USD per day"),
         [comparison.error for comparison in compared],
         bars,

@@ -1,7 +1,7 @@
 """Study of bargaining microgrids: the claims of [AEPS22] compared with our results.
 
 One run over several seeds produces a page, its plots and their data. The day is a stand-in, because
-the paper's parameters are not in its text.
+our copy of the paper lacks its table of parameters and its appendices.
 """
 
 from __future__ import annotations
@@ -66,8 +66,9 @@ from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrid
 SEEDS = 10
 LEAD = (
     "Claims of Wang et al. (2022) about green-energy trading between four microgrids, simulated "
-    "on a stand-in day. The paper's text gives no loads, prices or devices, so directions can "
-    "match but individual amounts cannot. Every clearing is proposed and proved as on the ledger."
+    "on a stand-in day. Our copy of the paper lacks its loads, prices and devices, so directions "
+    "can match but individual amounts cannot. Every clearing is proposed and proved as on the "
+    "ledger."
 )
 REPORTED_PERMILLE = (0, 300, 800, 1300)
 SELLER_REPORTED_PERMILLE = (300, 1300)

@@ -32,6 +32,7 @@ from gridpact.lab.studies.papers.claims import (
     from_claim,
     from_numbers,
     numbers,
+    on_stand_in,
     unknown,
 )
 
@@ -163,8 +164,8 @@ def _penalty(name: str) -> PaperClaim:
         ours = 1 - paid[1] / paid[0]
         return Finding(
             f"{percent(-ours)}, {paid[0]:.1f} to {paid[1]:.1f} USD",
-            f"{points(ours - saving)} saved; depends on how fast forecast errors grow, which the "
-            "text does not give",
+            f"{points(ours - saving)} saved; depends on how fast forecast errors grow, whose "
+            "formula our copy lacks",
             Verdict.SHAPE if ours > 0 else Verdict.NOT,
         )
 
@@ -180,8 +181,8 @@ CLAIMS = (
     PaperClaim(
         "3, table 1 and figure B1",
         "devices, loads, generation and forecast errors of four microgrids",
-        "not in the text",
-        unknown("the text includes neither the table nor the appendix", "a stand-in day"),
+        "not in our copy",
+        unknown("our copy includes neither the table nor the appendix", "a stand-in day"),
     ),
     PaperClaim(
         "3.1, figure 3",
@@ -207,26 +208,30 @@ CLAIMS = (
         "3.1, figure 4",
         "the costs of all microgrids fall by the same amount in each hour",
         "yes",
-        from_numbers(
-            lambda studies: f"costs rise in {_negative_hours(studies)} of 24 hours",
-            lambda studies: _negative_hours(studies) == 0,
-            STAND_IN,
-            otherwise="on the stand-in day, storage shifts gains between hours",
+        on_stand_in(
+            from_numbers(
+                lambda studies: f"costs rise in {_negative_hours(studies)} of 24 hours",
+                lambda studies: _negative_hours(studies) == 0,
+                STAND_IN,
+                otherwise="on the stand-in day, storage shifts gains between hours",
+            )
         ),
     ),
     PaperClaim(
         "3.1, table 2",
         "all microgrids gain the same amount over the day",
         "yes",
-        from_numbers(
-            _describe_rolling_gains,
-            lambda studies: (
-                max(_rolling_gains(studies)) - min(_rolling_gains(studies)) < GAIN_SPREAD_MAX
-            ),
-            STAND_IN,
-            otherwise="the paper and the ledger clear hourly, and each hour's bargain ignores how "
-            "earlier trades changed the storage levels; gains are against a stand-in day without "
-            "trade, with perfect forecasts",
+        on_stand_in(
+            from_numbers(
+                _describe_rolling_gains,
+                lambda studies: (
+                    max(_rolling_gains(studies)) - min(_rolling_gains(studies)) < GAIN_SPREAD_MAX
+                ),
+                STAND_IN,
+                otherwise="the paper and the ledger clear hourly, and each hour's bargain ignores "
+                "how earlier trades changed the storage levels; gains are against a stand-in day "
+                "without trade, with perfect forecasts",
+            )
         ),
     ),
     PaperClaim(
@@ -242,8 +247,8 @@ CLAIMS = (
     PaperClaim(
         "3.1, table 2 and figure C1",
         "costs, network fees, income and spending of each microgrid",
-        "not in the text",
-        unknown("the text gives only the gain", "costs of a stand-in day"),
+        "not in our copy",
+        unknown("our copy gives only the gain", "costs of a stand-in day"),
     ),
     PaperClaim(
         "3.1",
@@ -299,7 +304,7 @@ CLAIMS = (
                 "forecast errors do not grow with the lead time",
                 lambda studies: _better_days(studies, CONSTANT),
             ),
-            chosen="depends on how fast forecast errors grow, which the text does not give",
+            chosen="depends on how fast forecast errors grow, whose formula our copy lacks",
         ),
     ),
     PaperClaim(
@@ -364,7 +369,7 @@ CLAIMS = (
     PaperClaim(
         "2.2",
         "fewer messages make clearing faster",
-        "yes; no times are given",
+        "yes; our copy gives no times",
         from_claim(
             "byzantine",
             "fewer messages make clearing faster",
@@ -397,12 +402,13 @@ AEPS22 = Paper(
         "that hour's surplus negative.": (
             "we use the closed form, in which all microgrids share the loss equally"
         ),
-        "The paper leaves open whether a buyer pays for undelivered energy for which it is "
-        "compensated.": ("the buyer pays for the contracted energy and is compensated"),
+        "Our copy lacks (19), and does not show whether a buyer pays for undelivered energy for "
+        "which it is compensated.": ("the buyer pays for the contracted energy and is compensated"),
         "A simple majority of signatures commits a result, so a leader that signs two results can "
         "get both committed.": "delegates wait long enough to see a conflicting result",
-        "The paper does not say how delegates check a request for a leader change.": (
-            "a single request does not change the leader"
+        "Our copy names the five steps of SDBFT, but lacks their description and appendix A.": (
+            "the profile `paper` follows the examples of section 3.3, and obeys every request for "
+            "a leader change; in the hardened one, a single request does not change the leader"
         ),
     },
     shown=(

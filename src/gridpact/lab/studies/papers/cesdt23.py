@@ -40,6 +40,7 @@ from gridpact.lab.studies.papers.claims import (
     from_claim,
     from_numbers,
     numbers,
+    on_stand_in,
     share,
     unknown,
 )
@@ -116,20 +117,20 @@ CLAIMS = (
     PaperClaim(
         "4.1, table 1",
         "parameters of the simulation",
-        "only in an image",
-        unknown("the text gives only the plants' 5 kW and the batteries' 5 kWh", "30 homes"),
+        "not in our copy",
+        unknown("our copy gives only the plants' 5 kW and the batteries' 5 kWh", "30 homes"),
     ),
     PaperClaim(
         "4.1, table 2",
         "price of energy by hour",
-        "only in an image",
-        unknown("the text gives only the feed-in price of 10 cents", "13 to 53 cents, invented"),
+        "not in our copy",
+        unknown("our copy gives only the feed-in price of 10 cents", "13 to 53 cents, invented"),
     ),
     PaperClaim(
         "4.1, figures 3 and 4",
         "hourly loads of 15 homes and generation of 3",
-        "only in images",
-        unknown("the homes are not named", "16 homes of the same state and month"),
+        "not in our copy",
+        unknown("our copy lacks both figures", "16 homes of the same state and month"),
     ),
     PaperClaim(
         "4.1",
@@ -197,7 +198,7 @@ CLAIMS = (
         "4.2, figure 9",
         "some energy is wasted if more than half of the homes generate",
         "yes",
-        unknown("the paper gives no loads", "we scaled our loads so that this holds"),
+        unknown("our copy lacks the loads of figure 4", "we scaled our loads so that this holds"),
     ),
     *(
         share(
@@ -252,25 +253,30 @@ CLAIMS = (
         "4.2, figure 10",
         "generators' cost falls as more homes generate",
         "yes",
-        from_numbers(
-            lambda studies: f"{_ends(_group(studies, GENERATORS), 0)} %",
-            lambda studies: _falls(_group(studies, GENERATORS)),
-            otherwise="generators earn money, and each sells less as their number grows",
+        on_stand_in(
+            from_numbers(
+                lambda studies: f"{_ends(_group(studies, GENERATORS), 0)} %",
+                lambda studies: _falls(_group(studies, GENERATORS)),
+                otherwise="generators earn money, and each sells less as their number grows",
+            )
         ),
     ),
     PaperClaim(
         "4.2, figure 10",
         "if 30 % of homes generate, consumers pay less than generators do without the market",
         "yes",
-        from_numbers(
-            lambda studies: (
-                f"{percent(_costs(30, CONSUMERS)(studies))}; "
-                f"{percent(cost_share(_days(studies, 30, 'without_market'), GENERATORS))}"
-            ),
-            lambda studies: (
-                _costs(30, CONSUMERS)(studies) < cost_share(_days(studies, 30, WITHOUT), GENERATORS)
-            ),
-            otherwise="in our simulation, generators earn money even without a market",
+        on_stand_in(
+            from_numbers(
+                lambda studies: (
+                    f"{percent(_costs(30, CONSUMERS)(studies))}; "
+                    f"{percent(cost_share(_days(studies, 30, 'without_market'), GENERATORS))}"
+                ),
+                lambda studies: (
+                    _costs(30, CONSUMERS)(studies)
+                    < cost_share(_days(studies, 30, WITHOUT), GENERATORS)
+                ),
+                otherwise="in our simulation, generators earn money even without a market",
+            )
         ),
     ),
     share(
@@ -319,8 +325,8 @@ CESDT23 = Paper(
         "homes": "two samples of 30 homes; at least 120 homes in total for each community size",
     },
     readings={
-        "The signs and sums in the formulas of the suggested price, (5) and (6), contradict their "
-        "description.": "we use the mean of the most recent accepted prices",
+        "In our copy, the formulas of the suggested price, (5) and (6), have lost their layout and "
+        "do not match their description.": "we use the mean of the most recent accepted prices",
         "That price falls to the floor and hardly rises, because the cheapest offers are accepted "
         "first.": "an optional scarcity term raises the price",
         "Sellers are sorted from low to high in the text and from high to low in (12).": (

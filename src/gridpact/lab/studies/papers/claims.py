@@ -18,6 +18,7 @@ from gridpact.lab.studies.page import Claim, Study, percent, points
 Studies = Mapping[str, Study]
 """Results of the studies, by name."""
 T = TypeVar("T")
+UNTESTED = "untested, because only our stand-in data contradict it"
 
 
 class Verdict(StrEnum):
@@ -47,9 +48,12 @@ MEANINGS: dict[str, str] = {
     ),
     Verdict.NOT: (
         "Our result contradicts the claim, in the paper's configuration or in the one that "
-        "gridpact runs."
+        "gridpact runs, and not merely because our data stand in for the paper's."
     ),
-    Verdict.UNKNOWN: "The paper's text lacks the data for a comparison.",
+    Verdict.UNKNOWN: (
+        "The claim is untested. Our copy of the paper lacks the data for a comparison, or only "
+        "our stand-in for those data contradicts the claim."
+    ),
     Verdict.UNTRIED: "This overview does not simulate it.",
 }
 
@@ -124,7 +128,7 @@ class Paper:
     data: Mapping[str, str]
     """Input data and their sources."""
     readings: Mapping[str, str]
-    """Errors and omissions of the paper, each with our resolution."""
+    """Flaws of the paper and gaps in our copy of it, each with our resolution."""
     shown: Sequence[tuple[str, str, str]]
     """(location in the paper, study, title of its table or name of its plot)."""
 
@@ -226,6 +230,18 @@ def by_construction(rule: str, check: Answer) -> Answer:
     return answer
 
 
+def on_stand_in(check: Answer) -> Answer:
+    """Return an answer for a claim about the paper's own data, which our stand-in cannot refute."""
+
+    def answer(studies: Studies) -> Finding:
+        finding = check(studies)
+        if finding.verdict is Verdict.NOT:
+            return replace(finding, gap=f"{UNTESTED}; {finding.gap}", verdict=Verdict.UNKNOWN)
+        return finding
+
+    return answer
+
+
 def from_claim(
     study: str, name: str, holds: Callable[[Studies], bool] | None = None, gap: str = ""
 ) -> Answer:
@@ -279,6 +295,8 @@ def share(
 ) -> PaperClaim:
     """Return a claim whose number is a fraction that depends on our inputs: at best "shape only".
 
+    For the same reason, a result that disagrees leaves the claim untested.
+
     Args:
         shape: tests whether our number agrees qualitatively.
         chosen: our own assumption that determines the number.
@@ -289,4 +307,4 @@ def share(
         verdict = Verdict.SHAPE if shape(value) else Verdict.NOT
         return Finding(percent(value), f"{points(value - theirs)}; {chosen}", verdict)
 
-    return PaperClaim(place, claim, percent(theirs), answer)
+    return PaperClaim(place, claim, percent(theirs), on_stand_in(answer))

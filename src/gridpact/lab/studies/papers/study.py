@@ -53,7 +53,7 @@ LEAD = (
     "The claims of the five papers on which gridpact builds, including each of their tables and "
     "plots, compared with our results. All our numbers come from a fresh run of the studies. "
     "Figures that illustrate a method are omitted, as are numbers that a paper quotes from "
-    "others."
+    "others. Our copies of the papers lack all tables and figures, and many formulas."
 )
 
 
@@ -134,7 +134,7 @@ def _page(paper: Paper, claims: Sequence[EvaluatedClaim], studies: Studies) -> S
         paper.lead,
         [
             Claims(claims, JUDGED_HEAD),
-            Pairs("Errors and omissions in the paper, and how we resolve them", paper.readings),
+            Pairs("Flaws of the paper, gaps in our copy, and how we resolve them", paper.readings),
             Pairs("Data and seeds", paper.data),
             *(_part(studies[study], name, place) for place, study, name in paper.shown),
         ],

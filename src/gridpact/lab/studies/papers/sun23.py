@@ -92,8 +92,8 @@ CLAIMS = (
     PaperClaim(
         "4.3, table 1",
         "loads and lines of the four-node system, real and virtual results",
-        "only in an image",
-        unknown("the text mentions only two thermal units", "the system from the paper's source"),
+        "not in our copy",
+        unknown("our copy mentions only two thermal units", "the system from the paper's source"),
     ),
     PaperClaim(
         "4.3, table 1",
@@ -237,7 +237,7 @@ CLAIMS = (
                 "its results are as accurate as the others'",
                 lambda studies: numbers(studies, "chains", "standings")[1],
             ),
-            chosen="the definition of accuracy and its weight are ours",
+            chosen="our copy lacks the definition of accuracy and its weight, so both are ours",
         ),
     ),
     PaperClaim(
@@ -267,7 +267,7 @@ SUN23 = Paper(
         "chains": "1 to 64 communities with 100 orders each; message delay 10 ms",
     },
     readings={
-        "The text describes a mask as a matrix and a random vector, but gives no formula.": (
+        "Our copy describes a mask as a matrix and a random vector, but lacks the formulas.": (
             "we use three kinds of matrices, and an offset for each source. Without the offset, "
             "two lazy providers can return the same wrong answer without colluding"
         ),
@@ -277,7 +277,7 @@ SUN23 = Paper(
         "Outsourcing is meant to relieve nodes with little computing power.": (
             "it does not: masking and checking take longer than the tracing itself"
         ),
-        "Both consensus protocols are named but not specified.": (
+        "Our copy outlines both consensus protocols, but lacks the formulas of section 3.2.": (
             "each protocol's PROTOCOL.md specifies our version"
         ),
     },

@@ -18,6 +18,7 @@ from gridpact.lab.studies.papers.claims import (
     from_numbers,
     not_simulated,
     numbers,
+    on_stand_in,
     share,
     unknown,
 )
@@ -104,8 +105,7 @@ CLAIMS = (
     ),
     PaperClaim(
         "4.2, figure 3",
-        "malicious delegates stay below half even if nodes stay malicious permanently, as the "
-        "text says",
+        "malicious delegates stay below half even if nodes stay malicious permanently",
         "never above 50 %",
         from_claim(
             "delegates",
@@ -135,13 +135,16 @@ CLAIMS = (
         "4.2, figure 3",
         "plain DPoS starts with many more malicious delegates",
         "yes",
-        from_numbers(
-            lambda studies: (
-                f"{100 * _median(studies, PLAIN)[0]:.0f} %, and "
-                f"{100 * _median(studies, SOON)[0]:.0f} % with elections by score"
-            ),
-            lambda studies: _median(studies, PLAIN)[0] > 1.5 * _median(studies, SOON)[0],
-            otherwise="no member has a delivery record yet from which to compute a score",
+        on_stand_in(
+            from_numbers(
+                lambda studies: (
+                    f"{100 * _median(studies, PLAIN)[0]:.0f} %, and "
+                    f"{100 * _median(studies, SOON)[0]:.0f} % with elections by score"
+                ),
+                lambda studies: _median(studies, PLAIN)[0] > 1.5 * _median(studies, SOON)[0],
+                otherwise="our nodes start without a delivery record from which to compute a "
+                "score, and our copy does not give the paper's initial state",
+            )
         ),
     ),
 )

@@ -45,7 +45,7 @@ DRIFT_MAX = 2
 """Largest drift, in points, of a total score that counts as settled."""
 SALES = range(2 * SALE_EVERY, ROUNDS, SALE_EVERY)
 """Rounds with a sale of certificates, from the second sale on."""
-LINKS = "depends on the link delays, which we drew because the paper gives none"
+LINKS = "depends on the link delays, which we drew because our copy gives none"
 
 Totals = list[list[tuple[int, float, float, float]]]
 """For each leader, rows of (rounds, plain s, weighted s, saved)."""
@@ -207,10 +207,8 @@ CLAIMS = (
     PaperClaim(
         "5.1, tables 1 and 2",
         "energy, price, income and credit of each of 30 participants",
-        "only in images",
-        unknown(
-            "the text gives no energies or prices", "a table of the same form, from random data"
-        ),
+        "not in our copy",
+        unknown("our copy lacks both tables", "a table of the same form, from random data"),
     ),
     PaperClaim(
         "5.1, tables 1 and 2",
@@ -319,9 +317,9 @@ CLAIMS = (
     PaperClaim(
         "5.2.3, tables 5 to 7",
         "total time by number of rounds, for three leaders",
-        "only in images",
+        "not in our copy",
         unknown(
-            "the text gives no times and no link delays",
+            "our copy lacks these tables, and gives no link delays",
             "a table of the same form, from random data",
         ),
     ),
@@ -331,7 +329,7 @@ CLAIMS = (
         0.09,
         lambda studies: numbers(studies, "consensus", "numbers", "savings", NEAR, BY_SCORE).mean,
         shape=lambda ours: ours > 0,
-        chosen="depends on the link delays, which the paper does not give; we chose ours to come "
+        chosen="depends on the link delays, which our copy does not give; we chose ours to come "
         "close",
     ),
     PaperClaim(
@@ -356,7 +354,7 @@ CLAIMS = (
     PaperClaim(
         "5.3.1, figure 8",
         "credit of a member that always complies rises from 0, with a dip at each decay",
-        "a curve without numbers",
+        "a curve that our copy lacks",
         by_construction(
             "the curve plots equations (14), (15) and (24), with 100 points in place of the "
             "printed limit of 0",
@@ -377,7 +375,7 @@ CLAIMS = (
     PaperClaim(
         "5.3.1, figure 8",
         "credit of a member that always defaults falls from 100 to 0",
-        "a curve without numbers",
+        "a curve that our copy lacks",
         by_construction(
             "equations (16) and (17) multiply credit by the delivered share, here 70 %",
             compare_with_control(
@@ -449,8 +447,9 @@ XIONG23 = Paper(
     claims=CLAIMS,
     data={
         "volumes, prices, carbon positions": (
-            "random with seed 0, because the paper gives none. The mean volumes of participants "
-            "1, 2 and 5 are chosen so that 1 is the heaviest on most days, as in table 4"
+            "random with seed 0, because our copy lacks tables 1 and 2. The mean volumes of "
+            "participants 1, 2 and 5 are chosen so that 1 is the heaviest on most days, as in "
+            "section 5.2.1"
         ),
         "tariff": "0.40, 0.75 and 0.04 yuan/kWh, section 5.1",
         "link delays": "uniformly distributed; savings are means over 40 seeds",
@@ -462,7 +461,7 @@ XIONG23 = Paper(
             "follows from a registered power factor"
         ),
         "The upper limit of credit is printed as zero, so nobody could gain any.": "100 points",
-        "The participation formula, (19), is printed without its fraction.": (
+        "In our copy, the participation formula, (19), has lost its layout.": (
             "round k adds (k + 1) / k points"
         ),
         "Weights change immediately after each trade, so two disjoint majorities can commit "

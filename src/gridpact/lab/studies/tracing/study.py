@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 CASE = files("gridpact.lab.studies.tracing") / "four_nodes.json"
 """Power flow of the four-bus case, from the data of [WANG22], solved with PYPOWER.
 
-[SUN23] mentions a four-node system with thermal units at buses 1 and 2, but its text gives neither
+[SUN23] mentions a four-node system with thermal units at buses 1 and 2, but our copy gives neither
 loads nor lines.
 """
 MASKS = {"diagonal": diagonal_mask, "sparse": sparse_mask, "dense": dense_mask}
@@ -44,7 +44,7 @@ SEED = 5
 LEAD = (
     "A simulation of section 4.3 of Sun et al. (2023): a provider traces carbon in a four-bus "
     "system from masked data, and a second provider checks it. The paper's numbers are in a "
-    "table that its text does not reproduce, so the data here are from the paper's own source, "
+    "table that our copy lacks, so the data here are from the paper's own source, "
     "Wang et al. (2022)."
 )
 

@@ -3,7 +3,7 @@
 The market has a rolling horizon. Before every slot, the rest of the day is cleared again from newer
 forecasts and the actual storage contents, and only the first slot is executed.
 
-Source: [AEPS22], sections 2 and 4.
+Source: [AEPS22], sections 1 and 3.
 """
 
 from __future__ import annotations

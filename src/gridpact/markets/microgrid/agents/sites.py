@@ -34,9 +34,9 @@ class ForecastError:
     unpredictable update, and the last update has the deviation `first`. Load errors are half as
     large.
 
-    Ours: [AEPS22] gives no formula. With independent forecasts, the average of old ones would beat
-    the newest. If k ran over the periods of one forecast, a whole day would be biased in one
-    direction, and results would vary too much between seeds.
+    Ours: our copy of [AEPS22] lacks the formula. With independent forecasts, the average of old
+    ones would beat the newest. If k ran over the periods of one forecast, a whole day would be
+    biased in one direction, and results would vary too much between seeds.
     """
 
     first: float

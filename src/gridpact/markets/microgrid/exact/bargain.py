@@ -98,7 +98,7 @@ def flows_wh(sales: Sequence[int], purchases: Sequence[int]) -> list[list[int]]:
     >>> flows_wh([30, 10, 0], [0, 0, 40])
     [[0, 0, 30], [0, 0, 10], [0, 0, 0]]
 
-    Ours: [AEPS22] leaves the pairs open.
+    Ours: the pairs, which our copy of [AEPS22] leaves open.
     """
     invariant(sum(sales) == sum(purchases), "sales and purchases differ")
     flows = [[0] * len(purchases) for _ in sales]

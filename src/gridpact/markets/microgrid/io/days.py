@@ -64,7 +64,7 @@ def microgrid_scenario(source: Path | None, days: int = 1) -> Scenario:
 
 
 def standin_window() -> MicrogridWindow:
-    """Load four microgrids that stand in for those of [AEPS22], whose data are not printed."""
+    """Load four microgrids that stand in for those of [AEPS22], whose data our copy lacks."""
     file = resources.files("gridpact").joinpath("data", "microgrids", "aeps22.json")
     with resources.as_file(file) as path:
         return load_microgrids(path)

@@ -49,7 +49,7 @@ def pair_prices(
         transfers: shape (M,), currency, + received.
         middle: the reference price, in currency per kWh.
 
-    Ours: [AEPS22] does not say which of its many prices (18) means.
+    Ours: our copy of [AEPS22] does not say which of the many possible prices (18) means.
     """
     both = flows_kwh + flows_kwh.T
     trades = np.flatnonzero(both.sum(axis=1) > 0.0)

@@ -62,7 +62,7 @@ def roll(
         InputError: as `clear_microgrids`.
         SolveError: no solver reaches the tolerances.
 
-    Source: [AEPS22], section 1.2: the window shrinks from 24 h to 1 h.
+    Source: [AEPS22], section 3: the window shrinks from 24 h to 1 h.
     """
     now = list(bids)
     cleared: list[MicrogridClearing] = []
