@@ -21,6 +21,7 @@ from gridpact.lab.studies.consensus.market import NAMES
 from gridpact.lab.studies.contracts.season import simulate_season
 from gridpact.lab.studies.page import Claim, Study
 from gridpact.lab.studies.papers.claims import (
+    UNTESTED,
     Control,
     EvaluatedClaim,
     Finding,
@@ -30,12 +31,13 @@ from gridpact.lab.studies.papers.claims import (
     from_claim,
     from_numbers,
     not_simulated,
+    on_stand_in,
     share,
     unknown,
 )
 from gridpact.lab.studies.papers.study import PAPERS, STUDIES, study_of
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "studies/papers.md"
+DOCS = Path(__file__).resolve().parents[2] / "docs"
 MICROGRID_SEEDS = sized(2, 3)
 SMALL_SWEEPS = {
     "auction.study.MARKUPS": (0.0, 1.0),
@@ -52,14 +54,20 @@ SMALL_SWEEPS = {
 
 def read_documented_counts() -> dict[str, list[int]]:
     """Return each paper's claim counts by verdict, as listed in the docs."""
-    rows = re.findall(r"^\| ([A-Z]+\d\d) \| ([\d |]+) \|", PAGE.read_text("utf-8"), re.MULTILINE)
+    page = (DOCS / "studies/papers.md").read_text("utf-8")
+    rows = re.findall(r"^\| ([A-Z]+\d\d) \| ([\d |]+) \|", page, re.MULTILINE)
     return {key: [int(count) for count in counts.split(" | ")] for key, counts in rows}
 
 
-def read_documented_claims(verdict: Verdict) -> dict[str, str]:
-    """Return the claims that the docs list under a verdict, each with the cell beside it."""
-    section = PAGE.read_text("utf-8").split(f"\n## {verdict.capitalize()}\n")[1].split("\n## ")[0]
-    return dict(re.findall(r"^\| ([A-Z]+\d\d .+?) \| (.+?) \|", section, re.MULTILINE))
+def read_documented_verdicts() -> dict[str, str]:
+    """Return the verdict on each claim that a paper's page lists, by the claim's full name."""
+    verdicts = {}
+    for paper in PAPERS:
+        page = (DOCS / "papers" / f"{paper.key.lower()}.md").read_text("utf-8")
+        _, table = page.split("| Claim | Verdict | Finding |\n|---|---|---|\n")
+        for claim, verdict in re.findall(r"(?m)^\| (.+?) \| (.+?) \|", table.split("\n\n")[0]):
+            verdicts[f"{paper.key} {claim}"] = verdict
+    return verdicts
 
 
 @pytest.mark.parametrize(
@@ -82,8 +90,8 @@ def test_a_claim_is_reproduced_only_if_its_control_fails_the_same_test(
     assert (finding.control, finding.control_result) == ("no market", result)
 
 
-@pytest.mark.parametrize(("ours", "verdict"), [(0.6, Verdict.SHAPE), (-0.1, Verdict.NOT)])
-def test_a_share_from_our_own_inputs_is_shape_only_even_if_it_matches(
+@pytest.mark.parametrize(("ours", "verdict"), [(0.6, Verdict.SHAPE), (-0.1, Verdict.UNKNOWN)])
+def test_a_share_from_our_own_inputs_neither_reproduces_nor_refutes_a_claim(
     ours: float, verdict: Verdict
 ) -> None:
     claim = share("4", "pay", 0.6, lambda _: ours, shape=lambda paid: paid > 0, chosen="our loads")
@@ -110,6 +118,12 @@ def test_a_restated_rule_is_never_reproduced_but_can_fail(
     )
     finding = by_construction("a rule", check)({})
     assert (finding.verdict, finding.gap) == (verdict, gap)
+
+
+@pytest.mark.parametrize(("holds", "verdict"), [(True, Verdict.SHAPE), (False, Verdict.UNKNOWN)])
+def test_stand_in_data_cannot_refute_a_claim(holds: bool, verdict: Verdict) -> None:
+    finding = on_stand_in(from_numbers(lambda _: "3", lambda _: holds))({})
+    assert (finding.verdict, finding.ours) == (verdict, "3")
 
 
 def test_a_claim_without_a_result_states_the_reason() -> None:
@@ -164,7 +178,11 @@ def test_the_report_on_weighted_raft(report):
     assert "theirs  146 / 24 / 30" in result.out
     assert (len(study["claims"]) > 20, plots) == (True, 11)
     printed = {"146 / 24 / 30", "about equal", "about 9 %"}
-    assert {claim["theirs"] for claim in study["claims"]} == {*printed, "not given"}
+    assert {claim["theirs"] for claim in study["claims"]} == {
+        *printed,
+        "not given",
+        "not in our copy",
+    }
     assert [attack["harm"] for attack in study["lies"]].count(False) == 3
 
 
@@ -237,16 +255,14 @@ def test_one_misjudged_answer_refutes_the_comparison_of_providers(kind: str) -> 
 @search
 def test_the_manual_gives_each_claim_the_verdict_of_the_study(studies: dict[str, Study]) -> None:
     claims = study_of(studies).numbers["claims"]
-
-    def select(verdict: Verdict) -> dict[str, str]:
-        return {claim.name: claim.control for claim in claims if claim.verdict is verdict}
-
-    assert read_documented_claims(Verdict.REPRODUCED) == select(Verdict.REPRODUCED)
-    for verdict in (Verdict.BY_CONSTRUCTION, Verdict.NOT):
-        assert read_documented_claims(verdict).keys() == select(verdict).keys()
-    examples = read_documented_claims(Verdict.SHAPE)
-    assert examples
-    assert examples.keys() <= select(Verdict.SHAPE).keys()
+    documented = read_documented_verdicts()
+    # The pages choose among the other claims, but may hide no result that contradicts a paper.
+    required = (Verdict.REPRODUCED, Verdict.NOT)
+    assert documented == {
+        claim.name: claim.verdict
+        for claim in claims
+        if claim.name in documented or claim.verdict in required or UNTESTED in claim.gap
+    }
 
 
 @search

@@ -15,6 +15,7 @@ RENAMED_PAGES = {
     "documents": "python-invoices",
     "faults": "fault-tolerance",
     "file-limits": "meter-files",
+    "market-studies": "papers",
     "network": "validators",
     "payments": "python-invoices",
     "python-payments": "python-invoices",
