@@ -25,7 +25,7 @@ PBFT_NAME, IMPROVED_NAME, SDBFT_NAME = "pbft", "improved-pbft", "sdbft"
 SCORE_NAME, AGENTS_NAME, DPOS_NAME = "score-dpos", "ea-dpos", "dpos"
 TOLERATES_BYZANTINE = (PBFT_NAME, IMPROVED_NAME, SDBFT_NAME, SCORE_NAME, AGENTS_NAME)
 ONE_PROFILE = (PBFT_NAME, IMPROVED_NAME, AGENTS_NAME, DPOS_NAME, "chains", "seats", "keys")
-"""Protocols without a `paper` profile, because no paper specifies them in detail."""
+"""Protocols without a `paper` profile, because our sources give no detailed variant of them."""
 PROTOCOLS = ("raft", "weighted-raft", "flexible-raft", *TOLERATES_BYZANTINE, DPOS_NAME)
 CHAINS_NAME = "chains"
 """Name of the two-level simulation, a PBFT parent chain with child chains; see `levels`."""

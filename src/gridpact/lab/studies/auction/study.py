@@ -42,7 +42,7 @@ LABELS = {"all ask as much": "all use the same markup"}
 LEAD = (
     "Claims of Wang et al. (2024), section 4.1, simulated on each day of a year. The feed-in "
     "price is 0.45 and the retail price 0.67 yuan/kWh, and the two-stage auction clears every "
-    "hour. The paper does not give its day or data, so we use SimBench profiles, scaled to the "
+    "hour. The paper does not name its day or homes, so we use SimBench profiles, scaled to the "
     "generation-to-load ratio that the two published gains imply."
 )
 
