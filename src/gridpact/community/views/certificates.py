@@ -198,7 +198,7 @@ def write_statement(store: LedgerStore, member: str, month: str) -> CertificateS
 
 def _read_uses(view: LedgerView, member: str, month: str) -> dict[date, DailyUse]:
     return {
-        date.fromisoformat(key.rpartition("/")[2]): use
+        date.fromisoformat(key.removeprefix(use_key(member, ""))): use
         for key in list_use_keys(member, month)
         if (use := view.get(key, DailyUse))
     }

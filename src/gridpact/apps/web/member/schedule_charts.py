@@ -27,6 +27,8 @@ COLOURS: dict[Action, str] = {
     "run load": "community",
     "run generator": "out",
 }
+_RUN_WH_MIN = 10
+"""Energy below which a run is left out, because the rounding of a plan leaves single Wh."""
 _BAND_PX, _LANE_PX = 22, 28
 _BATTERY_HEIGHT = 100 + _LANE_PX
 """One pixel for each percent, and a lane for the bands below."""
@@ -63,6 +65,7 @@ def summarize_battery(plan: BatteryPlan, axis: TimeAxis) -> PlanSummary:
         for start, end in pairwise(plan.levels)
         if (change_wh := end.stored_wh - start.stored_wh)
     )
+    runs = [run for run in runs if run.energy_wh >= _RUN_WH_MIN]
     if not runs:
         headline = Message("Idle", context="battery")
     elif runs[0].start_s > axis.now_s:

@@ -144,18 +144,29 @@ def _read_expected_changes(
 
 def _find_clearing(view: StoreView, start_s: int) -> tuple[ProposeClearing, Certificate] | None:
     """Return the winning clearing of a slot; None if its payload is not stored."""
-    height = view.store.height()
-    for depth in _SEARCH_DEPTHS:
-        rows = view.store.accepted_of_kinds([Kind.CLEARING], height - depth)
-        bodies = [decode(ProposeClearing, decode(Envelope, row.envelope).public) for row in rows]
-        # All proposals for a slot come after those for the slot before it.
-        if depth >= height or any(body.slot_start_s < start_s for body in bodies):
-            break
     proposals = [
-        (body, open_payload(Certificate, row.sealed))
-        for body, row in zip(bodies, rows, strict=True)
-        if body.slot_start_s == start_s and row.sealed is not None
+        (body, open_payload(Certificate, sealed))
+        for body, sealed in _list_recent_proposals(view, start_s)
+        if body.slot_start_s == start_s and sealed is not None
     ]
     return min(
-        proposals, key=lambda pair: rank_clearing(summarize_clearing(*pair, [])), default=None
+        proposals,
+        key=lambda pair: rank_clearing(summarize_clearing(pair[0], pair[1], [])),
+        default=None,
     )
+
+
+def _list_recent_proposals(
+    view: StoreView, start_s: int
+) -> list[tuple[ProposeClearing, bytes | None]]:
+    """Return accepted clearings with their sealed payloads, back to those before a slot."""
+    height, proposals = view.store.height(), []
+    for depth in _SEARCH_DEPTHS:
+        proposals = [
+            (decode(ProposeClearing, decode(Envelope, row.envelope).public), row.sealed)
+            for row in view.store.accepted_of_kinds([Kind.CLEARING], height - depth)
+        ]
+        # All proposals for a slot come after those for the slot before it.
+        if depth >= height or any(body.slot_start_s < start_s for body, _ in proposals):
+            break
+    return proposals

@@ -44,6 +44,8 @@ def test_an_idle_battery_names_its_next_start():
     assert waiting.headline.parameters == {"time": "02:00"}
     unplanned = BatteryPlan(10_000, [Level(AXIS.now_s, 0)], AXIS.now_s)
     assert summarize_battery(unplanned, AXIS).runs == []
+    rounded = BatteryPlan(10_000, [Level(AXIS.now_s, 0), Level(HOUR_S, 1)], HOUR_S)
+    assert summarize_battery(rounded, AXIS).runs == []
 
 
 def test_devices_are_joined_by_action_and_cut_at_the_end_of_the_axis():
