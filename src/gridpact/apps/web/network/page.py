@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from datetime import datetime
 from typing import Any
 
 from litestar import Response, get
@@ -52,12 +51,14 @@ def _render_ledger(request: WebRequest, node: NodeReport) -> Response[Any]:
     audit.start_audit_if_due(context.site)
     if folder.audits.last is None:
         folder.audits.wait(FIRST_AUDIT_WAIT_S)
-    shows_everything = folder.history.shows_everything
+    shows_everything, anchor = folder.history.shows_everything, _read_anchor(context)
+    anchored_height = anchor.latest.height if anchor and anchor.latest else 0
     with folder.read_ledger() as view:
         status, election = read_status(request, view, node), read_election(view)
         blocks = list_stories(view, context, shows_everything=shows_everything)
         # Bills are proved under the last block that has transactions.
         latest_filled = summarize_block(view.store, (view.store.last_filled() or (0,))[0], zone)
+        anchored_block = summarize_block(view.store, anchored_height, zone)
         time_s = view.store.record(status["height"]).time_s if status["height"] else 0
         is_parent = is_parent_chain(view.genesis)
         has_days = folder.community or is_real_market(view, view.genesis.markets[0].market)
@@ -80,8 +81,8 @@ def _render_ledger(request: WebRequest, node: NodeReport) -> Response[Any]:
         election=election,
         shows_figures=may_see_small_groups or not (election and election.has_small_group),
         readings=readings,
-        anchor=(anchor := _read_anchor(context)),
-        anchored_at=anchor and anchor.latest and datetime.fromtimestamp(anchor.latest.time_s, zone),
+        anchor=anchor,
+        anchored_block=anchored_block,
         codes=records.list_check_codes(context.community.read()) if has_codes else None,
     )
 

@@ -8,6 +8,7 @@ from typing import Literal, NamedTuple
 from gridpact.core.model import Phase
 from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.days.types import day_key
+from gridpact.ledger.kernel.key_parts import parse_last_part
 from gridpact.ledger.rules.archived_days import is_day_archived
 from gridpact.ledger.rules.terms import ReadingSource, get_terms_on, is_date
 from gridpact.ledger.rules.timetable import list_plans
@@ -27,13 +28,14 @@ class ReadingDays(NamedTuple):
     """The latest day whose readings are on the ledger."""
     is_from_meters: bool
     """Whether the meters send their readings, as opposed to the office importing them."""
-    is_trading: bool
+    has_timetable: bool
+    """Whether days become final by a market's timetable."""
 
 
 def read_reading_days(view: StoreView, today: date) -> ReadingDays:
     """Return the state of the latest days. It says nothing about any single member."""
     market = view.genesis.markets[0]
-    imported = {key.rpartition("/")[2] for key in view.keys("energy/")}
+    imported = set(map(parse_last_part, view.keys("energy/")))
     states: dict[str, DayState] = dict.fromkeys(imported, "recorded")
     for prefix in (day_key(market.market, ""), day_prices_key(market.market, "")):
         states |= dict.fromkeys(view.list_names(prefix), "closed")
@@ -52,6 +54,6 @@ def read_reading_days(view: StoreView, today: date) -> ReadingDays:
         if state or days or not back:
             days[shown] = state or "waiting"
     terms = get_terms_on(view, market.market, str(last))
-    is_trading = terms is not None and terms.timetable is not None
-    is_from_meters = terms is not None and is_trading and terms.readings is ReadingSource.DEVICES
-    return ReadingDays(days, latest, is_from_meters, is_trading)
+    has_timetable = terms is not None and terms.timetable is not None
+    is_from_meters = terms is not None and has_timetable and terms.readings is ReadingSource.DEVICES
+    return ReadingDays(days, latest, is_from_meters, has_timetable)

@@ -1,4 +1,4 @@
-"""The main topic of a block, read from its public envelopes, and its wording."""
+"""The main topic of a block, reduced to what visitors may see, and its wording."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT
 from gridpact.ledger.app.transaction_types import KINDS
-from gridpact.ledger.kernel.envelope import Envelope
+from gridpact.ledger.kernel.envelope import Envelope, open_payload
 from gridpact.ledger.rules.keys import metering_key, slot_key
 from gridpact.ledger.rules.terms import is_date
-from gridpact.ledger.rules.transactions import Kind, MovePhase
+from gridpact.ledger.rules.transactions import BatchPayload, Kind, MovePhase
 from gridpact.operations.view import StoreView
 
 
@@ -35,6 +35,7 @@ class Subject(IntEnum):
     BALLOTS = auto()
     BACKING = auto()
     DAY_BILLS = auto()
+    SHARING = auto()
     ORDERS = auto()
     DAY_READINGS = auto()
     READINGS = auto()
@@ -55,10 +56,11 @@ _SUBJECTS = {
         Subject.ELECTION: "CONFIRM_ELECTION",
         Subject.BALLOTS: "BALLOT",
         Subject.BACKING: "BACK_VALIDATOR",
-        Subject.DAY_BILLS: "SETTLE_DAY SETTLE_TIMED_DAY BILL_DAY",
+        Subject.DAY_BILLS: "BILL_DAY",
+        Subject.SHARING: "SETTLE_DAY SETTLE_TIMED_DAY",
         Subject.ORDERS: "ORDER SEALED_ORDER BID STEPPED_BID",
-        Subject.DAY_READINGS: "READING_BATCH DAY_ENERGY MARKED_DAY_ENERGY",
-        Subject.READINGS: "READING",
+        Subject.DAY_READINGS: "DAY_ENERGY MARKED_DAY_ENERGY",
+        Subject.READINGS: "READING READING_BATCH",
         Subject.MEMBERS: "REGISTER_PARTICIPANT",
         Subject.TARIFF: "TARIFF DAY_TARIFF",
         Subject.ROUTINE: "BARRIER",
@@ -101,7 +103,7 @@ def read_topic(view: StoreView, height: int, *, shows_everything: bool) -> Topic
     for stored in view.store.transactions(height):
         if stored.verdict == Verdict.ACCEPTED:
             envelope = decode(Envelope, stored.envelope)
-            subject, entry = _read_entry(view, envelope)
+            subject, entry = _read_entry(view, envelope, stored.sealed)
             groups[subject, get_category(envelope.kind)].append(entry)
     if not groups:
         return Topic(Subject.REJECTED, Message("Rejected transactions"), 0, ())
@@ -116,19 +118,24 @@ def read_topic(view: StoreView, height: int, *, shows_everything: bool) -> Topic
     return Topic(subject, category, len(entries) if is_counted else 0, days or starts_s, price)
 
 
-def _read_entry(view: StoreView, envelope: Envelope) -> tuple[Subject, _Entry]:
+def _read_entry(
+    view: StoreView, envelope: Envelope, sealed: bytes | None
+) -> tuple[Subject, _Entry]:
     subject = _SUBJECTS.get(Kind(envelope.kind), Subject.OTHER)
     if subject is Subject.OTHER and envelope.kind != Kind.PHASE:
         return subject, _Entry(envelope.sender, range(0), "")
     body = decode(KINDS[envelope.kind].body, envelope.public)
+    length_s = view.genesis.markets[0].slot_length_s
     if isinstance(body, MovePhase):
-        length_s = view.genesis.markets[0].slot_length_s
         starts_s = range(body.first_start_s, body.first_start_s + body.slots * length_s, length_s)
         return _PHASES.get(body.phase, Subject.ROUTINE), _Entry("", starts_s, "")
     # The office or a meter may send in a member's name, and the body then says whose.
     member = getattr(body, "participant", "") or getattr(body, "owner", envelope.sender)
     start_s = getattr(body, "slot_start_s", None) or getattr(body, "first_start_s", None)
-    starts_s = range(start_s, start_s + 1) if start_s else range(0)
+    # Only its payload tells whether a batch has one slot or a whole day.
+    is_batch = envelope.kind == Kind.READING_BATCH
+    slots = len(open_payload(BatchPayload, sealed).readings) if is_batch and sealed else 1
+    starts_s = range(start_s, start_s + slots * length_s, length_s) if start_s else range(0)
     return subject, _Entry(member, starts_s, getattr(body, "day", ""))
 
 
@@ -178,6 +185,7 @@ def describe_topic(topic: Topic, context: RequestContext) -> Message:
         Subject.BALLOTS: Message("Ballots cast"),
         Subject.BACKING: Message("Choice of a validator to back"),
         Subject.DAY_BILLS: Message("{time} put on the bills", time=time),
+        Subject.SHARING: Message("Energy of {day} shared out", day=time),
         Subject.ORDERS: Message("Orders for {time}", time=time),
         Subject.DAY_READINGS: Message("Readings of {day}", day=time),
         Subject.READINGS: Message("Readings for {time}", time=time),
@@ -185,7 +193,8 @@ def describe_topic(topic: Topic, context: RequestContext) -> Message:
         Subject.SETTLEMENT: Message("{time} settled", time=time),
         Subject.OPENING: Message("Trading opened for {time}", time=time),
     }
-    titles = plain | counted if count else plain
+    is_series = topic.subject is Subject.READINGS and len(topic.times) > 1  # counted in batches
+    titles = plain | counted if count and not is_series else plain
     return titles.get(topic.subject, topic.category)
 
 

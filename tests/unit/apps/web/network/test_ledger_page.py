@@ -9,17 +9,19 @@ from tests.support.node_runs import advance, at
 from tests.support.trading_community import admit, day, init
 from tests.unit.apps.web.member.member_client import browse
 
-from gridpact.apps.web.network import topics
+from gridpact.apps.web.network import page, topics
 from gridpact.apps.web.network.readings import read_reading_days
 from gridpact.apps.web.network.stories import read_signers
 from gridpact.apps.web.network.topics import Subject, read_topic
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER
+from gridpact.community.views.anchoring import AnchorStatus, Contact
 from gridpact.consensus.pbft.certificates import proof_bytes
 from gridpact.consensus.pbft.messages import Certificate, Proof
 from gridpact.core.model import SlotState
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.node.signer.keyfile import unlock
+from gridpact.node.verification.anchor_history import AnchoredBlock
 from gridpact.operations.view import read_ledger
 
 
@@ -96,3 +98,14 @@ def test_signers_come_from_the_stored_proof():
     certificate = Certificate(0, 1, bytes(32), b"x", "a", [("a", b"1"), ("c", b"2")])
     for proof, signers in ((proof_bytes(Proof(certificate, [])), {"a", "c"}), (b"", set())):
         assert read_signers(Mock(**{"decision_proof.return_value": proof}), 1) == signers
+
+
+def test_the_anchor_appears_only_with_a_parent_chain(market, monkeypatch):
+    anchor = AnchorStatus(Contact("parent"), "behind", 30, AnchoredBlock(20, bytes(32), 0, 0))
+    with browse(market) as client:
+        assert 'id="anchor"' not in client.get("/network").text
+        monkeypatch.setattr(page, "_read_anchor", lambda _: anchor)
+        text = client.get("/network").text
+        assert 'id="anchor" data-state="behind"' in text
+        anchor.state = "diverged"
+        assert client.get("/network").text.count('role="alert"') == text.count('role="alert"') + 1
