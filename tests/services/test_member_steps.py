@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Page, expect
 from tests.support.served_site import serving
+from tests.support.small_village import found_village
 from tests.support.tutorials import follow, runner, steps
 
 from gridpact.apps.sites.folder import open_site
 from gridpact.community.office import KEY, Office
 from gridpact.community.periods.issue_log import read_bills
-from gridpact.lab.demo_village.founding import found_village
 from gridpact.lab.demo_village.village import TRADING_DAY, ZONE
 from gridpact.node.signer.keyfile import PASSPHRASE, unlock
 
@@ -70,7 +70,7 @@ def test_a_member_sees_its_energy_and_checks_its_invoice(sonnfeld: Path, phone: 
 
 def test_a_guest_sells_above_a_price_in_the_demo(tmp_path: Path, phone: Page) -> None:
     with ThreadPoolExecutor(1) as pool:  # The browser occupies this thread's event loop.
-        node = pool.submit(found_village, tmp_path / "village", 0, 8).result()
+        node = pool.submit(found_village, tmp_path / "village", 8).result()
     site = open_site(node.folder, unlock(node.folder / KEY), is_demo=True)
     with serving(site) as served:
         phone.goto(served.address)

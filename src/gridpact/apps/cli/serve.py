@@ -31,7 +31,15 @@ def serve(
         ),
     ] = None,
     demo: Annotated[
-        bool, typer.Option("--demo", help="Serve a simulated village that trades live.")
+        bool,
+        typer.Option("--demo", help="Serve a simulated village with five validators."),
+    ] = False,
+    no_validators: Annotated[
+        bool,
+        typer.Option(
+            "--no-validators",
+            help="Keep the demo's ledger in one process instead of five, for a small computer.",
+        ),
     ] = False,
     speed: Annotated[
         int,
@@ -79,11 +87,13 @@ def serve(
         raise InputError(
             [Problem("serve", "give either a community's folder, a scenario or --demo")]
         )
+    if no_validators and not demo:
+        raise InputError([Problem("--no-validators", "applies only to --demo; leave it out")])
     place.check_port()
     if what is None:
         from gridpact.apps.demo.server import serve_demo
 
-        serve_demo(place, speed, begin, typer.echo)
+        serve_demo(place, speed, begin, typer.echo, has_validators=not no_validators)
     elif what.is_dir() and any(what.iterdir()):
         _serve_folder(what, place, passphrase_file, read_mail_password(mail_password_file))
     # A missing name with a suffix is a mistyped scenario, and not a folder to create.

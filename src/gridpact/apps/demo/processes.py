@@ -1,6 +1,7 @@
 """A running demo village in a temporary folder.
 
-Its node and its history each get a process, so that neither delays the pages or the other.
+Its market, its history, each validator and the parent chain get a process of their own. All of them
+end when a pipe from this process closes, so none outlives it.
 """
 
 from __future__ import annotations
@@ -14,11 +15,16 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from gridpact.apps.demo.validator import FOUNDED
 from gridpact.core.errors import StoreError
-from gridpact.node.rpc import rpc_socket_path
-from gridpact.node.rpc.server import is_listening
+from gridpact.lab.demo_village.faults import Faults
+from gridpact.lab.demo_village.founding import locate_validators
+from gridpact.node.client.submission import read_peer_status
+from gridpact.node.devnet import Devnet
+from gridpact.node.runtime.ports import free_ports
 
-POLL_S = 0.05
+POLL_S = 0.1
+PROGRAM = (sys.executable, "-P", "-m", "gridpact.apps.demo")
 
 
 class Village(NamedTuple):
@@ -27,10 +33,14 @@ class Village(NamedTuple):
     folder: Path
     is_preparing: Callable[[], bool]
     """Returns whether its past months are still being entered."""
+    faults: Faults | None = None
+    """The faults that guests can inject; None without validators."""
 
 
 @contextmanager
-def run_village(speed: int, begin_hour: int, meanwhile: Callable[[], object]) -> Iterator[Village]:
+def run_village(
+    speed: int, begin_hour: int, meanwhile: Callable[[], object], *, has_validators: bool
+) -> Iterator[Village]:
     """Found a village and run it; afterwards, stop it and delete its folder.
 
     Args:
@@ -39,26 +49,55 @@ def run_village(speed: int, begin_hour: int, meanwhile: Callable[[], object]) ->
         StoreError: the village could not be founded, for example on a full disk.
     """
     with ExitStack() as stack:
-        folder = Path(stack.enter_context(TemporaryDirectory(prefix="gridpact-demo-")), "sonnfeld")
-        market = stack.enter_context(_start("market", folder, speed, begin_hour))
+        temporary = TemporaryDirectory(prefix="gridpact-demo-", ignore_cleanup_errors=True)
+        folder, parent = Path(stack.enter_context(temporary), "sonnfeld"), ""
+        if has_validators:
+            (port,) = free_ports("127.0.0.1", 1)
+            parent = f"http://127.0.0.1:{port}"
+            stack.enter_context(_start("parent_chain", folder, port, speed))
+        market = stack.enter_context(_start("market", folder, speed, begin_hour, parent))
+        _read_progress(market, folder)  # The folders exist.
+        # The validators load their code now, and wait until the village is founded.
+        validators = Devnet(list(locate_validators(folder).values()))
+        validators.program = (*PROGRAM, "validator", str(folder))
+        stack.callback(validators.kill)
+        validators.start()
         meanwhile()
-        if market.stdout is not None:
-            market.stdout.readline()
-        # Without a listening node, the history's first command would open the ledger itself.
-        while not is_listening(rpc_socket_path(folder)):
+        _read_progress(market, folder)
+        folder.with_name(FOUNDED).touch()
+        # Without a running node, the history's first command would open the ledger itself.
+        while not ((status := read_peer_status(folder)) and status.is_well):
+            if stopped := validators.stopped:
+                raise StoreError(f"{folder}: {validators.why_stopped(stopped[0])}")
             if market.poll() is not None:
-                raise StoreError(
-                    f"{folder}: the demo community could not be created; see the error above"
-                )
+                raise _describe_failure(folder)
             time.sleep(POLL_S)
         history = stack.enter_context(_start("history", folder))
-        yield Village(folder, lambda: history.poll() is None)
+        faults = Faults(validators, folder) if has_validators else None
+        yield Village(folder, lambda: history.poll() is None, faults)
 
 
-def _start(*arguments: object) -> subprocess.Popen[bytes]:
-    """Start a process that ends when its `with` block closes its standard input."""
-    command = [sys.executable, "-P", "-m", "gridpact.apps.demo", *map(str, arguments)]
+def _read_progress(market: subprocess.Popen[bytes], folder: Path) -> None:
+    """Wait until the market's process reports the end of its next step."""
+    if market.stdout is None or not market.stdout.readline():
+        raise _describe_failure(folder)
+
+
+def _describe_failure(folder: Path) -> StoreError:
+    return StoreError(f"{folder}: the demo community could not be created; see the error above")
+
+
+@contextmanager
+def _start(*arguments: object) -> Iterator[subprocess.Popen[bytes]]:
+    """Run a module of this package as a process until the `with` block ends."""
     # In a session of its own, so that Ctrl-C reaches only the server, which then stops it.
-    return subprocess.Popen(  # noqa: S603 - our own module
-        command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True
-    )
+    with subprocess.Popen(  # noqa: S603 - our own module
+        [*PROGRAM, *map(str, arguments)],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        start_new_session=True,
+    ) as process:
+        try:
+            yield process
+        finally:
+            process.kill()

@@ -23,7 +23,9 @@ LIFETIME_DAYS = 10
 """Market days after which the village starts again, which bounds its disk and memory."""
 
 
-def serve_demo(place: Place, speed: int, begin_hour: int, echo: Callable[[str], None]) -> None:
+def serve_demo(
+    place: Place, speed: int, begin_hour: int, echo: Callable[[str], None], *, has_validators: bool
+) -> None:
     """Serve the demo until SIGINT or SIGTERM, starting a new village whenever one expires."""
     from gridpact.apps.web.server import serve
 
@@ -32,8 +34,8 @@ def serve_demo(place: Place, speed: int, begin_hour: int, echo: Callable[[str], 
     import_pages = partial(import_module, "gridpact.apps.sites.folder")
     has_expired = True
     while has_expired:
-        echo("Founding the village; this takes a few seconds.")
-        with run_village(speed, begin_hour, import_pages) as village:
+        echo("Founding the village and trading its first day; this takes under a minute.")
+        with run_village(speed, begin_hour, import_pages, has_validators=has_validators) as village:
             site = open_village_site(village)
             echo(f"{site.name} trades: {place.address}")
             has_expired = serve(site, place, LIFETIME_DAYS * SECONDS_PER_DAY / speed)
@@ -43,6 +45,7 @@ def serve_demo(place: Place, speed: int, begin_hour: int, echo: Callable[[str], 
 def open_village_site(village: Village) -> Site:
     """Create the site in which guests can be any member, the office or an auditor."""
     from gridpact.apps.sites.folder import open_site
+    from gridpact.apps.web.demo.faults import FAULTS
     from gridpact.apps.web.health import health_route
     from gridpact.community.office import KEY
     from gridpact.node.signer.keyfile import unlock
@@ -50,4 +53,6 @@ def open_village_site(village: Village) -> Site:
 
     site = open_site(village.folder, unlock(village.folder / KEY), is_demo=True)
     parts = [*site.parts, health_route(NodeService(village.folder))]
-    return replace(site, parts=parts, is_preparing=village.is_preparing)
+    if village.faults is not None:
+        parts.append(FAULTS)
+    return replace(site, parts=parts, is_preparing=village.is_preparing, faults=village.faults)

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
     from gridpact.apps.web.accounts import Accounts
     from gridpact.apps.web.folder import MarketFolder
+    from gridpact.lab.demo_village.faults import Faults
 
 
 class Part(NamedTuple):
@@ -73,3 +74,5 @@ class Site:
     is_rehearsal: bool = False
     is_preparing: Callable[[], bool] = bool
     """Returns whether a demo is still entering its past months."""
+    faults: Faults | None = None
+    """The faults that a demo's guests can inject into its validators."""

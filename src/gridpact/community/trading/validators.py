@@ -159,6 +159,8 @@ class Consortium:
     """How the votes on blocks are assigned; a key of `VOTING_POLICIES`."""
     has_fixed_ports: bool = False
     """Whether a trial's validators take two ports each from `port` on, instead of free ones."""
+    local_names: Sequence[str] = ()
+    """Names of the local partners; by default they are numbered."""
     _keys: list[ValidatorKeys] = field(init=False, repr=False, default_factory=list)
     """Keys of the validators on this machine, the office's first."""
     _seeds: dict[str, bytes] = field(init=False, repr=False, default_factory=dict)
@@ -168,7 +170,8 @@ class Consortium:
         """Check the choices, and create the keys."""
         if problems := list(self._check()):
             raise InputError(problems)
-        names = (OPERATOR, *(f"validator-{n + 2}" for n in range(self.local_partners)))
+        numbered = (f"validator-{n + 2}" for n in range(self.local_partners))
+        names = (OPERATOR, *(self.local_names or numbered))
         if self.engine == EMBEDDED:
             self._seeds[OPERATOR] = random(SEED_BYTES)
             return

@@ -8,9 +8,13 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.backups.takeover import DEPUTY_KEY
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.voting import cast_vote, submit_proposal
 from gridpact.community.folder_lock import lock_folder
+from gridpact.community.governance.drafts import ProposalDraft
+from gridpact.community.governance.policy_drafts import PolicyDraft
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import dues
@@ -19,19 +23,32 @@ from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.updates import plan_reports
 from gridpact.energy.tables.calendar import days_between
-from gridpact.lab.demo_village.founding import build_iban
 from gridpact.lab.demo_village.meters import measure_days
-from gridpact.lab.demo_village.village import SEED, TRADING_DAY
-from gridpact.node.signer.keyfile import unlock
+from gridpact.lab.demo_village.village import FIRST_TRADING_DAY, SEED, TRADING_DAY, build_iban
+from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.signer.keyfile import new_key, unlock
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from gridpact.node.signer.keyfile import SigningKey
 
-INVOICED = ("2026-03", "2026-04")
+INVOICED = ("2026-04",)
 """The months that are already invoiced. May is left for a guest in the office to bill."""
+DEPUTY = "utility"
 LATE_PAYERS = 3
 OUTAGE = {("m49", date(2026, 5, 20)), ("m49", date(2026, 5, 21))}
 """The days on which a member's meter was silent, and which the office estimates."""
+
+
+def name_deputy(homes: Mapping[str, Path]) -> None:
+    """Let the validators name one of them to take over if the office is lost."""
+    key = new_key(homes[DEPUTY] / DEPUTY_KEY, None)
+    draft = ProposalDraft(policy=PolicyDraft(deputy=(DEPUTY, key.hex())))
+    first, *others = homes.values()
+    number = submit_proposal(first, unlock(first / DUTY_KEY), draft).number
+    for home in others:
+        cast_vote(home, unlock(home / DUTY_KEY), number, approves=True)
 
 
 def write_history(folder: Path) -> None:
@@ -41,7 +58,7 @@ def write_history(folder: Path) -> None:
         office = Office.open(folder)
         for period in (*INVOICED, "2026-05", "2026-06"):
             first, last = office.settings.days_of(period)
-            _share_days(office, first, min(last, TRADING_DAY - timedelta(days=1)), key)
+            _share_days(office, first, min(last, FIRST_TRADING_DAY - timedelta(days=1)), key)
         for period in INVOICED:
             issue_date = office.settings.days_of(period)[1] + timedelta(days=4)
             close(office, period, key, issue_date)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.trading.connections import name_meter
 from gridpact.core.codec import sha256
 from gridpact.core.model import Phase, Quality, Role
@@ -116,12 +116,14 @@ def measure_days(office: Office, days: Sequence[date]) -> dict[tuple[str, date],
     for person, household in match_households(read_people(office.folder)):
         for day in (day for day in days if energy_of(office, person.id, day) is None):
             import_wh, export_wh = measure_wh(household, *bounds_s[day])
-            points = [_build_point(household.import_point, import_wh, [])]
+            points = [_build_point(office, household.import_point, import_wh, [])]
             if household.plant is not None:
-                points.append(_build_point(household.export_point, [], export_wh))
+                points.append(_build_point(office, household.export_point, [], export_wh))
             energies[person.id, day] = MarkedEnergy(1, points)
     return energies
 
 
-def _build_point(point: str, import_wh: list[int], export_wh: list[int]) -> MarkedPoint:
-    return MarkedPoint(point_id(point), import_wh, export_wh, [], [], [], [], [])
+def _build_point(
+    office: Office, point: str, import_wh: list[int], export_wh: list[int]
+) -> MarkedPoint:
+    return MarkedPoint(ledger_point_id(office, point), import_wh, export_wh, [], [], [], [], [])

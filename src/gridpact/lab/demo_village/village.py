@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from zoneinfo import ZoneInfo
 
 import numpy as np
+from stdnum import iban
 
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.tables.calendar import midnight_s
@@ -25,8 +26,10 @@ if TYPE_CHECKING:
 
 TOWN, POST_CODE = "Sonnfeld", "19399"
 ZONE = ZoneInfo("Europe/Berlin")
-FIRST_DAY = date(2026, 3, 1)
+FIRST_DAY = date(2026, 4, 1)
 """The day from which the village has shared its energy."""
+FIRST_TRADING_DAY = date(2026, 6, 29)
+"""The day that is traded while the village is founded, so that its members have scores."""
 TRADING_DAY = date(2026, 6, 30)
 """The day on which the demo begins. It ends a month, so a guest's trades are soon invoiced."""
 SEED = 2026
@@ -110,6 +113,11 @@ def list_households() -> list[Household]:
             number, plant = len(households) + 1, plants.get(load.name)
             households.append(Household(number, name, street, houses[street], load, plant))
     return households
+
+
+def build_iban(account: int) -> str:
+    """Return a valid IBAN at a bank code that no German bank has."""
+    return f"DE{iban.calc_check_digits(f'DE0099999999{account:010}')}99999999{account:010}"
 
 
 def match_households(people: Iterable[Person]) -> list[tuple[Person, Household]]:

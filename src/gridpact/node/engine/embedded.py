@@ -48,13 +48,16 @@ def wall_time() -> int:
 class EmbeddedEngine(LocalEngine):
     """The engine port over one ledger folder."""
 
+    name = EMBEDDED
+    """The engine that the blocks name."""
+
     def __init__(
         self,
         store: LedgerStore,
         header_time: Callable[[], int],
         resident: ResidentState | None = None,
     ) -> None:
-        super().__init__(LiveLedger(store, EMBEDDED, resident))
+        super().__init__(LiveLedger(store, self.name, resident))
         self.execution_s = 0.0
         """Time spent executing and storing blocks."""
         self._clock = header_time
@@ -185,7 +188,7 @@ class EmbeddedEngine(LocalEngine):
 
     def _make_block(self) -> None:
         application = self.application
-        proposal, chosen = application.prepare_proposal(self._ready, self.read_time_s())
+        proposal, chosen = application.prepare_proposal(self._select_batch(), self.read_time_s())
         if chosen:
             self._commit(proposal, chosen)
         self._ready = self._retain_pending(chosen)
@@ -194,10 +197,18 @@ class EmbeddedEngine(LocalEngine):
         elif self._ready:
             asyncio.get_running_loop().call_later(RETRY_S, self._has_ready.set)
 
+    def _select_batch(self) -> Sequence[Candidate]:
+        """Return the verified transactions from which the next block is built."""
+        return self._ready
+
+    def _agree_on(self, proposal: Proposal, chosen: list[Candidate]) -> bytes:
+        """Return a block's commit proof, which is empty if nobody else has to agree."""
+        return b""
+
     def _commit(self, proposal: Proposal, chosen: list[Candidate]) -> None:
         result = self.application.finalize_block(proposal, chosen)
         # Invariant: the block is durable before its state is visible or a receipt is returned.
-        self.store.save_block(proposal, chosen, result)
+        self.store.save_block(proposal, chosen, result, self._agree_on(proposal, chosen))
         self.application.commit(result)
         self._intake.settle_all(result.receipts)
 

@@ -6,6 +6,8 @@ silently drop transactions when it is full or when they are invalid.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import Application, Candidate
 from gridpact.node.replica.blocks import BLOCK_BYTES_MAX, ITEM_BYTES, Block
@@ -79,15 +81,11 @@ class Pool:
         return None
 
     def _batch(self) -> list[Candidate]:
-        batch: list[Candidate] = []
-        size = 0
-        for transaction_id, candidate in self._candidates.items():
-            if transaction_id not in self._later:
-                size += _size(candidate)
-                if batch and size > BLOCK_BYTES_MAX:
-                    break
-                batch.append(candidate)
-        return batch
+        return fill_block(
+            candidate
+            for transaction_id, candidate in self._candidates.items()
+            if transaction_id not in self._later
+        )
 
     def _defer_or_drop(self, application: Application, candidate: Candidate) -> None:
         verdict = application.check_tx(candidate)
@@ -95,6 +93,18 @@ class Pool:
             self._later.add(candidate.transaction.id)
         else:
             self.drop(candidate.transaction.id)
+
+
+def fill_block(candidates: Iterable[Candidate]) -> list[Candidate]:
+    """Return the first candidates, as many as fit into one block."""
+    batch: list[Candidate] = []
+    size = 0
+    for candidate in candidates:
+        size += _size(candidate)
+        if batch and size > BLOCK_BYTES_MAX:
+            break
+        batch.append(candidate)
+    return batch
 
 
 def _size(candidate: Candidate) -> int:

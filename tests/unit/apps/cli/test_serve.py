@@ -29,6 +29,12 @@ def test_a_port_that_is_taken_is_refused_before_an_address_is_shown(what, taken_
     assert not list(tmp_path.iterdir())
 
 
+def test_only_the_demo_can_do_without_validators(tmp_path):
+    (port,) = free_ports("127.0.0.1", 1)
+    done = call("serve", "sonnfeld", "--no-validators", "--port", port, cwd=tmp_path)
+    assert (done.code, "--no-validators" in done.err, list(tmp_path.iterdir())) == (2, True, [])
+
+
 @pytest.mark.parametrize(
     ("what", "message"),
     [

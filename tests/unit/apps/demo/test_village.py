@@ -12,7 +12,7 @@ from itertools import pairwise
 import pytest
 from tests.support.searches import search
 from tests.support.site_client import connect
-from tests.support.small_village import HOMES, shrink_village
+from tests.support.small_village import FAULT_PATHS, HOMES, found_village, shrink_village
 from tests.support.trading_community import run
 
 from gridpact.apps.demo.processes import Village
@@ -28,13 +28,16 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, SETTINGS, Office
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.certificates import read_certificates
 from gridpact.core.errors import InputError
 from gridpact.core.model import SlotState
-from gridpact.lab.demo_village.founding import found_village
 from gridpact.lab.demo_village.history import write_history
-from gridpact.lab.demo_village.village import TRADING_DAY, ZONE, list_households
+from gridpact.lab.demo_village.village import FIRST_TRADING_DAY, TRADING_DAY, ZONE, list_households
 from gridpact.ledger.days.trading import TradedDay, traded_key
+from gridpact.ledger.rules.grid_limits import has_grid_limits
 from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.timetable import schedule_key
+from gridpact.operations.certificates import find_last_final_day
 from gridpact.simulation.scenario import simbench
 
 SELLER = "m3"
@@ -44,8 +47,8 @@ def at(hour, minute=0):
     return int(datetime(2026, 6, 30, tzinfo=ZONE).timestamp()) + 3600 * hour + 60 * minute
 
 
-def list_slots(folder, member):
-    return Office.open(folder).value(traded_key(member, MARKET, str(TRADING_DAY)), TradedDay).slots
+def list_slots(folder, member, day=TRADING_DAY):
+    return Office.open(folder).value(traded_key(member, MARKET, str(day)), TradedDay).slots
 
 
 @pytest.fixture(scope="module")
@@ -53,7 +56,7 @@ def founded(tmp_path_factory):
     """The village's node, and a copy of its folder at 8 o'clock."""
     parent = tmp_path_factory.mktemp("demo")
     with shrink_village():
-        node = found_village(parent / "running", 0, 8)
+        node = found_village(parent / "running", 8)
         yield node, shutil.copytree(parent / "running", parent / "copy")
 
 
@@ -127,6 +130,20 @@ def test_the_same_folder_has_no_guests_if_it_is_served_as_a_community(folder):
     site.accounts.close()
 
 
+@pytest.mark.parametrize("path", FAULT_PATHS)
+def test_a_demo_without_validators_has_nothing_to_break(client, path):
+    assert client.post(path).status_code == 404
+
+
+def test_the_first_day_is_final_with_certificates_and_carbon(folder):
+    view = Office.open(folder).view
+    assert find_last_final_day(view.value(schedule_key(MARKET))) == str(FIRST_TRADING_DAY)
+    accounts = [read_certificates(view, f"m{n}", "2026-06") for n in range(1, HOMES + 1)]
+    assert sum(account.matched_wh > 0 for account in accounts) > HOMES / 2
+    assert has_grid_limits(view, MARKET)
+    assert view.keys("carbon/")
+
+
 def test_a_meter_shows_the_sum_of_its_readings(folder, client):
     slots = list_slots(folder, SELLER)
     assert client.get(f"/api/homes/{SELLER}/meter").json() == {
@@ -155,7 +172,7 @@ def test_a_guests_limit_trades_and_is_invoiced_after_the_history(founded):
     folder = node.folder
     write_history(folder)
     office = Office.open(folder)
-    assert office.issued_periods() == {"2026-03", "2026-04"}
+    assert office.issued_periods() == {"2026-04"}
     assert Counter(due.item.due for due in dues(office)) == {date(2026, 5, 18): 4}
     assert len(list_unmatched(office)) == 1
 
@@ -168,7 +185,8 @@ def test_a_guests_limit_trades_and_is_invoiced_after_the_history(founded):
     assert (silent.start_s, silent.estimated) == (at(8, 45), 1)
     asyncio.run(node.run_until(at(26)))
     assert not any(slot.bought_wh for slot in list_slots(folder, "m1") if slot.start_s > at(8, 15))
-    sold_wh = sum(slot.sold_wh for slot in list_slots(folder, SELLER))
+    slots = [*list_slots(folder, SELLER, FIRST_TRADING_DAY), *list_slots(folder, SELLER)]
+    sold_wh = sum(slot.sold_wh for slot in slots)
 
     for period in ("2026-05", "2026-06"):
         run("community", "close", folder, period)

@@ -25,6 +25,7 @@ from tests.support import contract_market, sepa_office, trading_invoices
 from tests.support.community_folder import KEY, day_file, unlock
 from tests.support.searches import cases, search, sized
 from tests.support.site_client import connect
+from tests.support.small_village import FAULT_PATHS
 from tests.support.waiting import HANG_S
 
 from gridpact.apps.sites.folder import open_site
@@ -466,7 +467,7 @@ def test_the_table_lists_every_route_of_an_organisers_market(tmp_path):
 
 
 def test_a_real_community_has_no_guests(server):
-    for url in ("/demo/office", "/demo/auditor", "/homes/m1"):
+    for url in ("/demo/office", "/demo/auditor", "/homes/m1", *FAULT_PATHS):
         assert server.send("visitor", "POST", url).status_code == 404
     for url in ("/demo", "/api/homes/m1/meter"):
         assert server.send("visitor", "GET", url).status_code == 404

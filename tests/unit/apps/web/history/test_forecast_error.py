@@ -4,11 +4,10 @@ from datetime import date, datetime, timedelta
 
 import numpy as np
 from tests.support.searches import search
-from tests.support.small_village import shrink_village
+from tests.support.small_village import found_village, shrink_village
 
 from gridpact.apps.web.data.forecast import forecast
 from gridpact.energy.tables.calendar import days_between
-from gridpact.lab.demo_village.founding import found_village
 from gridpact.lab.demo_village.history import write_history
 from gridpact.lab.demo_village.village import ZONE
 
@@ -28,11 +27,11 @@ def measure_hours(history, day):
 @search
 def test_the_forecast_beats_the_same_hour_yesterday(tmp_path, open_folder):
     with shrink_village():
-        path = found_village(tmp_path / "village", 0, 5).folder
+        path = found_village(tmp_path / "village", 5).folder
         write_history(path)
     folder = open_folder(path, is_demo=True)
     errors, naive_errors, shares = [], [], []
-    for day in days_between(date(2026, 3, 15), date(2026, 6, 29)):
+    for day in days_between(date(2026, 4, 15), date(2026, 6, 29)):
         actual, before = (measure_hours(folder.history, day - timedelta(days=n)) for n in (0, 1))
         expected = forecast(folder, datetime(day.year, day.month, day.day, tzinfo=ZONE))
         times = {hour: datetime.fromtimestamp(hour.start_s, ZONE) for hour in expected.hours}

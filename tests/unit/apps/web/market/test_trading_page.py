@@ -9,6 +9,7 @@ from datetime import datetime
 import pytest
 from tests.support import trading_community as small
 from tests.support.site_client import connect
+from tests.support.small_village import found_village
 from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import run, scenario_in, with_feeder
 
@@ -19,7 +20,6 @@ from gridpact.apps.web.market.auction import read_auction
 from gridpact.core.codec import decode
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import Phase, SharedEnergy, Side, SlotState
-from gridpact.lab.demo_village.founding import found_village
 from gridpact.lab.demo_village.village import ZONE, list_households
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.operations.view import read_ledger
@@ -45,7 +45,7 @@ def read_text(client, path="/"):
 @pytest.fixture(scope="module")
 def village(tmp_path_factory):
     folder = tmp_path_factory.mktemp("market") / "village"
-    found_village(folder, 0, 8)
+    found_village(folder, 8)
     return folder
 
 

@@ -22,7 +22,7 @@ from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Callable
 
     from litestar import Litestar
 
@@ -45,20 +45,21 @@ class InboxWatcher:
         self._fetched_s = 0.0
 
     @asynccontextmanager
-    async def running(self, _: Litestar) -> AsyncIterator[None]:
+    async def running(self, app: Litestar) -> AsyncIterator[None]:
         """Watch while the server runs. Shutdown waits for an import that has begun."""
         stop = asyncio.Event()
-        task = asyncio.create_task(self._watch(stop))
+        task = asyncio.create_task(self._watch(stop, app.state.site.is_preparing))
         try:
             yield
         finally:
             stop.set()
             await task
 
-    async def _watch(self, stop: asyncio.Event) -> None:
+    async def _watch(self, stop: asyncio.Event, is_preparing: Callable[[], bool]) -> None:
         while not stop.is_set():
             try:
-                if self._jobs.can_write:  # The office may unlock the server at any time.
+                # The office may unlock the server at any time. A demo's history holds the lock.
+                if self._jobs.can_write and not is_preparing():
                     await self.poll(time.time())
                     await self.bill_final_days()
                     await sync_to_thread(self.fetch_mail, time.time())

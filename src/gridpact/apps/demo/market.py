@@ -1,0 +1,31 @@
+"""The demo's process that founds the village, and then runs its duties, agents and meters."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import ExitStack
+from typing import TYPE_CHECKING
+
+from gridpact.community.actions.anchoring import follow_ledger
+from gridpact.community.actions.backups.copier import follow_records
+from gridpact.community.office import KEY
+from gridpact.lab.demo_village.founding import create_village
+from gridpact.lab.demo_village.opening import open_market
+from gridpact.node.signer.keyfile import unlock
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+def run(folder: Path, speed: str, begin_hour: str, parent: str) -> None:
+    """Run the market; a village has validators if it has the address of a parent chain."""
+    create_village(folder, int(speed), int(begin_hour), has_validators=bool(parent), parent=parent)
+    print("created", flush=True)  # noqa: T201 - read by the parent process
+    service = asyncio.run(open_market(folder, int(begin_hour)))
+    print("founded", flush=True)  # noqa: T201
+    with ExitStack() as stack:
+        if parent:
+            key = unlock(folder / KEY)
+            stack.enter_context(follow_ledger(folder))
+            stack.enter_context(follow_records(folder, lambda: key))
+        asyncio.run(service.run_forever())

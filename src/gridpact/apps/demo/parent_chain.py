@@ -1,0 +1,51 @@
+"""The demo's process that keeps the region's parent chain, on which the village anchors."""
+
+from __future__ import annotations
+
+import time
+from threading import Thread
+from typing import TYPE_CHECKING
+
+from gridpact.apps.demo.validator import FOUNDED
+from gridpact.apps.sites.folder import open_site
+from gridpact.apps.web.duties import add_duties
+from gridpact.apps.web.server import Place, serve
+from gridpact.community.actions.anchoring import anchor_now, build_request
+from gridpact.community.actions.parent_chain import create_parent_chain
+from gridpact.community.actions.voting import submit_proposal
+from gridpact.community.views.market import Consortium
+from gridpact.community.views.proposals import ProposalDraft
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.node.client.parent import ParentError
+from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.signer.keyfile import unlock
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+POLL_S = 0.5
+
+
+def run(folder: Path, port: str, speed: str) -> None:
+    """Found the parent chain, and serve it as `gridpact serve` does."""
+    region = folder.with_name("region")
+    create_parent_chain(region, Consortium())
+    site = add_duties(open_site(region))
+    Thread(target=_anchor_daily, args=(folder, region, int(speed)), daemon=True).start()
+    serve(site, Place(port=int(port)))
+
+
+def _anchor_daily(folder: Path, region: Path, speed: int) -> None:
+    """Admit the village, and anchor it each market day; its node would wait for a real day."""
+    while not folder.with_name(FOUNDED).exists():
+        time.sleep(POLL_S)
+    while True:
+        try:
+            request = build_request(folder, folder.name)
+            break
+        except ParentError:  # The server is still starting.
+            time.sleep(POLL_S)
+    submit_proposal(region, unlock(region / DUTY_KEY), ProposalDraft(communities=[request]))
+    while True:
+        anchor_now(folder)
+        time.sleep(SECONDS_PER_DAY / speed)

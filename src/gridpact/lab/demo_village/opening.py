@@ -1,0 +1,127 @@
+"""Fast trading of the village's first day and of the next morning, before it goes live."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import AsyncExitStack, nullcontext
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from gridpact.community.agents import office_agents
+from gridpact.community.office import KEY
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.energy.tables.calendar import midnight_s
+from gridpact.lab.demo_village.admission import admit_households
+from gridpact.lab.demo_village.engines import start_founding_engine
+from gridpact.lab.demo_village.founding import OPENING_S, compute_begin_s
+from gridpact.lab.demo_village.meters import SimulatedMeters
+from gridpact.lab.demo_village.village import FIRST_TRADING_DAY, TRADING_DAY, ZONE
+from gridpact.ledger.rules.transactions import PlaceOrder
+from gridpact.node.duty_key import open_duty_author
+from gridpact.node.engine.clock import compute_market_time_s, is_stepped
+from gridpact.node.rpc import LocalApi, rpc_socket_path
+from gridpact.node.rpc.server import build_status
+from gridpact.node.signer.keyfile import unlock
+from gridpact.operations.clocks import SteppedClock
+from gridpact.operations.duty import Request
+from gridpact.operations.loop import Loop
+from gridpact.operations.roles import assign_duties
+from gridpact.operations.service import NodeService
+from gridpact.operations.view import StateView
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from gridpact.ledger.rules.genesis import Genesis
+    from gridpact.operations.duty import Context, Duty
+
+SUNRISE_S, SUNSET_S = 5 * SECONDS_PER_HOUR, 20 * SECONDS_PER_HOUR
+"""Outside these times of day, the founding's slots lapse. They have nothing to sell anyway."""
+MORNING_S = 8
+"""Real seconds for trading the last morning and for starting the nodes."""
+_FIRST_DAY_S, _DAY_S = midnight_s(FIRST_TRADING_DAY, ZONE), midnight_s(TRADING_DAY, ZONE)
+
+
+@dataclass(slots=True)
+class _OpeningOrders:
+    """A member's agent limited to one round of orders, for the slots that start in a range.
+
+    Orders take most of the founding's time, so the node sends the others when the pages are open.
+    """
+
+    agent: Duty
+    starts_s: range
+    has_ordered: bool = False
+
+    def __call__(self, context: Context) -> Iterator[Request]:
+        for step in () if self.has_ordered else self.agent(context):
+            if not isinstance(step, Request):
+                continue
+            self.has_ordered |= isinstance(step.body, PlaceOrder)
+            if not isinstance(step.body, PlaceOrder) or step.body.slot_start_s in self.starts_s:
+                yield step
+
+
+async def open_market(folder: Path, begin_hour: int) -> NodeService:
+    """Admit the members and trade until the demo begins; return the node that goes on from there.
+
+    Any validators must be started only afterwards.
+    """
+    key = unlock(folder / KEY)
+    async with AsyncExitStack() as stack:
+        engine = await stack.enter_async_context(start_founding_engine(folder))
+        engine.time_s = OPENING_S
+        view = StateView(engine.application.genesis, engine.application.state)
+        operator = open_duty_author(folder, engine.application.state.entries)
+        # The office writes through this socket, or its blocks would carry the rehearsal's time.
+        server = LocalApi(engine, partial(build_status, engine, operator.party))
+        stack.push_async_callback(server.close)
+        await server.start(rpc_socket_path(folder))
+        await asyncio.to_thread(admit_households, folder, key)
+        clock = SteppedClock(OPENING_S, partial(setattr, engine, "time_s"))
+        build_loop = partial(Loop, engine, partial(nullcontext, view), clock, strict=True)
+        # Only a running validator may confirm an election, which says that it is able to vote.
+        assigned = assign_duties(folder, view.genesis, operator)
+        duties = [duty for duty in assigned if not duty.name.startswith("election")]
+        agents = office_agents(folder, key)
+        meters = SimulatedMeters(folder, view.genesis.markets[0], key, operator)
+
+        async def skip_to(time_s: int) -> None:
+            """Do the duties at a later time, so that the slots in between lapse at once."""
+            clock.jump_to(max(clock.time_s, time_s))
+            await build_loop(lambda _: duties).run(clock.time_s)
+
+        async def trade(first_s: int, last_s: int, until_s: int) -> None:
+            """Trade the slots that start from `first_s` to `last_s`, and stop at `until_s`."""
+            await skip_to(min(first_s - SECONDS_PER_HOUR, until_s))
+            starts_s = range(first_s, last_s + 1)
+            early = [replace(a, duty=_OpeningOrders(a.duty, starts_s)) for a in agents(view)]
+            await build_loop(lambda _: early + duties).run(clock.time_s)
+            await build_loop(lambda _: duties).run(min(last_s, until_s))
+            # The meters join last, because one report of all slots is faster than one for each.
+            clock.jump_to(until_s)
+            await build_loop(meters, lambda _: duties).run(until_s)
+
+        await skip_to(OPENING_S)
+        await trade(_FIRST_DAY_S + SUNRISE_S, _FIRST_DAY_S + SUNSET_S, _DAY_S)
+        # Finishing the first day takes long, so the clock is read only afterwards.
+        await skip_to(min(_DAY_S + SUNRISE_S, compute_begin_s(begin_hour)) - SECONDS_PER_HOUR)
+        begin_s = _choose_begin_s(view.genesis, begin_hour)
+        await trade(_DAY_S + SUNRISE_S, begin_s + SECONDS_PER_HOUR, begin_s)
+    return NodeService(folder, agents, meters)
+
+
+def _choose_begin_s(genesis: Genesis, begin_hour: int) -> int:
+    """Return the market time up to which the founder trades.
+
+    The rehearsal's clock was set before the founding, which may be faster or slower than expected.
+    The founder meets that clock if it is within an hour of the wanted time.
+    """
+    wanted_s = compute_begin_s(begin_hour)
+    if is_stepped(genesis):
+        return wanted_s
+    clock_s = compute_market_time_s(genesis, time.time() + MORNING_S)
+    return max(_DAY_S, wanted_s - SECONDS_PER_HOUR, min(clock_s, wanted_s + SECONDS_PER_HOUR))

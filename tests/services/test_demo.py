@@ -1,0 +1,197 @@
+"""`gridpact serve --demo` with its five validators, broken by a guest in the browser."""
+
+from __future__ import annotations
+
+import base64
+import os
+import subprocess
+import time
+from contextlib import suppress
+from pathlib import Path
+
+import httpx
+import pytest
+from tests.support.keyboard_user import list_barriers
+from tests.support.small_village import PROGRAM
+from tests.support.waiting import HANG_S
+
+from gridpact.community.agents import open_author
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import KEY, LEDGER, MARKET, Office
+from gridpact.community.views.anchoring import compare_with_anchors, read_contact
+from gridpact.core.codec import sha256
+from gridpact.core.model import Phase, Side, Verdict
+from gridpact.lab.demo_village.founding import locate_validators
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.rules.elections import get_weights
+from gridpact.ledger.rules.timetable import list_plans
+from gridpact.ledger.rules.transactions import Kind, OrderPayload, PlaceOrder
+from gridpact.node.rpc.node_state import request_node_state
+from gridpact.node.runtime.ports import free_ports
+from gridpact.node.signer.keyfile import unlock
+from gridpact.node.transactions.signing import TransactionRequest, sign_transaction
+from gridpact.node.verification.audit import audit_ledger
+from gridpact.operations.view import read_ledger
+
+ROOT = Path(__file__).parents[2]
+
+
+def wait_until(condition, pause_s=0.3):
+    """Poll without an event loop, because the browser occupies that of this thread."""
+    deadline = time.monotonic() + 2 * HANG_S
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(pause_s)
+
+
+class Demo:
+    """A running demo, and the orders that it has acknowledged to a member's program."""
+
+    def __init__(self, temporary: Path, *options: str) -> None:
+        (port,) = free_ports("127.0.0.1", 1)
+        self.temporary, self.address = temporary, f"http://127.0.0.1:{port}"
+        command = [*PROGRAM, "gridpact", "serve", "--demo", "--port", str(port), *options]
+        environment = os.environ | {"TMPDIR": str(temporary)}
+        self.server = subprocess.Popen(command, cwd=ROOT, env=environment)
+        self.acknowledged: list[bytes] = []
+
+    def is_up(self) -> bool:
+        assert self.server.poll() is None
+        with suppress(httpx.TransportError):
+            return httpx.get(self.address, timeout=HANG_S, trust_env=False).is_success
+        return False
+
+    @property
+    def folder(self) -> Path:
+        return next(self.temporary.glob("gridpact-demo-*/sonnfeld"))
+
+    def list_processes(self) -> list[str]:
+        """Return the command lines of all processes that name a file of the demo."""
+        commands = []
+        for path in Path("/proc").glob("[0-9]*/cmdline"):
+            with suppress(OSError):
+                commands.append(path.read_text(errors="replace"))
+        return [command for command in commands if f"{self.temporary}/gridpact-demo-" in command]
+
+    def place_order(self) -> bool:
+        """Bid for the last open slot over HTTP; return whether the order was acknowledged."""
+        author = open_author(read_people(self.folder)[0], unlock(self.folder / KEY))
+        with read_ledger(self.folder / LEDGER) as view:
+            chain, nonce = genesis_hash(view.genesis), view.party(author.party).nonce + 1
+            *_, plan = list_plans(view, view.genesis.markets[0])
+            body = PlaceOrder(MARKET, list(plan.list_waiting(Phase.CLOSED))[-1])
+        order = OrderPayload(Side.BID, 150_000, 10, 150_000, 0)
+        request = TransactionRequest(author, Kind.ORDER, body, order)
+        envelope, payload = sign_transaction(chain, request, nonce)
+        signed = {"envelope": envelope, "payload": payload}
+        response = httpx.post(
+            f"{self.address}/api/ledger/transactions",
+            json={"transactions": [{k: base64.b64encode(v).decode() for k, v in signed.items()}]},
+            timeout=HANG_S,
+            trust_env=False,
+        )
+        # The member's agent may have taken the nonce.
+        if response.is_success and response.json()["outcomes"][0]["verdict"] == "accepted":
+            self.acknowledged.append(sha256(envelope))
+            return True
+        return False
+
+    def has_all_orders(self, home: Path) -> bool:
+        with read_ledger(home / LEDGER) as view:
+            stored = [view.store.find_transaction(order) for order in self.acknowledged]
+        return all(entry and entry[1].verdict == Verdict.ACCEPTED for entry in stored)
+
+
+@pytest.fixture
+def start_demo(tmp_path):
+    demos = []
+
+    def start(*options):
+        demos.append(Demo(tmp_path, *options))
+        wait_until(demos[-1].is_up, pause_s=1)
+        return demos[-1]
+
+    yield start
+    for demo in demos:
+        demo.server.kill()
+        demo.server.wait()
+
+
+def test_without_validators_the_demo_trades_and_ends_with_its_server(start_demo):
+    demo = start_demo("--no-validators")
+    assert locate_validators(demo.folder) == {}
+    wait_until(demo.place_order)
+    demo.server.terminate()
+    demo.server.wait()
+    assert (demo.list_processes(), list(demo.temporary.glob("gridpact-demo-*"))) == ([], [])
+
+
+def test_a_guest_tries_to_break_the_ledger(start_demo, browser):
+    demo = start_demo()
+    homes = locate_validators(demo.folder)
+    page = browser.new_page(viewport={"width": 390, "height": 900})
+    page.goto(f"{demo.address}/network")
+
+    def press(button):
+        with page.expect_navigation():
+            page.click(f"#{button}")
+
+    def read_height():
+        return int(page.get_attribute("[data-height]", "data-height"))
+
+    def see(selector):
+        page.locator(selector).first.wait_for(state="attached")
+        assert list_barriers(page) == []
+        assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+
+    def has_unequal_votes():
+        with read_ledger(demo.folder / LEDGER) as view:
+            return len(set(get_weights(view.genesis, view)[1].values())) > 1
+
+    wait_until(has_unequal_votes)
+    wait_until(demo.place_order)
+
+    press("switch-bank")
+    see("li[data-validator=bank][data-state=offline]")
+    height = read_height()
+    wait_until(demo.place_order)
+    wait_until(lambda: read_height() > height, pause_s=1)
+    see("[data-outcome=running]")
+
+    # Any two validators lack a quorum, whatever their weights.
+    press("switch-utility")
+    press("switch-town")
+    see("[data-outcome=paused]")
+    see("[data-ledger-state=waiting]")
+    assert not demo.place_order()
+
+    for name in ("bank", "utility", "town"):
+        press(f"switch-{name}")
+    wait_until(demo.place_order)
+    wait_until(lambda: all(map(demo.has_all_orders, homes.values())))
+    assert len(demo.acknowledged) == 3
+
+    page.click("#try-signature")
+    press("sign-twice")
+    see("[data-ban=cooperative][data-reason=double-signing]")
+    see("[data-outcome=banned]")
+    assert request_node_state(homes["town"]).double_signers == ("cooperative",)
+
+    page.click("#try-edit")
+    press("edit-block")
+    see("[data-outcome=found]")
+    edited = page.get_attribute("[data-edited]", "data-edited")
+    verdict = page.text_content("[data-outcome=found]")
+    assert (f" {edited} " in verdict, "Town" in verdict) == (True, True)
+    press("edit-block")  # The same button undoes the edit.
+
+    # The outage has only delayed the history and the anchor.
+    wait_until(lambda: Office.open(demo.folder).issued_periods() == {"2026-04"}, pause_s=2)
+    contact = read_contact(demo.folder, Office.open(demo.folder).settings.parent)
+    assert compare_with_anchors(demo.folder, contact).latest
+    assert audit_ledger(homes["town"] / LEDGER).violations == []
+
+    assert len(demo.list_processes()) >= 12  # validators, signers, market and parent chain
+    demo.server.kill()
+    wait_until(lambda: not demo.list_processes())
+    page.close()
