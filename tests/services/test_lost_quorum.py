@@ -53,13 +53,20 @@ def test_steps_that_lose_the_quorum_take_effect_once(tmp_path, engine, request):
             community.apply(action, request_id=request_id)
         return caught.value.problems[0].code or str(caught.value)
 
+    def repeat(action):
+        try:
+            community.apply(action)  # It races with the transactions of the first attempt.
+        except outages.NodeDownError as error:
+            assert error.problems[0].code == "ledger_changed"  # noqa: PT017 - either may win
+            community.apply(action)
+
     def signal_partners(number):
         for home in partners[1:]:
             processes.send_signal(home.name, number)
 
     def is_ready():
         state = request_node_state(folder)
-        return state and state.is_well and "office" not in state.senders
+        return state and state.is_well
 
     @contextmanager
     def freeze_partners_at_next_write():
@@ -86,11 +93,7 @@ def test_steps_that_lose_the_quorum_take_effect_once(tmp_path, engine, request):
             with freeze_partners_at_next_write():
                 assert fail(action) == "commit_pending"
                 assert fail(action) == "no_quorum"
-            try:
-                community.apply(action)  # It races with the transactions of the first attempt.
-            except outages.NodeDownError as error:
-                assert error.problems[0].code == "ledger_changed"  # noqa: PT017 - either may win
-                community.apply(action)
+            repeat(action)
         invoices = community.list_invoices()
         assert sorted(row.name for row in invoices) == ["Ruth", "Silas"]
         [invoice] = (row for row in invoices if row.name == "Ruth")
@@ -98,8 +101,7 @@ def test_steps_that_lose_the_quorum_take_effect_once(tmp_path, engine, request):
         with freeze_partners_at_next_write():
             assert fail(payment, "cash") == "ledger_behind"
         assert community.apply(payment, request_id="cash").is_repeated
-        processes.wait_until(is_ready)
-        community.apply(BookPayments())
+        repeat(BookPayments())
     office = Office.open(folder)
     assert community.summarize_money("m1").owed_cents == invoice.open_cents - 100 > 0
     balance_nano = office.value(account_key("m1"), Account).available_nano

@@ -30,6 +30,7 @@ def lock_folder(folder: Path, on_wait: Callable[[], None] = lambda: None) -> Ite
     Raises:
         InputError: that program has not finished within `LOCK_WAIT_S`.
     """
+    _observe_node(folder)
     deadline = time.monotonic() + LOCK_WAIT_S
     with (folder / LOCK).open("ab") as file:
         if not take_lock(file.fileno()):
@@ -40,8 +41,12 @@ def lock_folder(folder: Path, on_wait: Callable[[], None] = lambda: None) -> Ite
                         "another command is changing this community; try again when it has finished"
                     )
                     raise InputError([Problem(str(folder), text)])
-                # The holder may wait for a quorum. Then this program need not wait for it again.
-                if runs_by_itself(folder / LEDGER):
-                    find_outage(folder)
+                _observe_node(folder)
                 time.sleep(0.1)
         yield
+
+
+def _observe_node(folder: Path) -> None:
+    """Start timing an outage now, so that a wait for the lock and one for a quorum overlap."""
+    if runs_by_itself(folder / LEDGER):
+        find_outage(folder)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import shlex
 import time
-from collections.abc import Coroutine
+from collections.abc import Coroutine, Sequence
 from enum import Enum, auto
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
@@ -96,19 +96,26 @@ def find_outage(home: Path) -> Outage | None:
 
 
 async def await_node(
-    home: Path, request: Coroutine[Any, Any, Result], *, submits: bool = False
+    home: Path,
+    request: Coroutine[Any, Any, Result],
+    *,
+    submits: bool = False,
+    others: Sequence[Path] = (),
 ) -> Result:
     """Await a request to a folder's node, unless an outage lasts too long.
 
     Args:
         submits: whether the request submits transactions.
+        others: the folders of nodes to which the request fails over; all must have an outage.
     Raises:
         NodeDownError: the request was given up; a `CommitPendingError` if it submits.
     """
     task, delay_s = asyncio.create_task(request), FIRST_POLL_S
     try:
         while not (await asyncio.wait({task}, timeout=delay_s))[0]:
-            if (outage := await asyncio.to_thread(find_outage, home)) and not task.done():
+            polls = (asyncio.to_thread(find_outage, folder) for folder in (home, *others))
+            outage, *rest = await asyncio.gather(*polls)
+            if outage and all(rest) and not task.done():
                 raise explain_outage(home, outage, is_sent=submits)
             delay_s = min(2 * delay_s, POLL_S)
         return task.result()

@@ -98,28 +98,27 @@ def load(
     Example: `gridpact lab load-test out/devnet --orders 50000`
     """
     from gridpact.lab.load import find_network, put_load, workload_of
+    from gridpact.node.client.outages import await_node
 
     devnet = find_network(network)
+    home, *others = devnet.homes.values()
 
     async def run() -> dict[str, object]:
         from gridpact.node.rpc import RemoteEngine
 
         engine = await _connect_with_timeout(RemoteEngine.connect(devnet.sockets), network)
         try:
-            if not (await engine.status()).leader:
-                text = (
-                    "no leader yet: committing requires validators with more than half of the "
-                    "voting weight"
-                )
-                typer.echo(text, err=True)
-            workload = await workload_of(devnet, engine)
+            workload = await await_node(
+                home, workload_of(devnet, engine), submits=True, others=others
+            )
             if workload.room() < orders:
                 text = (
                     f"this network has capacity for {workload.room()} more orders, not {orders}; "
                     "create a new one"
                 )
                 raise InputError([Problem("--orders", text)])
-            result = await put_load(engine, workload.orders(orders), clients=clients, batch=batch)
+            test = put_load(engine, workload.orders(orders), clients=clients, batch=batch)
+            result = await await_node(home, test, submits=True, others=others)
         finally:
             await engine.close()
         return {
