@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 import os
 import subprocess
 import time
@@ -10,22 +9,25 @@ from contextlib import suppress
 from pathlib import Path
 
 import httpx
+import msgspec
 import pytest
 from tests.support.keyboard_user import list_barriers
 from tests.support.small_village import PROGRAM
 from tests.support.waiting import HANG_S
 
+from gridpact.apps.web.api.ledger import SignedTransaction, Transactions
 from gridpact.community.agents import open_author
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.views.anchoring import compare_with_anchors, read_contact
 from gridpact.core.codec import sha256
-from gridpact.core.model import Phase, Side, Verdict
+from gridpact.core.model import Side, SlotOrders, Verdict
 from gridpact.lab.demo_village.founding import locate_validators
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.elections import get_weights
+from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.timetable import list_plans
-from gridpact.ledger.rules.transactions import Kind, OrderPayload, PlaceOrder
+from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload, PlaceOrder
 from gridpact.node.rpc.node_state import request_node_state
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.keyfile import unlock
@@ -74,25 +76,31 @@ class Demo:
         return [command for command in commands if f"{self.temporary}/gridpact-demo-" in command]
 
     def place_order(self) -> bool:
-        """Bid for the last open slot over HTTP; return whether the order was acknowledged."""
+        """Bid for a late slot over HTTP; return whether the order was acknowledged."""
         author = open_author(read_people(self.folder)[0], unlock(self.folder / KEY))
         with read_ledger(self.folder / LEDGER) as view:
-            chain, nonce = genesis_hash(view.genesis), view.party(author.party).nonce + 1
+            chain, nonce = genesis_hash(view.genesis), view.party(author.party).nonce
             *_, plan = list_plans(view, view.genesis.markets[0])
-            body = PlaceOrder(MARKET, list(plan.list_waiting(Phase.CLOSED))[-1])
+            start_s = plan.starts[-1 - len(self.acknowledged)]
+            stored = view.get(position_key("orders", author.party, MARKET, start_s), SlotOrders)
+        # A member has one order in each slot, so that of its agent makes way.
+        requests = [
+            TransactionRequest(author, Kind.CANCEL, CancelOrder(MARKET, start_s, old.nonce), None)
+            for old in (stored.orders if stored else ())
+        ]
         order = OrderPayload(Side.BID, 150_000, 10, 150_000, 0)
-        request = TransactionRequest(author, Kind.ORDER, body, order)
-        envelope, payload = sign_transaction(chain, request, nonce)
-        signed = {"envelope": envelope, "payload": payload}
+        requests.append(TransactionRequest(author, Kind.ORDER, PlaceOrder(MARKET, start_s), order))
+        signed = [sign_transaction(chain, item, n) for n, item in enumerate(requests, nonce + 1)]
+        body = Transactions([SignedTransaction(*pair) for pair in signed])
         response = httpx.post(
             f"{self.address}/api/ledger/transactions",
-            json={"transactions": [{k: base64.b64encode(v).decode() for k, v in signed.items()}]},
+            json=msgspec.to_builtins(body),
             timeout=HANG_S,
             trust_env=False,
         )
-        # The member's agent may have taken the nonce.
-        if response.is_success and response.json()["outcomes"][0]["verdict"] == "accepted":
-            self.acknowledged.append(sha256(envelope))
+        # The agent may also have taken the nonce.
+        if response.is_success and response.json()["outcomes"][-1]["verdict"] == "accepted":
+            self.acknowledged.append(sha256(signed[-1][0]))
             return True
         return False
 
@@ -175,7 +183,7 @@ def test_a_guest_tries_to_break_the_ledger(start_demo, browser):
     press("sign-twice")
     see("[data-ban=cooperative][data-reason=double-signing]")
     see("[data-outcome=banned]")
-    assert request_node_state(homes["town"]).double_signers == ("cooperative",)
+    assert set(request_node_state(homes["town"]).double_signers) == {"cooperative"}
 
     page.click("#try-edit")
     press("edit-block")

@@ -6,7 +6,6 @@ import os
 import shutil
 import sys
 import time
-from importlib import import_module
 from pathlib import Path
 from threading import Thread
 
@@ -27,7 +26,23 @@ def _exit_with_parent(part: str, folder: Path) -> None:
 def _run(part: str, folder: Path, *arguments: str) -> None:
     Thread(target=_exit_with_parent, args=(part, folder), daemon=True).start()
     tune_process()
-    import_module(f"gridpact.apps.demo.{part}").run(folder, *arguments)
+    # Each process imports only its own code.
+    if part == "market":
+        from gridpact.apps.demo.market import run_market
+
+        run_market(folder, *arguments)
+    elif part == "validator":
+        from gridpact.apps.demo.validator import run_validator
+
+        run_validator(folder, Path(arguments[0]))
+    elif part == "parent_chain":
+        from gridpact.apps.demo.parent_chain import run_parent_chain
+
+        run_parent_chain(folder, *map(int, arguments))
+    else:
+        from gridpact.apps.demo.history import complete_village
+
+        complete_village(folder)
 
 
 if __name__ == "__main__":

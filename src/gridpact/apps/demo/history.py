@@ -4,20 +4,27 @@ from __future__ import annotations
 
 import math
 import os
+import time
 from typing import TYPE_CHECKING
 
 from gridpact.lab.demo_village.founding import locate_validators
 from gridpact.lab.demo_village.history import name_deputy, write_history
 from gridpact.node.client import outages
+from gridpact.node.client.submission import read_peer_status
 
 if TYPE_CHECKING:
     from pathlib import Path
 
+POLL_S = 0.5
 
-def run(folder: Path) -> None:
-    """Enter the past months, and let any validators name a deputy first."""
-    os.nice(10)  # the market and the pages come first
-    outages.QUORUM_S = math.inf  # A guest may switch the validators off for any time.
+
+def complete_village(folder: Path) -> None:
+    """Enter the past months, and let any validators name a deputy."""
+    os.nice(10)  # The market and the pages come first.
+    outages.QUORUM_S = outages.STOPPED_S = math.inf  # Guests may switch validators off for long.
+    # Without a running node, the first command would open the ledger itself.
+    while not ((status := read_peer_status(folder)) and status.is_well):
+        time.sleep(POLL_S)
     if homes := locate_validators(folder):
         name_deputy(homes)
     write_history(folder)

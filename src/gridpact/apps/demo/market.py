@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from contextlib import ExitStack
 from typing import TYPE_CHECKING
+
+import structlog
 
 from gridpact.community.actions.anchoring import follow_ledger
 from gridpact.community.actions.backups.copier import follow_records
@@ -17,8 +20,10 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def run(folder: Path, speed: str, begin_hour: str, parent: str) -> None:
+def run_market(folder: Path, speed: str, begin_hour: str, parent: str) -> None:
     """Run the market; a village has validators if it has the address of a parent chain."""
+    # Guests provoke rejected transactions and outages, which are no news for the terminal.
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.ERROR))
     create_village(folder, int(speed), int(begin_hour), has_validators=bool(parent), parent=parent)
     print("created", flush=True)  # noqa: T201 - read by the parent process
     service = asyncio.run(open_market(folder, int(begin_hour)))

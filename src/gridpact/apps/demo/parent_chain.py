@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from threading import Thread
 from typing import TYPE_CHECKING
@@ -26,13 +27,14 @@ if TYPE_CHECKING:
 POLL_S = 0.5
 
 
-def run(folder: Path, port: str, speed: str) -> None:
+def run_parent_chain(folder: Path, port: int, speed: int) -> None:
     """Found the parent chain, and serve it as `gridpact serve` does."""
+    os.nice(10)  # The founding and the market come first.
     region = folder.with_name("region")
     create_parent_chain(region, Consortium())
     site = add_duties(open_site(region))
-    Thread(target=_anchor_daily, args=(folder, region, int(speed)), daemon=True).start()
-    serve(site, Place(port=int(port)))
+    Thread(target=_anchor_daily, args=(folder, region, speed), daemon=True).start()
+    serve(site, Place(port=port))
 
 
 def _anchor_daily(folder: Path, region: Path, speed: int) -> None:

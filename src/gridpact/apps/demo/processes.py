@@ -11,30 +11,32 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.apps.demo.validator import FOUNDED
 from gridpact.core.errors import StoreError
-from gridpact.lab.demo_village.faults import Faults
-from gridpact.lab.demo_village.founding import locate_validators
-from gridpact.node.client.submission import read_peer_status
-from gridpact.node.devnet import Devnet
 from gridpact.node.runtime.ports import free_ports
+
+if TYPE_CHECKING:
+    from gridpact.lab.demo_village.faults import Faults
+    from gridpact.node.devnet import Devnet
 
 POLL_S = 0.1
 PROGRAM = (sys.executable, "-P", "-m", "gridpact.apps.demo")
 
 
 class Village(NamedTuple):
-    """A demo community whose node is running."""
+    """A demo community whose node is starting or running."""
 
     folder: Path
     is_preparing: Callable[[], bool]
     """Returns whether its past months are still being entered."""
     faults: Faults | None = None
     """The faults that guests can inject; None without validators."""
+    wait_for_node: Callable[[], object] = bool
+    """Returns once blocks can be committed, and raises StoreError if a process has failed."""
 
 
 @contextmanager
@@ -50,31 +52,44 @@ def run_village(
     """
     with ExitStack() as stack:
         temporary = TemporaryDirectory(prefix="gridpact-demo-", ignore_cleanup_errors=True)
-        folder, parent = Path(stack.enter_context(temporary), "sonnfeld"), ""
-        if has_validators:
-            (port,) = free_ports("127.0.0.1", 1)
-            parent = f"http://127.0.0.1:{port}"
-            stack.enter_context(_start("parent_chain", folder, port, speed))
+        folder = Path(stack.enter_context(temporary), "sonnfeld")
+        (port,) = free_ports("127.0.0.1", 1)
+        parent = f"http://127.0.0.1:{port}" if has_validators else ""
         market = stack.enter_context(_start("market", folder, speed, begin_hour, parent))
+        # The founding takes longest, so all other code is loaded while it runs.
+        from gridpact.apps.demo.validator import FOUNDED
+        from gridpact.lab.demo_village.faults import Faults
+        from gridpact.lab.demo_village.founding import locate_validators
+        from gridpact.node.devnet import Devnet
+
+        meanwhile()
         _read_progress(market, folder)  # The folders exist.
-        # The validators load their code now, and wait until the village is founded.
         validators = Devnet(list(locate_validators(folder).values()))
         validators.program = (*PROGRAM, "validator", str(folder))
         stack.callback(validators.kill)
         validators.start()
-        meanwhile()
-        _read_progress(market, folder)
+        if has_validators:
+            stack.enter_context(_start("parent_chain", folder, port, speed))
+        _read_progress(market, folder)  # The first day is traded.
         folder.with_name(FOUNDED).touch()
-        # Without a running node, the history's first command would open the ledger itself.
-        while not ((status := read_peer_status(folder)) and status.is_well):
-            if stopped := validators.stopped:
-                raise StoreError(f"{folder}: {validators.why_stopped(stopped[0])}")
-            if market.poll() is not None:
-                raise _describe_failure(folder)
-            time.sleep(POLL_S)
         history = stack.enter_context(_start("history", folder))
-        faults = Faults(validators, folder) if has_validators else None
-        yield Village(folder, lambda: history.poll() is None, faults)
+        yield Village(
+            folder,
+            lambda: history.poll() is None,
+            Faults(validators, folder) if has_validators else None,
+            partial(_wait_for_node, folder, market, validators),
+        )
+
+
+def _wait_for_node(folder: Path, market: subprocess.Popen[bytes], validators: Devnet) -> None:
+    from gridpact.node.client.submission import read_peer_status
+
+    while not ((status := read_peer_status(folder)) and status.is_well):
+        if stopped := validators.stopped:
+            raise StoreError(f"{folder}: {validators.why_stopped(stopped[0])}")
+        if market.poll() is not None:
+            raise _describe_failure(folder)
+        time.sleep(POLL_S)
 
 
 def _read_progress(market: subprocess.Popen[bytes], folder: Path) -> None:

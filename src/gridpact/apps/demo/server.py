@@ -27,7 +27,7 @@ def serve_demo(
     place: Place, speed: int, begin_hour: int, echo: Callable[[str], None], *, has_validators: bool
 ) -> None:
     """Serve the demo until SIGINT or SIGTERM, starting a new village whenever one expires."""
-    from gridpact.apps.web.server import serve
+    from gridpact.apps.web.server import build_app, run_app
 
     # By default this signal would end the process without deleting the village's folder.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
@@ -37,8 +37,10 @@ def serve_demo(
         echo("Founding the village and trading its first day; this takes under a minute.")
         with run_village(speed, begin_hour, import_pages, has_validators=has_validators) as village:
             site = open_village_site(village)
+            app = build_app(site, place)  # This is slow once the validators are busy.
+            village.wait_for_node()
             echo(f"{site.name} trades: {place.address}")
-            has_expired = serve(site, place, LIFETIME_DAYS * SECONDS_PER_DAY / speed)
+            has_expired = run_app(app, place, LIFETIME_DAYS * SECONDS_PER_DAY / speed)
             site.accounts.close()
 
 

@@ -17,9 +17,8 @@ FOUNDED = "founded"
 POLL_S = 0.1
 
 
-def run(folder: Path, own_folder: str, *_: str) -> None:
+def run_validator(folder: Path, home: Path) -> None:
     """Run a validator as `gridpact node` does, except that it can be told to sign twice."""
-    home = Path(own_folder)
     prepare_equivocation(home)
     log_as_json()
     while not folder.with_name(FOUNDED).exists():

@@ -34,7 +34,7 @@ NAME = "Sonnfeld Energie"
 PARTNERS = tuple(name for name in BACKERS_PERCENT if name != OPERATOR)
 GRID_G_PER_KWH = 363
 """Assumed emission factor of the public grid, in g of CO2 per kWh."""
-FOUNDING_S = 35
+FOUNDING_S = 30
 """Real seconds that founding usually takes; the market clock reaches its start time after them."""
 ENGINE = "score-dpos"
 ONE_WAY_MS = 120

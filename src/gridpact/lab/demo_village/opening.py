@@ -37,9 +37,10 @@ if TYPE_CHECKING:
 
     from gridpact.ledger.rules.genesis import Genesis
     from gridpact.operations.duty import Context, Duty
+    from gridpact.operations.planner import Roster
 
-SUNRISE_S, SUNSET_S = 5 * SECONDS_PER_HOUR, 20 * SECONDS_PER_HOUR
-"""Outside these times of day, the founding's slots lapse. They have nothing to sell anyway."""
+SUNRISE_S, SUNSET_S = 6 * SECONDS_PER_HOUR, 18 * SECONDS_PER_HOUR
+"""Outside these times of day, the founding's slots lapse. Their little solar energy is shared."""
 MORNING_S = 8
 """Real seconds for trading the last morning and for starting the nodes."""
 _FIRST_DAY_S, _DAY_S = midnight_s(FIRST_TRADING_DAY, ZONE), midnight_s(TRADING_DAY, ZONE)
@@ -83,32 +84,36 @@ async def open_market(folder: Path, begin_hour: int) -> NodeService:
         await asyncio.to_thread(admit_households, folder, key)
         clock = SteppedClock(OPENING_S, partial(setattr, engine, "time_s"))
         build_loop = partial(Loop, engine, partial(nullcontext, view), clock, strict=True)
-        # Only a running validator may confirm an election, which says that it is able to vote.
-        assigned = assign_duties(folder, view.genesis, operator)
-        duties = [duty for duty in assigned if not duty.name.startswith("election")]
+        duties = assign_duties(folder, view.genesis, operator)
         agents = office_agents(folder, key)
         meters = SimulatedMeters(folder, view.genesis.markets[0], key, operator)
 
-        async def skip_to(time_s: int) -> None:
-            """Do the duties at a later time, so that the slots in between lapse at once."""
+        async def run(until_s: int, *rosters: Roster, without: tuple[str, ...] = ()) -> None:
+            # Only a running validator may confirm an election, which says that it can vote.
+            due = [duty for duty in duties if not duty.name.startswith(("election", *without))]
+            await build_loop(*rosters, lambda _: due).run(until_s)
+
+        async def skip_to(time_s: int, *rosters: Roster, without: tuple[str, ...] = ()) -> None:
+            """Do the work of a later time at once; the slots in between lapse."""
             clock.jump_to(max(clock.time_s, time_s))
-            await build_loop(lambda _: duties).run(clock.time_s)
+            await run(clock.time_s, *rosters, without=without)
 
         async def trade(first_s: int, last_s: int, until_s: int) -> None:
             """Trade the slots that start from `first_s` to `last_s`, and stop at `until_s`."""
-            await skip_to(min(first_s - SECONDS_PER_HOUR, until_s))
             starts_s = range(first_s, last_s + 1)
             early = [replace(a, duty=_OpeningOrders(a.duty, starts_s)) for a in agents(view)]
-            await build_loop(lambda _: early + duties).run(clock.time_s)
-            await build_loop(lambda _: duties).run(min(last_s, until_s))
-            # The meters join last, because one report of all slots is faster than one for each.
-            clock.jump_to(until_s)
-            await build_loop(meters, lambda _: duties).run(until_s)
+            await run(clock.time_s, lambda _: early)
+            # Paths and readings come last, because one block for all slots is faster than many.
+            await run(min(last_s, until_s), without=("paths",))
+            await skip_to(until_s)
+            await run(until_s, meters)
 
-        await skip_to(OPENING_S)
+        # The first day opens without grid limits, whose calculation would add a tenth of the time.
+        await skip_to(OPENING_S, without=("limits",))
+        await skip_to(_FIRST_DAY_S + SUNRISE_S - SECONDS_PER_HOUR, without=("limits",))
         await trade(_FIRST_DAY_S + SUNRISE_S, _FIRST_DAY_S + SUNSET_S, _DAY_S)
-        # Finishing the first day takes long, so the clock is read only afterwards.
         await skip_to(min(_DAY_S + SUNRISE_S, compute_begin_s(begin_hour)) - SECONDS_PER_HOUR)
+        # Finishing the first day takes long, so the clock is read only now.
         begin_s = _choose_begin_s(view.genesis, begin_hour)
         await trade(_DAY_S + SUNRISE_S, begin_s + SECONDS_PER_HOUR, begin_s)
     return NodeService(folder, agents, meters)
