@@ -16,7 +16,7 @@ from playwright.sync_api import Page, sync_playwright
 PICTURES = Path(__file__).resolve().parent.parent / "docs" / "pictures"
 GRIDPACT = (sys.executable, "-m", "gridpact")
 OFFLINE = ("--disable-background-networking", "--disable-component-update", "--disable-sync")
-DESKTOP, PHONE = (1280, 800), (390, 900)
+DESKTOP, OVERVIEW, PHONE = (1280, 800), (1280, 960), (390, 900)
 TIMEOUT_S = 600
 
 
@@ -36,7 +36,10 @@ def capture_pages(page: Page, address: str) -> None:
 
     page.context.clear_cookies()
     page.goto(address)
-    page.screenshot(path=PICTURES / "demo.png", full_page=True)
+    resize(page, OVERVIEW)
+    page.screenshot(path=PICTURES / "demo.png")
+    page.goto(f"{address}/network")
+    page.screenshot(path=PICTURES / "ledger.png")
 
     resize(page, PHONE)
     page.request.post(f"{address}/homes/m20")

@@ -116,6 +116,11 @@ def test_every_command_and_module_of_a_page_exists(key):
     assert find_missing_modules(read_page(key)) == []
 
 
+@pytest.mark.parametrize("key", KEYS)
+def test_the_readme_has_the_example_of_each_page(key):
+    assert f"`{read_example(key)}`" in (ROOT / "README.md").read_text("utf-8")
+
+
 @pytest.mark.parametrize(
     ("line", "wrong"),
     [

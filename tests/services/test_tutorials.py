@@ -50,11 +50,6 @@ def test_the_demo_day_prints_the_documented_figures(tmp_path):
         follow("tutorials/demo-day.md", tmp_path, run)
 
 
-def test_the_commands_of_the_readme(tmp_path):
-    with shell(tmp_path) as run:
-        follow("../README.md", tmp_path, run)
-
-
 def test_first_steps_of_a_consortium(tmp_path):
     ports, in_process = free_ports("127.0.0.1", 5), runner(tmp_path)
 
