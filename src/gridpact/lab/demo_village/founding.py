@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from gridpact.community.actions.founding import Founding, create_trading_community
 from gridpact.community.demo_guard import DEMO
+from gridpact.community.trading.grid_limits import GRID_LIMITS
 from gridpact.community.trading.validators import OPERATOR, Consortium, locate_local_validators
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s
@@ -102,9 +103,15 @@ def create_village(
         consortium=consortium,
     )
     settings = f'parent = "{parent}"\n{_SETTINGS}' if parent else _SETTINGS
-    create_trading_community(folder, settings, founding, None, lambda new: (new / DEMO).touch())
+    create_trading_community(folder, settings, founding, None, _finish_folder)
     for home in locate_validators(folder).values():
         write_settings(home, replace(read_settings(home), one_way_ms=ONE_WAY_MS))
+
+
+def _finish_folder(folder: Path) -> None:
+    (folder / DEMO).touch()
+    # The grid is strong. Only so narrow a range of voltage limits the largest plants by day.
+    (folder / GRID_LIMITS).write_text("voltage_percent = 4\n", encoding="utf-8")
 
 
 def locate_validators(folder: Path) -> dict[str, Path]:
