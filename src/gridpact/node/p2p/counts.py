@@ -30,7 +30,7 @@ class Counts:
     """Address and failure reason of each peer whose last connection attempt failed, by name."""
     refusals: Counter[tuple[str, Reason]] = field(default_factory=Counter)
     """Rejected connections by peer (or `UNKNOWN`) and reason."""
-    is_second_copy: bool = False
-    """Whether the peers dial another process that runs as this validator."""
     reached: frozenset[str] = frozenset()
     """Peers with an outbound connection. It is replaced whole, because other threads read it."""
+    is_second_copy: bool = False
+    """Whether the peers dial another process that runs as this validator."""
