@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import time
+from contextlib import suppress
 from threading import Thread
 from typing import TYPE_CHECKING
 
@@ -16,6 +17,7 @@ from gridpact.community.actions.parent_chain import create_parent_chain
 from gridpact.community.actions.voting import submit_proposal
 from gridpact.community.views.market import Consortium
 from gridpact.community.views.proposals import ProposalDraft
+from gridpact.core.errors import InputError
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.node.client.parent import ParentError
 from gridpact.node.duty_key import DUTY_KEY
@@ -41,13 +43,14 @@ def _anchor_daily(folder: Path, region: Path, speed: int) -> None:
     """Admit the village, and anchor it each market day; its node would wait for a real day."""
     while not folder.with_name(FOUNDED).exists():
         time.sleep(POLL_S)
-    while True:
+    request = None
+    while request is None:
         try:
             request = build_request(folder, folder.name)
-            break
         except ParentError:  # The server is still starting.
             time.sleep(POLL_S)
     submit_proposal(region, unlock(region / DUTY_KEY), ProposalDraft(communities=[request]))
     while True:
-        anchor_now(folder)
+        with suppress(InputError):  # The node is anchoring new invoices at this moment.
+            anchor_now(folder)
         time.sleep(SECONDS_PER_DAY / speed)

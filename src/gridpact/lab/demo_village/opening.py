@@ -83,7 +83,7 @@ async def open_market(folder: Path, begin_hour: int) -> NodeService:
         await server.start(rpc_socket_path(folder))
         await asyncio.to_thread(admit_households, folder, key)
         clock = SteppedClock(OPENING_S, partial(setattr, engine, "time_s"))
-        build_loop = partial(Loop, engine, partial(nullcontext, view), clock, strict=True)
+        build_loop = partial(Loop, engine, lambda: nullcontext(view), clock, strict=True)
         duties = assign_duties(folder, view.genesis, operator)
         agents = office_agents(folder, key)
         meters = SimulatedMeters(folder, view.genesis.markets[0], key, operator)
