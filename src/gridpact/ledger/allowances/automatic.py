@@ -1,7 +1,9 @@
 """The cycles of a real market's scheme. A duty says only when; every replica computes the rest.
 
 A cycle opens, counts each day that becomes final, verifies its emissions, lets members trade for
-some days, and closes with the surrender of their allowances.
+some days, and closes with the surrender of their allowances. Verification waits an hour after the
+last day was counted, so that certificates are retired first. Each step counts all of the cycle's
+days again; allowances that a member has sold stay sold if corrected readings lower its allocation.
 """
 
 from __future__ import annotations
