@@ -195,17 +195,16 @@ def test_a_contract_of_ones_own(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     assert call("init", "village").code == 0
-    run = call("run", "village/scenario.toml", "--market", "bilateral", "--out", "out/deals")
+    run = call("run", "village", "--market", "bilateral", "--out", "out/deals")
     assert run.code == 0, run.err
-    offering, signing = examples("reference/bilateral-contracts.md", "## A contract from Python")
-    names: dict[str, object] = {}
-    exec(offering, names)  # noqa: S102 - the page's own
-    output = call("offers", "out/deals", "--time-zone", "Europe/Berlin").out
-    assert output in (ROOT / "docs/reference/bilateral-contracts.md").read_text(encoding="utf-8")
-    exec(signing, names)  # noqa: S102 - the page's own
+    example = runpy.run_path(str(ROOT / "examples" / "contract.py"))
+    example["publish_offer"]()
+    _, offer = call("offers", "out/deals", "--time-zone", "Europe/Berlin").out.splitlines()
+    assert offer.split() == ["2024-06-09", "12:00", "1", "ben", "sell", "1.0", "0.20"]
+    example["sign_contract"]()
     *sent, deal = capsys.readouterr().out.splitlines()
     assert (len(sent), {line.split()[-1] for line in sent}) == (5, {"ACCEPTED"})
-    assert f"  # {deal}\n" in signing
+    assert deal == "ada 1000 190000"
 
 
 def test_what_a_country_needs(capsys: pytest.CaptureFixture[str]) -> None:
