@@ -99,7 +99,8 @@ def test_steps_that_lose_the_quorum_take_effect_once(tmp_path, engine, request):
         [invoice] = (row for row in invoices if row.name == "Ruth")
         payment = RecordCashPayment(invoice.number, 100, date.today())  # noqa: DTZ011
         with freeze_partners_at_next_write():
-            assert fail(payment, "cash") == "ledger_behind"
+            findings = community.apply(payment, request_id="cash").findings
+        assert "ledger_behind" in {finding.code for finding in findings}
         assert community.apply(payment, request_id="cash").is_repeated
         repeat(BookPayments())
     office = Office.open(folder)

@@ -168,6 +168,8 @@ class Office:
     """The ids that the ledger has in place of metering point numbers."""
     has_only_own_bills: bool = True
     """Whether the office's records had every closed bill of the ledger when it was read."""
+    is_ledger_behind: bool = False
+    """Whether bank entries were just booked, but the ledger's node could not commit them."""
     _entries: LedgerState | None = None
 
     @classmethod

@@ -34,7 +34,7 @@ from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualR
 from gridpact.community.actions.members import EraseMember
 from gridpact.community.actions.opening_balances import SetOpeningBalances
 from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.actions.payments import BookPayments, WriteOff
+from gridpact.community.actions.payments import BookPayments, RecordCashPayment, WriteOff
 from gridpact.community.actions.unrecorded import RecoverDocuments, ReverseEntries
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.manual_rows import read_manual_rows
@@ -43,7 +43,7 @@ from gridpact.community.invoicing import pdf
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import KEY, MARKET, Office, send_with_shared_keys
-from gridpact.community.payments.balances import dues
+from gridpact.community.payments.balances import dues, entries_of
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.periods.issue_log import issued_documents, read_bills
@@ -207,6 +207,18 @@ def test_recovered_documents_are_sent_only_on_request_and_the_rest_is_explained(
     letters = letters_of(office, "2026-06")
     assert [(letter.numbers, bool(letter.unanswered)) for letter in letters] == [("", True)] * 3
     assert letters_of(office, "2026-06", ["2026-0001"])[0].numbers == "2026-0001"
+
+
+def test_cash_is_booked_with_a_warning_while_the_node_is_down(folder, monkeypatch):
+    def fail(*_, **__):
+        raise NodeDownError([Problem("", "down")])
+
+    do(folder, ClosePeriod("2026-06"))
+    invoice = issued_documents(Office.open(folder))[0].document
+    monkeypatch.setattr("gridpact.community.ledger_cache.send", fail)
+    outcome = do(folder, RecordCashPayment(invoice.number, 1, invoice.issued))
+    assert [finding.code for finding in outcome.findings] == ["ledger_behind"]
+    assert entries_of(Office.open(folder))[outcome.result.id].is_cash
 
 
 def test_a_statement_is_booked_with_a_warning_while_the_node_is_down(folder, monkeypatch):

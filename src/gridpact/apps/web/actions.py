@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from litestar.response import Redirect
@@ -21,10 +22,10 @@ from gridpact.community.actions.types import (
     Session,
 )
 from gridpact.community.views.snapshot import Snapshot
+from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
     from gridpact.community.office import Office
-    from gridpact.core.text.translation import Message
 
 JOB_PATH = "/office/job"
 
@@ -63,7 +64,12 @@ def perform(
     """
     with get_context(request).community.jobs.open_locked() as office:
         session = open_session(request, office, progress)
-        return execution.perform(action, session, identify_request(request, author), seen)
+        outcome = execution.perform(action, session, identify_request(request, author), seen)
+    if any(finding.code == "ledger_behind" for finding in outcome.findings):
+        # Most forms confirm their result with the summary alone.
+        note = Message("The ledger cannot commit now, and follows with the next booking.")
+        return replace(outcome, summary=join_messages(" ", outcome.summary, note))
+    return outcome
 
 
 def apply_fresh_plan(

@@ -126,7 +126,7 @@ class Form:
 def describe_effect(problems: Iterable[object]) -> Message:
     """Return the sentence above the problems of a request that has failed."""
     codes = {problem.code for problem in problems if isinstance(problem, Problem)}
-    if codes.isdisjoint((*OUTAGE_CODES, "ledger_behind")):
+    if codes.isdisjoint(OUTAGE_CODES):
         return Message("Nothing was changed.")
     return Message("The ledger has not confirmed this change.")  # The problems say what remains.
 

@@ -14,13 +14,13 @@ from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.banking.statements import read_statements
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, State, save_refund
 from gridpact.community.database.connection import write_database
-from gridpact.community.findings import Finding, Level, list_stops
+from gridpact.community.findings import Finding
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.payments import reassignment
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.cash import require_at_rest
 from gridpact.community.payments.lost_batches import find_lost_batches
-from gridpact.community.payments.reconciliation import LedgerBehindError, Reconciliation
+from gridpact.community.payments.reconciliation import Reconciliation, check_ledger_behind
 from gridpact.community.payments.statement_balances import (
     StatementRecords,
     plan_records,
@@ -110,26 +110,17 @@ class Draft:
 
     def commit(self, key: SigningKey) -> Report:
         """Write the bookings."""
-        books, findings = self.books, list[Finding]()
-
-        def commit_books(reconciliation: Reconciliation) -> None:
-            try:
-                reconciliation.commit(key)
-            except LedgerBehindError as error:  # The rest of the import needs no node.
-                findings[:] = [
-                    Finding(item.code, Level.WARNING, item.message) for item in list_stops(error)
-                ]
-
-        commit_books(books)
+        books = self.books
+        books.commit(key)
         store_records(books.office, self.records)
         rows = [row for statement in self.statements for row in statement.rows]
         # A lost batch may have been planned after payments that were booked only now.
         while lost := find_lost_batches(books.office, rows, self.today):
             books = Reconciliation(books.office, lost)
             books.match_waiting()
-            commit_books(books)
+            books.commit(key)
         record_imported(books.office.folder, self.digests)
-        return self._report(books, tuple(findings))
+        return self._report(books, tuple(check_ledger_behind(books.office)))
 
     def _report(self, books: Reconciliation, findings: Sequence[Finding] = ()) -> Report:
         stored = self.books.stored

@@ -24,6 +24,7 @@ from gridpact.community.database.requests import (
 from gridpact.community.database.versions import read_version
 from gridpact.community.findings import Level, build_stop, list_findings, list_stops
 from gridpact.community.office import command_line
+from gridpact.community.payments.reconciliation import check_ledger_behind
 from gridpact.community.views.office_copy import (
     UNCONFIRMED,
     is_copy_required,
@@ -178,7 +179,7 @@ def apply_plan(
             member=plan.member,
         ),
     )
-    before = _read_versions(session)
+    before, session.office.is_ledger_behind = _read_versions(session), False
     try:
         outcome = action.apply(session, plan.preview)
     except GridpactError as error:
@@ -190,11 +191,11 @@ def apply_plan(
             else list_findings("failed", Level.STOP, [str(error)])
         )
         findings = [*plan.findings, *stops]
-        # Entries that only the ledger lacks count as done, or a repetition would book them again.
-        summary = next((stop.message for stop in stops if stop.code == "ledger_behind"), None)
         with suppress(StoreError):  # The first error explains a full disk better.
-            finish_request(folder, number, summary, findings)
+            finish_request(folder, number, None, findings)
         raise
+    if warnings := [w for w in check_ledger_behind(session.office) if w not in outcome.findings]:
+        outcome = replace(outcome, findings=[*outcome.findings, *warnings])
     if outcome.is_idle:
         delete_request(folder, number)
     else:

@@ -18,6 +18,7 @@ from gridpact.community.database.bank import (
 )
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.connection import write_database
+from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.qr_bill import list_qr_references
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import (
@@ -54,8 +55,13 @@ def _list_names(document: Document) -> tuple[str, ...]:
     return document.number, document.reference, *list_qr_references([document]).values()
 
 
-class LedgerBehindError(InputError):
-    """Bank entries are in the books, but the ledger could not be reached afterwards."""
+def check_ledger_behind(office: Office) -> list[Finding]:
+    """Warn if `Reconciliation.commit` has just booked entries that the ledger lacks."""
+    text = Message(
+        "The entries are booked, so do not enter them again. The ledger cannot commit "
+        "now, and its balances follow with the next booking at the latest."
+    )
+    return list_findings("ledger_behind", Level.WARNING, [text] if office.is_ledger_behind else [])
 
 
 class Reconciliation:
@@ -263,14 +269,11 @@ class Reconciliation:
                     save_entry(db, old, new, today=today)
         try:
             update_ledger_balances(self.office, key)
-        except NodeDownError as error:
+        except NodeDownError:
             if not (changes or self._adopted):
                 raise
-            text = Message(
-                "The entries are booked, so do not enter them again. The ledger cannot commit "
-                "now, and its balances follow with the next booking at the latest."
-            )
-            raise LedgerBehindError([Problem("", text, "ledger_behind")]) from error
+            # The entries are booked, and an error would lead people to enter them again.
+            self.office.is_ledger_behind = True
 
     def sum_by_member(self, parts: Iterable[tuple[str, int]]) -> dict[str, int]:
         """Add up cents that are given by payment reference for each member's id."""
