@@ -41,7 +41,7 @@ def _describe_withheld_format(plan: Import) -> Message | None:
 
 
 def _describe_late_days(office: Office, plan: Import) -> Message | None:
-    """Say what a fixed `wait` has cost, if the market estimated days before their first file."""
+    """Point out a fixed `wait`, if the market estimated days before their first file."""
     read = set(office.entries.list_days("energy"))
     late = [
         day
@@ -53,8 +53,8 @@ def _describe_late_days(office: Office, plan: Import) -> Message | None:
     if not late or waits_for_files(office.terms.terms[-1]):
         return None
     return Message(
-        "The market has already estimated {count} of these days. The readings correct the bills, "
-        "but bring no certificates. {remedy}",
+        "The market has already estimated {count} of these days. The readings correct the bills. "
+        "{remedy}",
         count=len(late),
         remedy=Message(
             "To let later days wait for their files, run `{command}`.",
