@@ -43,14 +43,21 @@ def show_schedule(request: WebRequest) -> Response[str]:
             plan = read_battery_plan(view, member, axis.now_s, report) if has_battery else None
             devices = summarize_devices(list_schedule(view, member, axis.now_s), axis)
     hours = forecast_prices(folder, context.now, member)
+    sides = _list_sides(person)
+    outlook = build_outlook(folder, member, context.now, context.site.currency)
+    # A limit for a direction without a meter would confuse.
+    limits = outlook.limits and [
+        limit for limit in outlook.limits if (limit.direction == "export") in sides
+    ]
     return render(
         request,
         "member/schedule.html",
         axis=axis,
         hours=hours,
-        curves=[PriceCurve(axis, hours, is_sale) for is_sale in _list_sides(person) if hours],
+        curves=[PriceCurve(axis, hours, is_sale) for is_sale in sides if hours],
         best_time=find_best_time(context),
-        outlook=build_outlook(folder, member, context.now, context.site.currency),
+        outlook=outlook,
+        limits=limits,
         has_battery=has_battery,
         plan=plan,
         battery=summarize_battery(plan, axis) if plan else None,
