@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 from threading import Thread
 
+from gridpact.apps.demo.processes import HEAD_START_S
 from gridpact.core.startup import tune_process
 
 CLEAN_UP_DELAY_S = 0.5
@@ -26,6 +27,8 @@ def _exit_with_parent(part: str, folder: Path) -> None:
 def _run(part: str, folder: Path, *arguments: str) -> None:
     Thread(target=_exit_with_parent, args=(part, folder), daemon=True).start()
     tune_process()
+    # These wait their turn, because the agents' first orders keep the validators busy too.
+    time.sleep({"parent_chain": 2 * HEAD_START_S, "history": 3 * HEAD_START_S}.get(part, 0))
     # Each process imports only its own code.
     if part == "market":
         from gridpact.apps.demo.market import run_market

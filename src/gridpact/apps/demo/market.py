@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
 import structlog
 
+from gridpact.apps.demo.processes import HEAD_START_S
 from gridpact.community.actions.anchoring import follow_ledger
 from gridpact.community.actions.backups.copier import follow_records
 from gridpact.community.office import KEY
@@ -30,6 +32,7 @@ def run_market(folder: Path, speed: str, begin_hour: str, parent: str) -> None:
     print("founded", flush=True)  # noqa: T201
     with ExitStack() as stack:
         if parent:
+            time.sleep(HEAD_START_S)  # The next hour has its orders already.
             key = unlock(folder / KEY)
             stack.enter_context(follow_ledger(folder))
             stack.enter_context(follow_records(folder, lambda: key))

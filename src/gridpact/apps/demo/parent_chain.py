@@ -8,7 +8,6 @@ from contextlib import suppress
 from threading import Thread
 from typing import TYPE_CHECKING
 
-from gridpact.apps.demo.validator import FOUNDED
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.server import Place, serve
@@ -31,7 +30,7 @@ POLL_S = 0.5
 
 def run_parent_chain(folder: Path, port: int, speed: int) -> None:
     """Found the parent chain, and serve it as `gridpact serve` does."""
-    os.nice(10)  # The founding and the market come first.
+    os.nice(10)  # The market and the pages come first.
     region = folder.with_name("region")
     create_parent_chain(region, Consortium())
     site = add_duties(open_site(region))
@@ -41,8 +40,6 @@ def run_parent_chain(folder: Path, port: int, speed: int) -> None:
 
 def _anchor_daily(folder: Path, region: Path, speed: int) -> None:
     """Admit the village, and anchor it each market day; its node would wait for a real day."""
-    while not folder.with_name(FOUNDED).exists():
-        time.sleep(POLL_S)
     request = None
     while request is None:
         try:

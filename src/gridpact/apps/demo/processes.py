@@ -23,7 +23,11 @@ if TYPE_CHECKING:
     from gridpact.lab.demo_village.faults import Faults
     from gridpact.node.devnet import Devnet
 
+FOUNDED = "founded"
+"""Name of an empty file beside the village's folder, which lets the validators start."""
 POLL_S = 0.1
+HEAD_START_S = 10
+"""Time after the founding for which other work waits, so that the first page appears sooner."""
 PROGRAM = (sys.executable, "-P", "-m", "gridpact.apps.demo")
 
 
@@ -57,7 +61,6 @@ def run_village(
         parent = f"http://127.0.0.1:{port}" if has_validators else ""
         market = stack.enter_context(_start("market", folder, speed, begin_hour, parent))
         # The founding takes longest, so all other code is loaded while it runs.
-        from gridpact.apps.demo.validator import FOUNDED
         from gridpact.lab.demo_village.faults import Faults
         from gridpact.lab.demo_village.founding import locate_validators
         from gridpact.node.devnet import Devnet
@@ -68,10 +71,10 @@ def run_village(
         validators.program = (*PROGRAM, "validator", str(folder))
         stack.callback(validators.kill)
         validators.start()
-        if has_validators:
-            stack.enter_context(_start("parent_chain", folder, port, speed))
         _read_progress(market, folder)  # The first day is traded.
         folder.with_name(FOUNDED).touch()
+        if has_validators:
+            stack.enter_context(_start("parent_chain", folder, port, speed))
         history = stack.enter_context(_start("history", folder))
         yield Village(
             folder,

@@ -5,7 +5,6 @@ from __future__ import annotations
 import signal
 import sys
 from dataclasses import replace
-from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING
 
@@ -31,17 +30,23 @@ def serve_demo(
 
     # By default this signal would end the process without deleting the village's folder.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-    import_pages = partial(import_module, "gridpact.apps.sites.folder")
     has_expired = True
     while has_expired:
-        echo("Founding the village and trading its first day; this takes under a minute.")
-        with run_village(speed, begin_hour, import_pages, has_validators=has_validators) as village:
+        echo("Founding the village and trading its first day; this can take a minute.")
+        with run_village(
+            speed, begin_hour, _import_pages, has_validators=has_validators
+        ) as village:
             site = open_village_site(village)
             app = build_app(site, place)  # This is slow once the validators are busy.
             village.wait_for_node()
             echo(f"{site.name} trades: {place.address}")
             has_expired = run_app(app, place, LIFETIME_DAYS * SECONDS_PER_DAY / speed)
             site.accounts.close()
+
+
+def _import_pages() -> None:
+    for module in ("uvicorn", "gridpact.apps.sites.folder", "gridpact.apps.web.app"):
+        import_module(module)
 
 
 def open_village_site(village: Village) -> Site:

@@ -1,4 +1,7 @@
-"""Network configuration and start-up of the web server."""
+"""Network configuration and start-up of the web server.
+
+The web framework takes seconds to import, so a `Place` can be checked without it.
+"""
 
 from __future__ import annotations
 
@@ -12,11 +15,7 @@ from threading import Timer
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
-import uvicorn
-
-from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.addresses import LOCAL, is_local
-from gridpact.apps.web.app import make_app
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 
@@ -129,6 +128,8 @@ def _encode_host(name: str) -> str:
 
 def build_app(site: Site, place: Place) -> Litestar:
     """Create the application that serves a site at a listen address."""
+    from gridpact.apps.web.app import make_app
+
     if is_local(place.address):
         return make_app(site, place.hosts, local_address=place.address)
     return make_app(site, place.hosts, place.address)
@@ -136,6 +137,8 @@ def build_app(site: Site, place: Place) -> Litestar:
 
 def first_invitation(site: Site) -> str:
     """Return the path of an invitation for the operator; empty when one has an account."""
+    from gridpact.apps.web.accounts import Role
+
     if any(account.role is Role.OPERATOR for account in site.accounts.list_all()):
         return ""
     token = site.accounts.invite("office", Role.OPERATOR, "", site.now_s())
@@ -149,6 +152,8 @@ def serve(site: Site, place: Place, lifetime_s: float | None = None) -> bool:
 
 def run_app(app: Callable[..., Any], place: Place, lifetime_s: float | None = None) -> bool:
     """Run an ASGI application, as `serve` does."""
+    import uvicorn
+
     for proxy in place.proxies:
         _check_proxy(proxy)
     if urlsplit(place.address).scheme == "https" and not (place.certificate or place.proxies):

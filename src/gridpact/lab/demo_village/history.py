@@ -24,17 +24,25 @@ from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.updates import plan_reports
 from gridpact.energy.tables.calendar import days_between
 from gridpact.lab.demo_village.meters import measure_days
-from gridpact.lab.demo_village.village import FIRST_TRADING_DAY, SEED, TRADING_DAY, build_iban
+from gridpact.lab.demo_village.village import (
+    FIRST_DAY,
+    FIRST_TRADING_DAY,
+    SEED,
+    TRADING_DAY,
+    build_iban,
+)
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.signer.keyfile import new_key, unlock
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from gridpact.node.signer.keyfile import SigningKey
 
 INVOICED = ("2026-04",)
 """The months that are already invoiced. May is left for a guest in the office to bill."""
+DAYS_AT_ONCE = 7
+"""The market's gates wait behind the history's transactions, so these come in small batches."""
 DEPUTY = "utility"
 LATE_PAYERS = 3
 OUTAGE = {("m49", date(2026, 5, 20)), ("m49", date(2026, 5, 21))}
@@ -56,9 +64,9 @@ def write_history(folder: Path) -> None:
     key = unlock(folder / KEY)
     with lock_folder(folder):
         office = Office.open(folder)
-        for period in (*INVOICED, "2026-05", "2026-06"):
-            first, last = office.settings.days_of(period)
-            _share_days(office, first, min(last, FIRST_TRADING_DAY - timedelta(days=1)), key)
+        days = days_between(FIRST_DAY, FIRST_TRADING_DAY - timedelta(days=1))
+        for first in range(0, len(days), DAYS_AT_ONCE):
+            _share_days(office, days[first : first + DAYS_AT_ONCE], key)
         for period in INVOICED:
             issue_date = office.settings.days_of(period)[1] + timedelta(days=4)
             close(office, period, key, issue_date)
@@ -67,8 +75,7 @@ def write_history(folder: Path) -> None:
             _collect(office, issue_date, key, is_last=period == INVOICED[-1])
 
 
-def _share_days(office: Office, first: date, last: date, key: SigningKey) -> None:
-    days = days_between(first, last)
+def _share_days(office: Office, days: Sequence[date], key: SigningKey) -> None:
     people, measured = read_people(office.folder), measure_days(office, days)
     energies = {place: energy for place, energy in measured.items() if place not in OUTAGE}
     if energies.keys() != measured.keys():

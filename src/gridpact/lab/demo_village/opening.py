@@ -39,8 +39,8 @@ if TYPE_CHECKING:
     from gridpact.operations.duty import Context, Duty
     from gridpact.operations.planner import Roster
 
-SUNRISE_S, SUNSET_S = 6 * SECONDS_PER_HOUR, 18 * SECONDS_PER_HOUR
-"""Outside these times of day, the founding's slots lapse. Their little solar energy is shared."""
+FIRST_SLOT_S, LAST_SLOT_S = 7 * SECONDS_PER_HOUR, 15 * SECONDS_PER_HOUR
+"""Outside these times of day, the founding's slots lapse to save time; their energy is shared."""
 MORNING_S = 8
 """Real seconds for trading the last morning and for starting the nodes."""
 _FIRST_DAY_S, _DAY_S = midnight_s(FIRST_TRADING_DAY, ZONE), midnight_s(TRADING_DAY, ZONE)
@@ -110,12 +110,12 @@ async def open_market(folder: Path, begin_hour: int) -> NodeService:
 
         # The first day opens without grid limits, whose calculation would add a tenth of the time.
         await skip_to(OPENING_S, without=("limits",))
-        await skip_to(_FIRST_DAY_S + SUNRISE_S - SECONDS_PER_HOUR, without=("limits",))
-        await trade(_FIRST_DAY_S + SUNRISE_S, _FIRST_DAY_S + SUNSET_S, _DAY_S)
-        await skip_to(min(_DAY_S + SUNRISE_S, compute_begin_s(begin_hour)) - SECONDS_PER_HOUR)
+        await skip_to(_FIRST_DAY_S + FIRST_SLOT_S - SECONDS_PER_HOUR, without=("limits",))
+        await trade(_FIRST_DAY_S + FIRST_SLOT_S, _FIRST_DAY_S + LAST_SLOT_S, _DAY_S)
+        await skip_to(min(_DAY_S + FIRST_SLOT_S, compute_begin_s(begin_hour)) - SECONDS_PER_HOUR)
         # Finishing the first day takes long, so the clock is read only now.
         begin_s = _choose_begin_s(view.genesis, begin_hour)
-        await trade(_DAY_S + SUNRISE_S, begin_s + SECONDS_PER_HOUR, begin_s)
+        await trade(_DAY_S + FIRST_SLOT_S, begin_s + SECONDS_PER_HOUR, begin_s)
     return NodeService(folder, agents, meters)
 
 
