@@ -79,7 +79,8 @@ def _share_days(office: Office, days: Sequence[date], key: SigningKey) -> None:
     people, measured = read_people(office.folder), measure_days(office, days)
     energies = {place: energy for place, energy in measured.items() if place not in OUTAGE}
     if energies.keys() != measured.keys():
-        energies = with_estimates(office, people, energies, days)
+        with_week_before = days_between(days[0] - timedelta(weeks=1), days[-1])
+        energies = with_estimates(office, people, energies, with_week_before)
     settlement = plan_settlement(office, people, days, energies)
     office.write([*plan_reports(energies), *settlement.tasks], key)
 
