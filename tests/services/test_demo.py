@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import os
 import subprocess
-import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 
 import httpx
 import msgspec
 import pytest
+from tests.support import node_runs
 from tests.support.keyboard_user import list_barriers
 from tests.support.small_village import PROGRAM
 from tests.support.waiting import HANG_S
@@ -39,11 +40,9 @@ ROOT = Path(__file__).parents[2]
 
 
 def wait_until(condition, pause_s=0.3):
-    """Poll without an event loop, because the browser occupies that of this thread."""
-    deadline = time.monotonic() + 2 * HANG_S
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(pause_s)
+    """Poll in another thread, because the browser occupies this one's event loop."""
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(node_runs.wait_until, condition, pause_s).result()
 
 
 class Demo:
@@ -163,7 +162,8 @@ def test_a_guest_tries_to_break_the_ledger(start_demo, browser):
     see("li[data-validator=bank][data-state=offline]")
     height = read_height()
     wait_until(demo.place_order)
-    wait_until(lambda: read_height() > height, pause_s=1)
+    see(f"[data-height]:not([data-height='{height}'])")
+    assert read_height() > height
     see("[data-outcome=running]")
 
     # Any two validators lack a quorum, whatever their weights.
