@@ -1,4 +1,4 @@
-"""What the office keeps when its node cannot commit a change."""
+"""The office's records after its node has failed to commit a change."""
 
 from unittest.mock import patch
 

@@ -35,7 +35,7 @@ _BATTERY_HEIGHT = 100 + _LANE_PX
 
 
 class PlanSummary(NamedTuple):
-    """What a battery, or the scheduled loads and generators, will do."""
+    """The planned operation of a battery, or of the scheduled loads and generators."""
 
     headline: Message
     runs: list[Dispatch]

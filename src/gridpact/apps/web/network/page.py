@@ -40,7 +40,7 @@ async def show_audit(request: WebRequest) -> Response[Any]:
     await sync_to_thread(folder.audits.wait, audit.WAIT_S)
     is_running = folder.audits.is_running
     response = await sync_to_thread(_render_ledger, request, await ask_node(request))
-    if is_running:  # Whoever pressed the button gets the result also without script.
+    if is_running:  # The refresh shows the result also in a browser without script.
         response.headers["refresh"] = "2"
     return response
 
