@@ -15,10 +15,14 @@ class LateStore(LedgerStore):
     """Stores only the first block of a ledger, so that a kill at any later time loses data."""
 
     def save_block(
-        self, proposal: Proposal, candidates: list[Candidate], result: BlockResult
+        self,
+        proposal: Proposal,
+        candidates: list[Candidate],
+        result: BlockResult,
+        proof: bytes = b"",
     ) -> None:
         if proposal.height == 1:
-            super().save_block(proposal, candidates, result)
+            super().save_block(proposal, candidates, result, proof)
 
 
 if __name__ == "__main__":
