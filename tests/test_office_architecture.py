@@ -1,5 +1,6 @@
-"""The layers of the package `community`, and the narrow interface that `apps` has to it."""
+"""The layers of the package `community`, and the rule that `apps` write through its actions."""
 
+import ast
 import re
 
 import pytest
@@ -28,8 +29,12 @@ LAYERS = (
 )
 """The folders and modules of `community`, lowest first. Each imports only from earlier lines."""
 RANKS = {name: rank for rank, line in enumerate(LAYERS) for name in line.split()}
-OTHER_IMPORTS_MAX = 25
-"""The number of modules that `apps` may import besides actions and views, mostly plain types."""
+WRITE = re.compile(r"\bwrite_database\b|\.write\(")
+"""A write to the database, or to the ledger or a side table through its object."""
+WRITERS_OUTSIDE_ACTIONS = {
+    "store_application",  # An applicant has no account, and so cannot send a request.
+    "create_candidate",  # It writes a validator's keys, and no records.
+}
 MODE_QUESTIONS_MAX = 25
 MODE_QUESTION = re.compile(r"\b(is_trading|has_contracts)\b")
 KEY_SPLIT = re.compile(r"""key\w*\.r?(split|partition)\("/"|\.split\("/"\)\[""")
@@ -72,7 +77,7 @@ def test_the_folders_of_community_form_layers():
     ("module", "target"),
     [
         ("membership.table", "readings.gaps"),
-        ("views.members", "actions.members"),
+        ("views.periods", "actions.members"),
         ("periods.mail", "trading.terms"),
     ],
 )
@@ -82,14 +87,24 @@ def test_an_import_from_a_higher_or_equal_layer_is_found(module, target):
     )
 
 
-def test_apps_import_little_besides_actions_and_views():
-    others = {
-        target
-        for source in select_sources("apps").values()
-        for target in list_community_imports(source)
-        if target.split(".")[2] not in {"actions", "views"}
+def test_apps_import_writing_functions_only_from_actions():
+    """This sees the functions that write themselves, and not those that call one."""
+    writers = {
+        (module, node.name)
+        for module, source in select_sources("community").items()
+        if module.split(".")[2] != "actions" and WRITE.search(source)
+        for node in ast.parse(source).body
+        if isinstance(node, ast.FunctionDef) and WRITE.search(ast.unparse(node))
     }
-    assert len(others) <= OTHER_IMPORTS_MAX, sorted(others)
+    imported = {
+        (node.module, alias.name)
+        for source in select_sources("apps").values()
+        if "gridpact.community" in source
+        for node in ast.walk(ast.parse(source))
+        if isinstance(node, ast.ImportFrom)
+        for alias in node.names
+    }
+    assert {name for _, name in writers & imported} == WRITERS_OUTSIDE_ACTIONS
 
 
 def test_few_lines_ask_for_the_mode():

@@ -29,7 +29,7 @@ from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.periods.mail import letters_of
-from gridpact.community.views.monthly_run import read_runs
+from gridpact.community.periods.run_log import read_runs
 from gridpact.node import audit_ledger
 
 FORKS = get_context("forkserver")

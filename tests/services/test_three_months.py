@@ -28,8 +28,8 @@ from tests.unit.community.banking.test_sepa import checked
 from gridpact.community.actions.backups.schedule import Schedule, save_schedule
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE
 from gridpact.community.office import Office
+from gridpact.community.payments.balances import dues
 from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.views.money import dues
 
 YEAR = datetime.now(ZONE).year + 1
 """The story lies ahead, because a ledger's time never runs backwards."""

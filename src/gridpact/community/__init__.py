@@ -9,6 +9,6 @@ The folders form layers. Each imports only from those that are listed before it:
 - Rules, which are the calculations: `membership`, `readings`, `periods`, `trading`, `mailbox`,
   `payments`, `contracts`, `governance`, `eda`.
 - The differences between the kinds of community: `modes`.
-- Queries and changes: `views`, `actions`. The front ends import little else, apart from plain
-  types.
+- Queries and changes: `views`, `actions`. The front ends may read from every layer, but change the
+  records through `actions`.
 """

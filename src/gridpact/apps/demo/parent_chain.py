@@ -14,8 +14,8 @@ from gridpact.apps.web.server import Place, serve
 from gridpact.community.actions.anchoring import anchor_now, build_request
 from gridpact.community.actions.parent_chain import create_parent_chain
 from gridpact.community.actions.voting import submit_proposal
-from gridpact.community.views.market import Consortium
-from gridpact.community.views.proposals import ProposalDraft
+from gridpact.community.governance.drafts import ProposalDraft
+from gridpact.community.trading.validators import Consortium
 from gridpact.core.errors import InputError
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.node.client.parent import ParentError

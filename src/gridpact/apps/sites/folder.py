@@ -35,7 +35,7 @@ from gridpact.apps.web.setup.last_steps import LAST_STEPS
 from gridpact.apps.web.site import Part, Site
 from gridpact.apps.web.words import language_for
 from gridpact.community.office import LEDGER, SETTINGS
-from gridpact.community.views.money import dues
+from gridpact.community.payments.balances import dues
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.node.candidacy import CANDIDATE, read_candidate, require_started

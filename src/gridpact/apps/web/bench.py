@@ -19,8 +19,8 @@ import numpy as np
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.restored_accounts import open_accounts
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, MARKET
-from gridpact.community.views.members import read_people
 from gridpact.core.errors import invariant
 from gridpact.lab.benches.day import Figures
 from gridpact.lab.benches.large_community import write_community

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.apps.web.accounts import Role
 from gridpact.community.mail_server import address_of
-from gridpact.community.views.members import person_named
+from gridpact.community.membership.directory import person_named
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, verbatim
 

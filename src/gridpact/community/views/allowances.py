@@ -6,13 +6,6 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from typing import TYPE_CHECKING, Literal, NamedTuple, cast
 
-from gridpact.community.governance.allowance_terms import (
-    DEFAULT_TERMS,
-    change_allowance_terms,
-    describe_allowance_terms,
-    format_allowance_terms,
-    get_latest_terms,
-)
 from gridpact.core.text.times import zone_of
 from gridpact.core.text.translation import Message
 from gridpact.core.units import floor_divide
@@ -45,13 +38,6 @@ if TYPE_CHECKING:
     from gridpact.core.model import CarbonRules
     from gridpact.operations.view import LedgerView
 
-__all__ = [
-    "DEFAULT_TERMS",
-    "change_allowance_terms",
-    "describe_allowance_terms",
-    "format_allowance_terms",
-    "get_latest_terms",
-]
 State = Literal["counting", "trading", "closed"]
 _STATES: dict[CycleState, State] = {
     CycleState.OPEN: "counting",

@@ -23,7 +23,6 @@ from gridpact.community.payments.balances import (
 from gridpact.community.payments.batches import list_restored_files
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.statement_balances import covers_days
-from gridpact.community.payments.unexecuted import count_unexecuted
 from gridpact.community.views.office_copy import list_held_back, read_status
 from gridpact.core.text.translation import Message, Money, join_messages, verbatim
 from gridpact.core.units import NANO_PER_CENT
@@ -37,13 +36,6 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Member
     from gridpact.community.office import Office
 
-__all__ = [
-    "FILE_RESTORED",
-    "check_files",
-    "count_unexecuted",
-    "list_earlier_files",
-    "list_missed_payments",
-]
 
 FILE_RESTORED = "file_restored"
 _RESTORED = Message(

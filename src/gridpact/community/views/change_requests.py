@@ -6,22 +6,13 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level
 from gridpact.community.membership.change_requests import (
-    SENSITIVE_KINDS,
-    ChangeRequest,
-    Kind,
-    find_request,
     list_approved_requests,
-    list_own_requests,
     list_pending_requests,
 )
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.requested_values import (
-    KEYS,
     KIND_LABELS,
-    find_last_day,
     is_in_effect,
-    read_values,
-    resolve_values,
 )
 from gridpact.core.text.translation import Message
 
@@ -31,22 +22,6 @@ if TYPE_CHECKING:
 
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
-
-__all__ = [
-    "KEYS",
-    "KIND_LABELS",
-    "SENSITIVE_KINDS",
-    "ChangeRequest",
-    "Kind",
-    "check_pending_requests",
-    "check_reverted_requests",
-    "find_last_day",
-    "find_request",
-    "list_own_requests",
-    "list_pending_requests",
-    "read_values",
-    "resolve_values",
-]
 
 
 def check_pending_requests(

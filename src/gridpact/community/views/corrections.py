@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.database.year_lock import read_locked_year
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.types import round_to_cents
 from gridpact.community.modes.lookup import get_mode
@@ -27,16 +26,6 @@ if TYPE_CHECKING:
 
     from gridpact.community.office import Office
     from gridpact.community.periods.billing import Kind, Row
-
-__all__ = [
-    "EndedPrices",
-    "PendingCorrection",
-    "compare_ended_prices",
-    "list_differences",
-    "list_periods_with_ended_prices",
-    "list_waiting_rows",
-    "read_locked_year",
-]
 
 
 class PendingCorrection(NamedTuple):

@@ -14,7 +14,6 @@ from gridpact.community.eda.events import (
     find_states,
     read_events,
 )
-from gridpact.community.eda.requests import derive_request_id
 from gridpact.community.findings import Finding, Level
 from gridpact.core.text.translation import Message
 
@@ -23,8 +22,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.member_types import Holding, Person
-
-__all__ = ["check_points", "derive_request_id", "read_events", "read_point_states"]
 
 
 def read_point_states(folder: Path, people: Iterable[Person]) -> dict[tuple[str, str], Event]:

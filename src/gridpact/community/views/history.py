@@ -11,8 +11,6 @@ from gridpact.core.text.translation import Message
 if TYPE_CHECKING:
     from gridpact.community.office import Office
 
-__all__ = ["LoggedRequest", "describe_outcome", "list_requests"]
-
 
 def list_requests(office: Office, member: str = "") -> list[LoggedRequest]:
     """Return all requests, or those by or about one member, the latest first."""

@@ -10,9 +10,9 @@ from gridpact.community.ledger_days import settled_day
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.issue_log import read_closed_bills
-from gridpact.community.periods.run_log import Run, read_runs
+from gridpact.community.periods.run_log import read_runs
 from gridpact.community.readings.inbox import list_held
-from gridpact.community.restore import MARK, is_restored, require_confirmed_restore
+from gridpact.community.restore import MARK, is_restored
 from gridpact.community.views.periods import State, find_state, list_period_names
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -27,19 +27,6 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.community.views.snapshot import Snapshot
 
-__all__ = [
-    "BANK_CODES",
-    "NEGATIVE_BALANCE",
-    "Run",
-    "check_balance",
-    "check_bank_records",
-    "find_current_period",
-    "is_backup",
-    "is_restored",
-    "list_open_periods",
-    "read_runs",
-    "require_confirmed_restore",
-]
 
 BANK_CODES = (
     "statement_gap",

@@ -12,7 +12,8 @@ from gridpact.community.actions.bookings import book, list_unmatched, undo
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import batches_of, dues, entries_of, unconfirmed_refunds
 from gridpact.community.payments.batches import take_back
-from gridpact.community.views.bank_files import check_files, count_unexecuted
+from gridpact.community.payments.unexecuted import count_unexecuted
+from gridpact.community.views.bank_files import check_files
 from gridpact.node.signer.keyfile import unlock
 
 TODAY = date(2026, 8, 20)

@@ -19,7 +19,8 @@ from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.unexecuted import MarkNotExecuted
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import batches_of, dues, unconfirmed_refunds
-from gridpact.community.views.bank_files import check_files, count_unexecuted, list_missed_payments
+from gridpact.community.payments.unexecuted import count_unexecuted
+from gridpact.community.views.bank_files import check_files, list_missed_payments
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 

@@ -83,8 +83,8 @@ def allowances(
 
 def check_first_terms(folder: Path, founding: Founding, per_day: str | None) -> Iterator[Problem]:
     """Report why a new community cannot start with the allowances of `init --allowances`."""
+    from gridpact.community.governance.allowance_terms import DEFAULT_TERMS, change_allowance_terms
     from gridpact.community.office import command_line
-    from gridpact.community.views.allowances import DEFAULT_TERMS, change_allowance_terms
 
     if per_day is None:
         return
@@ -114,9 +114,9 @@ def _list_rows(
     folder: Path, view: LedgerView, scheme: SchemeSummary, member: str
 ) -> list[tuple[str, str, Position]]:
     """Return id, name and figures: of one member in all cycles, or of all in the latest two."""
+    from gridpact.community.membership.directory import person_named, read_people
     from gridpact.community.office import SETTINGS
     from gridpact.community.views.allowances import read_position
-    from gridpact.community.views.members import person_named, read_people
 
     names = {name: name for name in view.list_names("metering/")}
     if (folder / SETTINGS).is_file():  # Other validators know members only by their ids.
@@ -138,7 +138,7 @@ def _list_rows(
 def _encode(
     scheme: SchemeSummary | None, rows: Sequence[tuple[str, str, Position]], currency: str
 ) -> dict[str, object]:
-    from gridpact.community.views.allowances import format_allowance_terms
+    from gridpact.community.governance.allowance_terms import format_allowance_terms
 
     return {
         "currency": currency,
@@ -169,7 +169,7 @@ def _encode(
 def _print(scheme: SchemeSummary, rows: Sequence[tuple[str, str, Position]], currency: str) -> None:
     from decimal import Decimal
 
-    from gridpact.community.views.allowances import format_allowance_terms
+    from gridpact.community.governance.allowance_terms import format_allowance_terms
 
     for item in scheme.terms:
         values = format_allowance_terms(item.terms) if item.terms.cycle_months else {"cycle": "off"}

@@ -337,7 +337,7 @@ def _print(output: Output, as_json: bool, runner: Runner | None = None) -> None:
 def _list_entries(office: Office, *, only_unmatched: bool) -> Output:
     from gridpact.apps.cli.office.pay_report import encode_question
     from gridpact.community.actions.bookings import list_unmatched
-    from gridpact.community.views.money import entries_of
+    from gridpact.community.payments.balances import entries_of
 
     if not only_unmatched:
         entries = list(entries_of(office).values())
@@ -359,7 +359,7 @@ def _split_assignments(values: Iterable[str]) -> tuple[list[str], dict[str, str]
 
 def _make_printer(office: Office) -> Printer:
     from gridpact.apps.cli.office.pay_report import Printer
-    from gridpact.community.views.money import account_items
+    from gridpact.community.payments.balances import account_items
 
     return Printer(account_items(office), office.settings.currency, office.folder)
 
@@ -377,7 +377,7 @@ def _report_entries(
 def _create_files(runner: Runner) -> Output:
     """Write SEPA files for direct debits and payouts; report them and any omitted payments."""
     from gridpact.community.actions.payments import CreateBankFiles
-    from gridpact.community.views.money import unconfirmed_refunds
+    from gridpact.community.payments.balances import unconfirmed_refunds
 
     written, left_out = runner.run(CreateBankFiles()).result
     has_earlier = any(item.code == "file_not_booked" for item in runner.findings)

@@ -39,7 +39,7 @@ def candidate(
 
     Example: `gridpact community candidate node --name werk --host 10.0.0.2 -o werk.candidate`
     """
-    from gridpact.community.views.market import create_candidate
+    from gridpact.community.trading.validators import create_candidate
     from gridpact.node.candidacy import read_candidate, write_candidate
 
     write_candidate(output, create_candidate(folder, name, engine, host, port, replace=replace))

@@ -37,8 +37,8 @@ def certificates(
 
     Example: `gridpact community certificates sonnfeld "Ada Moser" --statement ada.json`
     """
+    from gridpact.community.membership.directory import person_named, read_people
     from gridpact.community.views.certificates import has_certificates, read_certificates
-    from gridpact.community.views.members import person_named, read_people
 
     office, people = open_office(folder), read_people(folder)
     if not has_certificates(office.view):

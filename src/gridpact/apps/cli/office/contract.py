@@ -21,9 +21,9 @@ from gridpact.core.errors import InputError, Problem
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from gridpact.community.contracts.listing import ContractRow
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
-    from gridpact.community.views.contracts.queries import ContractRow
     from gridpact.ledger.supply.types import SupplyContract
 
 contract = typer.Typer(
@@ -223,8 +223,8 @@ def pdf(
 
     Example: `gridpact community contract pdf roof m1.2`
     """
-    from gridpact.community.views.contracts.queries import render_contract
-    from gridpact.community.views.members import read_people
+    from gridpact.community.contracts.pdf import render_contract
+    from gridpact.community.membership.directory import read_people
 
     office = _require_contracts(open_office(folder))
     record = _find_row(office, contract_id).contract
@@ -242,9 +242,9 @@ def export(
 
     Example: `gridpact community contract export roof --out shares.xlsx`
     """
+    from gridpact.community.membership.directory import read_people
     from gridpact.community.views.books.tables import format_table, write_csv, write_workbook
     from gridpact.community.views.contracts.grid_export import tabulate_shares
-    from gridpact.community.views.members import read_people
     from gridpact.core.text.translation import Translator
 
     office = _require_contracts(open_office(folder))
@@ -285,20 +285,20 @@ def _require_contracts(office: Office) -> Office:
 
 
 def _find_member(office: Office, name: str, where: str) -> Person:
-    from gridpact.community.views.members import person_named, read_people
+    from gridpact.community.membership.directory import person_named, read_people
 
     return person_named(read_people(office.folder), name, where)
 
 
 def _list_rows(office: Office) -> list[ContractRow]:
-    from gridpact.community.views.contracts.queries import list_contract_rows
-    from gridpact.community.views.members import read_people
+    from gridpact.community.contracts.listing import list_contract_rows
+    from gridpact.community.membership.directory import read_people
 
     return list_contract_rows(office, read_people(office.folder), clock.today(office))
 
 
 def _find_row(office: Office, contract_id: str) -> ContractRow:
-    from gridpact.community.views.contracts.queries import find_contract
+    from gridpact.community.contracts.records import find_contract
 
     record = find_contract(office, contract_id)
     return next(row for row in _list_rows(office) if row.contract.id == record.id)
@@ -320,8 +320,8 @@ def _write(path: Path, content: bytes) -> None:
 
 
 def _print(office: Office, rows: Sequence[ContractRow], as_json: bool) -> None:
+    from gridpact.community.contracts.listing import describe_pending, list_warnings
     from gridpact.community.views.books.tables import Table, format_table
-    from gridpact.community.views.contracts.queries import describe_pending, list_warnings
     from gridpact.core.text.translation import Message, Translator
 
     warnings, translator = (

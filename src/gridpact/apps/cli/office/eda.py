@@ -88,8 +88,9 @@ def list_(command: typer.Context, folder: Folder, as_json: Json = False) -> None
 
     Example: `gridpact community eda list sonnfeld`
     """
-    from gridpact.community.views.eda import check_points, read_events
-    from gridpact.community.views.members import read_people
+    from gridpact.community.eda.events import read_events
+    from gridpact.community.membership.directory import read_people
+    from gridpact.community.views.eda import check_points
 
     output = JsonOutput(command, as_json)
     open_office(folder)

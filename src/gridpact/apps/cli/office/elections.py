@@ -32,8 +32,8 @@ def vote(
     Example: `gridpact community vote sonnfeld "Ada Moser" --back stadtwerke`
     """
     from gridpact.community.actions.elections import CastVote
+    from gridpact.community.membership.directory import person_named, read_people
     from gridpact.community.views.elections import read_vote
-    from gridpact.community.views.members import person_named, read_people
 
     is_change = back is not None or ballot is not None
     runner = Runner(command, folder, passphrase_file, quiet=as_json) if is_change else None

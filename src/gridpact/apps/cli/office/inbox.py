@@ -43,7 +43,7 @@ def inbox(
     from gridpact.community.actions.mailbox import FetchMail, skip_waiting_time
     from gridpact.community.actions.readings import ProcessInbox
     from gridpact.community.modes.lookup import get_mode
-    from gridpact.community.views.readings import describe_held
+    from gridpact.community.readings.inbox import describe_held
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)
@@ -104,7 +104,7 @@ def formats(
     Example: `gridpact community formats sonnfeld --forget confirmed-1`
     """
     from gridpact.community.actions.readings import ForgetFormat
-    from gridpact.community.views.readings import FORMATS, describe_columns, load_formats
+    from gridpact.community.readings.formats import FORMATS, describe_columns, load_formats
 
     if forget:
         Runner(command, folder).run(ForgetFormat(forget))

@@ -34,7 +34,7 @@ def instruct(
     """
     from gridpact.community.actions.member_devices import ReplaceInstructions
     from gridpact.community.agents import read_instructions
-    from gridpact.community.views.members import person_named, read_people
+    from gridpact.community.membership.directory import person_named, read_people
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json) if changes or file else None
     office = runner.office if runner else open_office(folder)

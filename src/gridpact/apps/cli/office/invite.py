@@ -48,8 +48,8 @@ def invite(
     from gridpact.apps.web.validator_invitations import invite as invite_party
     from gridpact.community.actions.access_log import log_access_change
     from gridpact.community.actions.execution import Request, get_system_user
+    from gridpact.community.membership.directory import read_people
     from gridpact.community.office import SETTINGS, command_line
-    from gridpact.community.views.members import read_people
     from gridpact.core.errors import InputError, Problem
     from gridpact.node.candidacy import require_joined
     from gridpact.node.membership.settings import NODE

@@ -36,9 +36,9 @@ class JsonOutput:
     def print_documents(self, office: Office, numbers: Collection[str], **values: object) -> None:
         """With `--json`, print the values and the invoices that have the given numbers."""
         from gridpact.community import clock
+        from gridpact.community.periods.issue_log import issued_documents
         from gridpact.community.views.books.invoice_list import list_invoices
         from gridpact.community.views.books.records import read_records
-        from gridpact.community.views.documents import issued_documents
 
         if self._stdout:
             # The books lack the invoices that buyers pay directly to a seller.

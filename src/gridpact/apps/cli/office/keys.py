@@ -110,12 +110,12 @@ def _replace_office_key(
 
 def _replace_member_key(runner: Runner, member: str, public_key: bytes | None) -> None:
     from gridpact.community.actions.member_devices import ReplaceMemberKey
-    from gridpact.community.office import LEDGER, command_line
-    from gridpact.community.views.members import (
+    from gridpact.community.membership.keys import (
         is_key_pending,
         is_key_suspended,
         needs_key_approval,
     )
+    from gridpact.community.office import LEDGER, command_line
     from gridpact.ledger.accounts.member_keys import KEY_DELAY_DAYS
     from gridpact.node.client.submission import runs_by_itself
 
@@ -163,7 +163,7 @@ def approve(
 
 def _read_key(text: str, where: str) -> bytes:
     """Read a public key from its hexadecimal digits, or from the file that has the key."""
-    from gridpact.community.views.members import parse_public_key
+    from gridpact.community.membership.keys import parse_public_key
     from gridpact.node.signer.keyfile import public_key
 
     hint = Problem(where, "give 64 hexadecimal digits, or the file that has the key")

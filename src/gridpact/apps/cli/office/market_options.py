@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from gridpact.community.actions.founding import Founding
-    from gridpact.community.views.market import Consortium
+    from gridpact.community.trading.validators import Consortium
     from gridpact.ledger.rules.genesis import Genesis
 
 _TRADING, _VALIDATORS = "Trading", "Validators"
@@ -196,7 +196,7 @@ def check_options(command: typer.Context, market: str) -> Iterator[Problem]:
 def read_founding(command: typer.Context, market: str) -> Founding:
     """Return the settings of a new market from a command's options, or raise InputError."""
     from gridpact.community.actions.founding import Founding
-    from gridpact.community.views.market import Consortium
+    from gridpact.community.trading.validators import Consortium
     from gridpact.node.candidacy import read_candidate
 
     values = SimpleNamespace(**command.params)
@@ -248,7 +248,7 @@ def _parse_speed(text: str | None) -> int | None:
 
 def describe_market(genesis: Genesis) -> Iterator[str]:
     """Describe a new market and its terms."""
-    from gridpact.community.views.market import format_terms, warn_of_low_prices
+    from gridpact.community.trading.terms import format_terms, warn_of_low_prices
 
     market, terms = genesis.markets[0], genesis.terms[0]
     kind = "market" if genesis.rehearsal is None else "rehearsal"
@@ -292,7 +292,7 @@ def describe_validators(consortium: Consortium) -> Iterator[str]:
 def describe_nodes(folder: Path, consortium: Consortium, genesis: Genesis) -> Iterator[str]:
     """Describe the commands that start a new ledger's nodes."""
     from gridpact.community.office import node_command
-    from gridpact.community.views.market import locate_local_validators
+    from gridpact.community.trading.validators import locate_local_validators
     from gridpact.ledger.app.genesis_files import genesis_hash
 
     node = node_command(folder, genesis)

@@ -78,9 +78,9 @@ def supplier(
     Example: `gridpact community supplier sonnfeld "Ada Moser" --retail 28.5`
     """
     from gridpact.community.actions.supplier_prices import SetSupplierPrices
-    from gridpact.community.views.market import cents_text
-    from gridpact.community.views.members import person_named, read_people
-    from gridpact.community.views.money import SupplierPrices, read_supplier_prices
+    from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_prices
+    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.tariffs.prices import cents_text
 
     runner = Runner(command, folder, quiet=as_json)
     person = person_named(read_people(folder), member, "member")

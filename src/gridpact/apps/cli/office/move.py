@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.actions.succession.plan import Destination, Plan
     from gridpact.community.office import Office
-    from gridpact.community.views.market import Consortium
+    from gridpact.community.trading.validators import Consortium
     from gridpact.ledger.rules.genesis import Genesis
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -269,7 +269,7 @@ def _read_destination(command: typer.Context, office: Office) -> Destination:
 
 def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[str]:
     from gridpact.community.modes.lookup import get_mode
-    from gridpact.community.views.documents import issued_documents
+    from gridpact.community.periods.issue_log import issued_documents
     from gridpact.core.text.amounts import counted
 
     if destination.keeps_market:

@@ -80,7 +80,7 @@ def try_(
     Example: `gridpact community try members.xlsx report.xlsx --price 0.12`
     """
     from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
-    from gridpact.community.views.documents import Prices
+    from gridpact.community.periods.billing import Prices
     from gridpact.community.views.preview import preview
     from gridpact.community.views.preview_pages import is_summary, write_pages
 
@@ -121,7 +121,7 @@ def try_(
 
 
 def _price(option: str, text: str, profile: TaxProfile) -> int:
-    from gridpact.community.views.members import parse_price
+    from gridpact.community.membership.cells import parse_price
 
     result = parse_price(text, profile=profile)
     if result is None:
@@ -133,7 +133,7 @@ def _price(option: str, text: str, profile: TaxProfile) -> int:
 
 def _fee(text: str, profile: TaxProfile) -> int:
     """Read the monthly fee as millionths of the currency."""
-    from gridpact.community.views.money import cents_of
+    from gridpact.community.banking.readers.amounts import cents_of
 
     cents, max_fee = cents_of(text), profile.max_fee
     if cents is None or not 0 <= cents <= max_fee * 100:

@@ -12,9 +12,9 @@ from gridpact.apps.cli.office.runner import PasswordFile, Runner, read_mail_pass
 from gridpact.apps.cli.options import Json
 
 if TYPE_CHECKING:
+    from gridpact.community.database.reminders import Reminder
     from gridpact.community.office import Office
     from gridpact.community.views.books.records import Records
-    from gridpact.community.views.money import Reminder
 
 
 def remind(
@@ -35,7 +35,7 @@ def remind(
     from dataclasses import asdict
 
     from gridpact.community.actions.reminders import Remind, SendReminders
-    from gridpact.community.views.money import booked_until
+    from gridpact.community.payments.balances import booked_until
     from gridpact.community.views.reminders import path_of
 
     runner, password = Runner(command, folder, quiet=as_json), read_mail_password(password_file)
@@ -82,9 +82,9 @@ def _print_letters(
     office: Office, records: Records, letters: list[Reminder], dry_run: bool
 ) -> None:
     from gridpact.community.mail_server import address_of
+    from gridpact.community.payments.balances import booked_until
+    from gridpact.community.periods.mail import list_paper_members
     from gridpact.community.views.books.letters import name_reminder
-    from gridpact.community.views.documents import list_paper_members
-    from gridpact.community.views.money import booked_until
     from gridpact.community.views.reminders import path_of
     from gridpact.core.text.translation import Translator
 

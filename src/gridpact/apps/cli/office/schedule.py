@@ -20,7 +20,7 @@ def schedule(
 
     Example: `gridpact community schedule sonnfeld "Ada Moser"`
     """
-    from gridpact.community.views.members import person_named, read_people
+    from gridpact.community.membership.directory import person_named, read_people
     from gridpact.operations.agents.contract import list_schedule, require_schedule
 
     office = open_office(folder, None)

@@ -37,7 +37,7 @@ def standing(
 
     Example: `gridpact community standing sonnfeld "Sun GmbH"`
     """
-    from gridpact.community.views.members import person_named, read_people
+    from gridpact.community.membership.directory import person_named, read_people
     from gridpact.community.views.standing import read_standing
 
     office, people = open_office(folder), read_people(folder)

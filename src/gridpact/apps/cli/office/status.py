@@ -23,28 +23,24 @@ def status(folder: Folder) -> None:
 
     Example: `gridpact community status sonnfeld`
     """
+    from gridpact.community.mailbox.state import check_mailbox, read_state
+    from gridpact.community.membership.directory import read_people
+    from gridpact.community.membership.keys import holds_own_key
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.office import command_line
+    from gridpact.community.payments.balances import open_lines
+    from gridpact.community.periods.issue_log import read_closed_bills
+    from gridpact.community.readings.cancellations import describe_cancelled
+    from gridpact.community.readings.gaps import days_with_readings, not_yet_active, waiting_days
+    from gridpact.community.readings.inbox import describe_held, list_held
+    from gridpact.community.readings.quality import find_marks
+    from gridpact.community.readings.silent_plants import check_plants
+    from gridpact.community.restore import read_restore
     from gridpact.community.views.anchoring import check_anchors
     from gridpact.community.views.checks import check_statements
-    from gridpact.community.views.documents import read_closed_bills
     from gridpact.community.views.eda import check_points
     from gridpact.community.views.erasure import describe_erasures
-    from gridpact.community.views.mailbox import check_mailbox, read_state
-    from gridpact.community.views.members import holds_own_key, read_people
-    from gridpact.community.views.money import open_lines
     from gridpact.community.views.office_copy import describe_copy, read_status
-    from gridpact.community.views.readings import (
-        check_plants,
-        days_with_readings,
-        describe_cancelled,
-        describe_held,
-        find_marks,
-        list_held,
-        not_yet_active,
-        waiting_days,
-    )
-    from gridpact.community.views.restore import read_restore
     from gridpact.community.views.unrecorded import check_records
     from gridpact.core.text.amounts import counted
     from gridpact.operations.separation import find_exposure

@@ -54,7 +54,8 @@ def terms(
     from gridpact.apps.cli.validators.proposals import print_proposals
     from gridpact.community.actions.terms import ChangeTerms
     from gridpact.community.office import SETTINGS
-    from gridpact.community.views.market import check_retail_vat, warn_of_low_prices
+    from gridpact.community.trading.retail_vat import check_retail_vat
+    from gridpact.community.trading.terms import warn_of_low_prices
     from gridpact.node.duty_key import has_duties
 
     if first_day is not None and not changes:
@@ -87,13 +88,13 @@ def terms(
 
 
 def _encode_terms(history: Sequence[MarketTerms]) -> list[dict[str, str]]:
-    from gridpact.community.views.market import format_terms
+    from gridpact.community.trading.terms import format_terms
 
     return [{"first_day": dated.first_day, **format_terms(dated)} for dated in history]
 
 
 def _print_terms(history: Sequence[MarketTerms]) -> None:
-    from gridpact.community.views.market import format_terms
+    from gridpact.community.trading.terms import format_terms
 
     previous: dict[str, str] = {}
     for dated in history:

@@ -13,7 +13,7 @@ from gridpact.apps.cli.output import print_json
 from gridpact.apps.cli.validators.proposals import Folder, Key, open_duty_key
 
 if TYPE_CHECKING:
-    from gridpact.community.views.approvals import BookingSummary, RequestSummary
+    from gridpact.community.payments.approval_summaries import BookingSummary, RequestSummary
 
 approval = typer.Typer(
     name="approval", help="List the office's manual bookings, and approve those above the limit."
@@ -27,7 +27,10 @@ def list_(folder: Folder, as_json: Json = False) -> None:
 
     Example: `gridpact validator approval list stadtwerk`
     """
-    from gridpact.community.views.approvals import summarize_bookings, summarize_requests
+    from gridpact.community.payments.approval_summaries import (
+        summarize_bookings,
+        summarize_requests,
+    )
     from gridpact.core.text.amounts import money_with_code
     from gridpact.node.candidacy import require_started
     from gridpact.node.client.submission import wait_until_current
@@ -86,7 +89,7 @@ def book(command: typer.Context, folder: Folder, passphrase_file: Passphrase = N
     """
     from gridpact.apps.cli.office.runner import Runner
     from gridpact.community.actions.payments import BookPayments
-    from gridpact.community.views.approvals import read_requests
+    from gridpact.community.payments.approval_summaries import read_requests
 
     Runner(command, folder, passphrase_file).run(BookPayments())
     if not (payments := [request for request in read_requests(folder) if request.is_payment]):

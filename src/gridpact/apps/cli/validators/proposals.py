@@ -13,7 +13,7 @@ from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
-    from gridpact.community.views.proposals import ProposalSummary
+    from gridpact.community.governance.summaries import ProposalSummary
     from gridpact.node.signer.keyfile import SigningKey
 
 proposal = typer.Typer(
@@ -107,12 +107,9 @@ def new(
     """
     from gridpact.apps.cli.office.market_options import parse_assignments
     from gridpact.community.actions.voting import submit_proposal
-    from gridpact.community.views.proposals import (
-        PolicyDraft,
-        ProposalDraft,
-        build_expulsion,
-        read_request,
-    )
+    from gridpact.community.governance.child_requests import build_expulsion, read_request
+    from gridpact.community.governance.drafts import ProposalDraft
+    from gridpact.community.governance.policy_drafts import PolicyDraft
     from gridpact.node.candidacy import read_candidate
 
     deputies = _split_pairs("--deputy", None if deputy is None else [deputy], "coop=3f9a...")
@@ -147,7 +144,8 @@ def list_(folder: Folder, as_json: Json = False) -> None:
 
     Example: `gridpact validator proposal list sonnfeld`
     """
-    from gridpact.community.views.proposals import summarize_policy, summarize_proposals
+    from gridpact.community.governance.policy_texts import summarize_policy
+    from gridpact.community.governance.summaries import summarize_proposals
     from gridpact.node.candidacy import require_started
     from gridpact.node.membership.layout import LEDGER
     from gridpact.operations.separation import find_exposure

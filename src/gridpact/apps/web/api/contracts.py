@@ -18,8 +18,8 @@ from gridpact.apps.web.member.supply.signing import take_step
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.site import Part
 from gridpact.community.actions.signed_steps import open_signed_step, take_signed_step
-from gridpact.community.views.contracts.queries import choose_clauses
-from gridpact.community.views.members import point_id
+from gridpact.community.contracts.clauses import choose_clauses
+from gridpact.community.membership.terms import point_id
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.supply.types import OPEN_END, ContractStep, SupplyContract
 from gridpact.operations.view import StoreView

@@ -7,10 +7,11 @@ from datetime import date, datetime
 from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.views.contracts.queries import list_contracts
+from gridpact.community.membership.contract_parties import list_contracts
+from gridpact.community.tariffs.prices import get_price
+from gridpact.community.tariffs.time_of_day import STEP_S
 from gridpact.community.views.contracts.savings import add_vat, get_vat_permille
 from gridpact.community.views.energy.public_sums import MEMBERS_MIN
-from gridpact.community.views.market import STEP_S, get_price
 from gridpact.core.errors import InputError
 from gridpact.core.model import FeePayer, Phase, SlotState, SlotTariff
 from gridpact.core.units import SECONDS_PER_HOUR

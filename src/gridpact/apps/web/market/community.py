@@ -15,18 +15,18 @@ from gridpact.apps.web.member.access import MEMBERS_ONLY, find_last_day
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.preferences import SavePreferences
+from gridpact.community.membership.preferences import read_preferences
+from gridpact.community.restore import read_restore
 from gridpact.community.settings import Sender
+from gridpact.community.tariffs.time_of_day import Weekday
 from gridpact.community.views.contracts.savings import add_vat
-from gridpact.community.views.market import Weekday
 from gridpact.community.views.member_prices import Item, Price, PriceLine, list_member_prices
-from gridpact.community.views.members import read_preferences
 from gridpact.community.views.news import NewsItem, list_news
 from gridpact.community.views.period_totals import (
     PeriodTotals,
     list_own_totals,
     list_period_totals,
 )
-from gridpact.community.views.restore import read_restore
 from gridpact.core.errors import InputError
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message, Translator

@@ -13,8 +13,8 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, only
+from gridpact.community.ledger_days import find_first_correctable_day
 from gridpact.community.member_types import Person
-from gridpact.community.views.readings import find_first_correctable_day
 
 MEMBERS_ONLY = [only(Role.MEMBER)]
 Arguments = TypeVarTuple("Arguments")

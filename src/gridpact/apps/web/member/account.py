@@ -32,9 +32,9 @@ from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.apps.web.second_factor.store import has_authenticator
+from gridpact.community.invoicing.pdf import format_address
 from gridpact.community.office import LEDGER
 from gridpact.community.views.batteries import has_scheduled_battery
-from gridpact.community.views.documents import format_address
 from gridpact.community.views.member_export import export_member
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message

@@ -18,8 +18,8 @@ from gridpact.apps.web.request_context import RequestContext, WebRequest, get_co
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.member_devices import ReplaceInstructions
 from gridpact.community.agents import may_sign_for, read_instructions
+from gridpact.community.membership.keys import holds_own_key
 from gridpact.community.office import Office
-from gridpact.community.views.members import holds_own_key
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.core.log import get_logger
 from gridpact.core.registry import MARKETS

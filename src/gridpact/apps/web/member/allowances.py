@@ -13,8 +13,8 @@ from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person
 from gridpact.apps.web.member.agent import Agent, format_input, read_agent, submit_instructions
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.governance.allowance_terms import describe_allowance_terms
 from gridpact.community.views.allowances import (
-    describe_allowance_terms,
     has_allowances,
     list_positions,
     read_order,

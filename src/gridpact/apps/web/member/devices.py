@@ -17,7 +17,8 @@ from gridpact.apps.web.forms import Form
 from gridpact.apps.web.member.access import MEMBERS_ONLY, call_market, find_person, require_person
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.views.market import name_meter, plan_meter_key
+from gridpact.community.trading.connections import name_meter
+from gridpact.community.trading.meters import plan_meter_key
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.node.signer.keyfile import SEED_BYTES

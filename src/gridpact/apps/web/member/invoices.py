@@ -25,20 +25,14 @@ from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing import Document
+from gridpact.community.invoicing.labels import name_kind
+from gridpact.community.invoicing.payment_code import draw_payment_code
+from gridpact.community.invoicing.pdf import format_address, page_of
+from gridpact.community.invoicing.qr_bill import accepts_qr_bills, is_qr_iban, make_qr_bill
+from gridpact.community.periods.issue_log import DOCUMENTS, issued_documents
+from gridpact.community.periods.pdf_files import repair_bics
 from gridpact.community.views.anchoring import find_anchor_day, format_verify_command, read_contact
 from gridpact.community.views.document_texts import translate_document
-from gridpact.community.views.documents import (
-    DOCUMENTS,
-    accepts_qr_bills,
-    draw_payment_code,
-    format_address,
-    is_qr_iban,
-    issued_documents,
-    make_qr_bill,
-    name_kind,
-    page_of,
-    repair_bics,
-)
 from gridpact.community.views.meters import list_meters
 from gridpact.community.views.office_copy import require_copied
 from gridpact.community.views.snapshot import Snapshot

@@ -8,8 +8,9 @@ from typing import NamedTuple
 
 from gridpact.community.database.bank import State
 from gridpact.community.invoicing import Document
-from gridpact.community.views.documents import name_set_off
-from gridpact.community.views.money import DirectItem, Due
+from gridpact.community.invoicing.labels import name_set_off
+from gridpact.community.payments.balances import Due
+from gridpact.community.payments.direct import DirectItem
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT

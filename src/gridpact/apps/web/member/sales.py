@@ -18,6 +18,8 @@ from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.payments import MarkDirectInvoice
+from gridpact.community.payments.direct import read_direct_items
+from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.community.views.books import sales_letter
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.books.sales import (
@@ -26,8 +28,6 @@ from gridpact.community.views.books.sales import (
     compute_sales_statements,
     group_by_seller,
 )
-from gridpact.community.views.documents import DOCUMENTS
-from gridpact.community.views.money import read_direct_items
 from gridpact.community.views.office_copy import require_copied
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message

@@ -14,8 +14,8 @@ from gridpact.apps.web.network.validators import label_validator
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.elections import CastVote, find_obstacle
+from gridpact.community.membership.keys import holds_own_key
 from gridpact.community.views.elections import ElectionReport, Vote, read_election, read_vote
-from gridpact.community.views.members import holds_own_key
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message

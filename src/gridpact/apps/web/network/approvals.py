@@ -14,7 +14,7 @@ from gridpact.apps.web.network.proposals import find_voter, open_duty_key, repor
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.actions.approvals import answer_request
-from gridpact.community.views.approvals import summarize_bookings, summarize_requests
+from gridpact.community.payments.approval_summaries import summarize_bookings, summarize_requests
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.text.translation import Message
 

@@ -18,19 +18,14 @@ from gridpact.apps.web.forms import Form, build_form, get_form
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.actions.voting import cast_vote, submit_proposal
+from gridpact.community.governance.drafts import REASON_MAX, ROLES, ProposalDraft
+from gridpact.community.governance.fee_checks import list_unagreed_fees
+from gridpact.community.governance.policy_drafts import PolicyDraft
+from gridpact.community.governance.policy_texts import summarize_policy
+from gridpact.community.governance.seats import find_own_seat
+from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
 from gridpact.community.office import SETTINGS
-from gridpact.community.views.market import format_terms
-from gridpact.community.views.proposals import (
-    REASON_MAX,
-    ROLES,
-    PolicyDraft,
-    ProposalDraft,
-    ProposalSummary,
-    find_own_seat,
-    list_unagreed_fees,
-    summarize_policy,
-    summarize_proposals,
-)
+from gridpact.community.trading.terms import format_terms
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Party

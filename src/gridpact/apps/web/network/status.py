@@ -12,8 +12,8 @@ from gridpact.apps.web.network.proposals import find_voter
 from gridpact.apps.web.network.records import get_audit_time, list_overdue_work
 from gridpact.apps.web.network.validators import ValidatorSet, read_validators
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.views.approvals import list_waiting_approvals
-from gridpact.community.views.proposals import summarize_proposals
+from gridpact.community.governance.summaries import summarize_proposals
+from gridpact.community.payments.approval_summaries import list_waiting_approvals
 from gridpact.consensus.engines import ENGINES
 from gridpact.ledger.rules.elections import FIXED
 from gridpact.node.duty_key import has_duties

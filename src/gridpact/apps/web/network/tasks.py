@@ -8,9 +8,9 @@ from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.network import approvals
 from gridpact.apps.web.network.proposals import PATH
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.views.approvals import RequestSummary, read_requests
-from gridpact.community.views.members import read_people
-from gridpact.community.views.proposals import find_own_seat, list_awaiting_vote
+from gridpact.community.governance.seats import find_own_seat, list_awaiting_vote
+from gridpact.community.membership.directory import read_people
+from gridpact.community.payments.approval_summaries import RequestSummary, read_requests
 from gridpact.core.text.translation import Message
 
 _AUDIT_FAILED = Task(

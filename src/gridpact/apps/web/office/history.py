@@ -9,7 +9,8 @@ from gridpact.apps.web.network.audit import AUDITORS, PATH
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
-from gridpact.community.views.history import LoggedRequest, describe_outcome, list_requests
+from gridpact.community.database.requests import LoggedRequest
+from gridpact.community.views.history import describe_outcome, list_requests
 from gridpact.core.text.translation import Message
 
 _CHANNELS = {

@@ -17,7 +17,7 @@ from gridpact.apps.web.office.payments import tasks as payments
 from gridpact.apps.web.office.readings import tasks as readings
 from gridpact.apps.web.office.settings import tasks as settings
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.views.readings import list_held
+from gridpact.community.readings.inbox import list_held
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import GridpactError
 

@@ -16,14 +16,14 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.change_requests import WithdrawChange
 from gridpact.community.actions.preferences import SavePreferences
 from gridpact.community.actions.types import Action
-from gridpact.community.views.change_requests import (
+from gridpact.community.membership.change_requests import list_own_requests
+from gridpact.community.membership.preferences import read_preferences
+from gridpact.community.membership.requested_values import (
     KEYS,
     KIND_LABELS,
     find_last_day,
-    list_own_requests,
     read_values,
 )
-from gridpact.community.views.members import read_preferences
 from gridpact.core.errors import InputError
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message

@@ -18,8 +18,9 @@ from gridpact.apps.web.request_context import RequestContext, WebRequest, get_co
 from gridpact.apps.web.self_service.details import PATH, try_action
 from gridpact.community.actions.change_requests import RequestChange
 from gridpact.community.actions.registration.admission import compose_mandate
-from gridpact.community.views.change_requests import KEYS, SENSITIVE_KINDS, Kind, read_values
-from gridpact.community.views.readings import find_first_correctable_day
+from gridpact.community.ledger_days import find_first_correctable_day
+from gridpact.community.membership.change_requests import SENSITIVE_KINDS, Kind
+from gridpact.community.membership.requested_values import KEYS, read_values
 from gridpact.energy.tables.calendar import FIRST_DATE
 
 

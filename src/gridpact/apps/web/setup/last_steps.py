@@ -11,7 +11,7 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.apps.web.setup.steps import STEPS
 from gridpact.apps.web.site import Part
-from gridpact.community.views.readings import days_with_readings
+from gridpact.community.readings.gaps import days_with_readings
 from gridpact.core.text.translation import Message
 
 RECOVERY, MEMBERS = "/setup/recovery-code", "/setup/members"

@@ -23,7 +23,7 @@ from gridpact.community.creation import create
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles, read_profile
 from gridpact.community.office import KEY
 from gridpact.community.settings import CONTRACTS, PROFILE_FILE, example
-from gridpact.community.views.market import KEYS as TERMS
+from gridpact.community.trading.terms import KEYS as TERMS
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
 from gridpact.markets.sharing.rules import KEYS, SharingKey

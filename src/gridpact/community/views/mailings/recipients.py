@@ -7,21 +7,13 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.mail_server import address_of
-from gridpact.community.membership.circulars import Circular, State, find_circular, read_circulars
+from gridpact.community.membership.circulars import State
 from gridpact.community.membership.preferences import read_all_preferences
 
 if TYPE_CHECKING:
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
-__all__ = [
-    "ON_PAPER",
-    "Circular",
-    "choose_deliveries",
-    "find_circular",
-    "list_current_members",
-    "read_circulars",
-]
 
 ON_PAPER: tuple[State, ...] = ("paper", "rejected")
 """The states of the deliveries that a circular's PDF contains."""

@@ -42,9 +42,9 @@ from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.json_lists import write_list
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import batches_of
+from gridpact.community.periods.run_log import read_runs
 from gridpact.community.readings.inbox import HELD, INBOX, HeldFile, Reason
 from gridpact.community.restore import confirm_restore
-from gridpact.community.views.monthly_run import read_runs
 from gridpact.core.errors import InputError
 
 RUN, NEXT_RUN = f"/office/closing/{JUNE}/run", f"/office/closing/{JULY}/run"

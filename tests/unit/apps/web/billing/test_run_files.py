@@ -35,9 +35,9 @@ from gridpact.community.actions.payments import BookPayments, WithdrawBankFile
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import batches_of
+from gridpact.community.periods.run_log import read_runs
 from gridpact.community.restore import confirm_restore
 from gridpact.community.views.bank_files import check_files
-from gridpact.community.views.monthly_run import read_runs
 
 FILES = "/office/payments/files"
 

@@ -18,17 +18,17 @@ from gridpact.apps.web.member.supply.signing import Action, find_obstacle, open_
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions import contract_steps as actions
-from gridpact.community.views.contracts.queries import (
+from gridpact.community.contracts.clauses import list_clauses
+from gridpact.community.contracts.notices import (
     can_mail,
     describe_right_to_leave,
     describe_step,
-    find_holding,
-    list_clauses,
     list_steps,
-    render_contract,
 )
+from gridpact.community.contracts.pdf import render_contract
+from gridpact.community.contracts.records import find_holding
+from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.views.contracts.savings import DAYS_MIN
-from gridpact.community.views.money import read_supplier_prices
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT, QUANTITY_MAX
 from gridpact.ledger.supply.terms import compute_earliest_end, compute_earliest_price_change

@@ -12,14 +12,11 @@ from gridpact.apps.web.member.supply.reader import PATH, ContractReader, Row
 from gridpact.apps.web.member.supply.signing import find_obstacle, open_reader
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.contracts.listing import check_vat_status, has_price
+from gridpact.community.contracts.supplier_duties import list_duty_warnings
 from gridpact.community.member_types import Holding
-from gridpact.community.views.contracts.queries import (
-    check_vat_status,
-    has_price,
-    list_duty_warnings,
-)
+from gridpact.community.membership.terms import point_id
 from gridpact.community.views.contracts.savings import Estimate, estimate_saving
-from gridpact.community.views.members import point_id
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.ledger.supply.terms import compute_free_share_ppm

@@ -15,13 +15,9 @@ from gridpact.apps.web.member.supply.signing import find_obstacle, open_reader, 
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions import contract_steps as actions
+from gridpact.community.contracts.clauses import choose_clauses, list_clauses, suggest_notice_days
 from gridpact.community.mail_server import address_of
 from gridpact.community.member_types import Person
-from gridpact.community.views.contracts.queries import (
-    choose_clauses,
-    list_clauses,
-    suggest_notice_days,
-)
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT
 

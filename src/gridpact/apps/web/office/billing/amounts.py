@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.views.documents import name_kind
+from gridpact.community.invoicing.labels import name_kind
 from gridpact.core.text.translation import DayRange, Message
 
 if TYPE_CHECKING:

@@ -29,7 +29,7 @@ from gridpact.community.actions.types import Plan
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing import Document, write_pdf
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.views.documents import read_design, read_logo
+from gridpact.community.periods.design import read_design, read_logo
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange
 

@@ -18,8 +18,8 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing import MarkDelivered, SendDocuments
 from gridpact.community.json_lists import read_list
 from gridpact.community.mail_server import address_of
-from gridpact.community.views.documents import (
-    DOCUMENTS,
+from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.community.periods.mail import (
     SENT,
     DeliveryRecord,
     Letter,

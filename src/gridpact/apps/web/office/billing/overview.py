@@ -11,9 +11,9 @@ from gridpact.apps.web.office.billing.periods import Period, iterate_periods
 from gridpact.apps.web.office.billing.tasks import list_tasks
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.views.market import explain_open_days
+from gridpact.community.readings.quality import describe_preliminary
+from gridpact.community.trading.market_days import explain_open_days
 from gridpact.community.views.periods import State, list_open_days
-from gridpact.community.views.readings import describe_preliminary
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

@@ -13,19 +13,21 @@ from gridpact.community.actions.monthly_run.approval import ApproveRun, Proposal
 from gridpact.community.actions.monthly_run.steps import read_step_findings
 from gridpact.community.actions.types import Plan, compute_digest
 from gridpact.community.findings import Finding, Level
-from gridpact.community.views.change_requests import list_pending_requests
+from gridpact.community.membership.change_requests import list_pending_requests
+from gridpact.community.periods.design import read_design
+from gridpact.community.periods.run_log import Run, read_runs
+from gridpact.community.readings.inbox import list_held
+from gridpact.community.restore import is_restored
 from gridpact.community.views.checks import check_batches
-from gridpact.community.views.documents import read_design
-from gridpact.community.views.monthly_run import Run, check_bank_records, is_restored, read_runs
+from gridpact.community.views.monthly_run import check_bank_records
 from gridpact.community.views.periods import find_state
-from gridpact.community.views.readings import list_held
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.apps.web.folder import MarketFolder
+    from gridpact.community.payments.balances import Due
     from gridpact.community.views.finances import Finances
-    from gridpact.community.views.money import Due
     from gridpact.community.views.snapshot import Snapshot
 
 _latest: list[tuple[object, Plan[Proposal]]] = []

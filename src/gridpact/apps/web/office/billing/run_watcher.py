@@ -24,8 +24,9 @@ from gridpact.community.actions.payments import BookPayments
 from gridpact.community.actions.types import Session
 from gridpact.community.invoicing import Party
 from gridpact.community.mail_server import Mailer, address_of
-from gridpact.community.views.approvals import read_requests
-from gridpact.community.views.monthly_run import is_backup, list_open_periods, read_runs
+from gridpact.community.payments.approval_summaries import read_requests
+from gridpact.community.periods.run_log import read_runs
+from gridpact.community.views.monthly_run import is_backup, list_open_periods
 from gridpact.community.views.periods import State
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.core.log import get_logger

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from gridpact.apps.web.office.billing.periods import PATH, Period, iterate_periods
 from gridpact.apps.web.office.billing.unrecorded import UNRECORDED
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.views.documents import by_hand, letters_of
-from gridpact.community.views.monthly_run import read_runs
+from gridpact.community.periods.mail import by_hand, letters_of
+from gridpact.community.periods.run_log import read_runs
 from gridpact.community.views.periods import State
 from gridpact.community.views.unrecorded import (
     describe_unknown_rows,

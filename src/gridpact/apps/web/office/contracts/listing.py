@@ -12,15 +12,15 @@ from litestar.params import FromPath
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.views.books.tables import write_csv, write_workbook
-from gridpact.community.views.contracts.grid_export import tabulate_shares
-from gridpact.community.views.contracts.queries import (
+from gridpact.community.contracts.listing import (
     ContractRow,
-    describe_organiser_duties,
     list_contract_rows,
     list_seller_warnings,
-    render_contract,
 )
+from gridpact.community.contracts.pdf import render_contract
+from gridpact.community.contracts.supplier_duties import describe_organiser_duties
+from gridpact.community.views.books.tables import write_csv, write_workbook
+from gridpact.community.views.contracts.grid_export import tabulate_shares
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 

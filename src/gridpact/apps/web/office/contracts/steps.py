@@ -17,18 +17,13 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions import contract_steps as actions
 from gridpact.community.actions.contracts import SignContractStep
+from gridpact.community.contracts.clauses import suggest_notice_days
+from gridpact.community.contracts.listing import ContractRow, describe_pending, list_warnings
+from gridpact.community.contracts.notices import describe_step, list_steps
+from gridpact.community.contracts.records import find_holding
 from gridpact.community.member_types import Person
+from gridpact.community.membership.terms import point_id
 from gridpact.community.office import Office
-from gridpact.community.views.contracts.queries import (
-    ContractRow,
-    describe_pending,
-    describe_step,
-    find_holding,
-    list_steps,
-    list_warnings,
-    suggest_notice_days,
-)
-from gridpact.community.views.members import point_id
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message

@@ -6,7 +6,7 @@ from datetime import datetime
 
 from gridpact.apps.web.office.contracts.listing import PATH
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.views.contracts.queries import (
+from gridpact.community.contracts.listing import (
     check_organiser_account,
     list_contract_rows,
     list_seller_warnings,

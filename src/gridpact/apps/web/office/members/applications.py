@@ -33,8 +33,9 @@ from gridpact.community.membership.applications import (
     is_accepting,
     list_pending,
 )
-from gridpact.community.views.change_requests import KIND_LABELS, list_pending_requests
-from gridpact.community.views.members import count_points
+from gridpact.community.membership.change_requests import list_pending_requests
+from gridpact.community.membership.fields import count_points
+from gridpact.community.membership.requested_values import KIND_LABELS
 from gridpact.core.text.translation import Message
 
 APPLICATIONS = f"{PATH}/applications"

@@ -17,14 +17,9 @@ from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.change_requests import ApproveChange, RejectChange, ReportChange
-from gridpact.community.views.change_requests import (
-    KIND_LABELS,
-    ChangeRequest,
-    find_request,
-    read_values,
-    resolve_values,
-)
-from gridpact.community.views.members import LABELS, Fields
+from gridpact.community.membership.change_requests import ChangeRequest, find_request
+from gridpact.community.membership.fields import LABELS, Fields
+from gridpact.community.membership.requested_values import KIND_LABELS, read_values, resolve_values
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

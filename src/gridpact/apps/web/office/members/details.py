@@ -21,14 +21,16 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.supplier_form import handle_supplier_form
 from gridpact.community.membership.applications import find_approved
+from gridpact.community.membership.change_requests import list_own_requests
+from gridpact.community.membership.fields import LABELS, format_details, format_point
+from gridpact.community.membership.preferences import read_preferences
+from gridpact.community.membership.requested_values import KIND_LABELS
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.labels import KINDS, STATES, name_row
 from gridpact.community.views.books.statements import compute_account_statements
-from gridpact.community.views.change_requests import KIND_LABELS, list_own_requests
 from gridpact.community.views.eda import read_point_states
 from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
 from gridpact.community.views.finances import read_finances
-from gridpact.community.views.members import LABELS, format_details, format_point, read_preferences
 from gridpact.core.text.translation import Energy, Message, Translator
 from gridpact.core.units import WH_PER_KWH
 from gridpact.energy.tables.calendar import LAST_DATE

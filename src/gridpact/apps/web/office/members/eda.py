@@ -13,7 +13,9 @@ from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.eda import Process, SendEdaRequest
-from gridpact.community.views.eda import check_points, derive_request_id, read_events
+from gridpact.community.eda.events import read_events
+from gridpact.community.eda.requests import derive_request_id
+from gridpact.community.views.eda import check_points
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

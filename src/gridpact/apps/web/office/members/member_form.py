@@ -19,10 +19,7 @@ from gridpact.community.actions.registration.editing import Edit, list_buses
 from gridpact.community.actions.types import Action, ActionOutcome
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import Application
-from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import Office
-from gridpact.community.views.member_table import get_hints
-from gridpact.community.views.members import (
+from gridpact.community.membership.fields import (
     LABELS,
     MEMBER_LABELS,
     POINT_LABELS,
@@ -30,6 +27,9 @@ from gridpact.community.views.members import (
     Fields,
     count_points,
 )
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import Office
+from gridpact.community.views.member_table import get_hints
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

@@ -11,16 +11,11 @@ from typing import NamedTuple
 from gridpact.apps.web.office.members.labels import Value, describe_value
 from gridpact.community.actions.registration.update import Update
 from gridpact.community.member_types import Member, key_of
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.fields import LABELS, Fields, format_details, format_point
+from gridpact.community.membership.sites import Site
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
-from gridpact.community.views.members import (
-    LABELS,
-    Fields,
-    Site,
-    format_details,
-    format_point,
-    read_people,
-)
 from gridpact.core.text.translation import Message
 from gridpact.core.units import W_PER_KW
 from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice

@@ -13,11 +13,11 @@ from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.payments.amount_links import choose_next_step
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.member_types import Member, Person
+from gridpact.community.membership.sites import Site
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.completeness import assess_days
 from gridpact.community.views.energy.types import Totals
 from gridpact.community.views.finances import read_finances
-from gridpact.community.views.members import Site
 from gridpact.community.views.open_amounts import OpenAmount
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message

@@ -7,7 +7,8 @@ from datetime import datetime
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.membership.applications import list_pending
-from gridpact.community.views.change_requests import KIND_LABELS, list_pending_requests
+from gridpact.community.membership.change_requests import list_pending_requests
+from gridpact.community.membership.requested_values import KIND_LABELS
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 

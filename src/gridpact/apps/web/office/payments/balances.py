@@ -25,8 +25,8 @@ from gridpact.community.actions.payments import (
     WriteOff,
     compute_item_digest,
 )
+from gridpact.community.payments.balances import describe_late_payment
 from gridpact.community.views.books.cash_flow import summarize_month
-from gridpact.community.views.money import describe_late_payment
 from gridpact.community.views.open_amounts import OpenAmount, sum_by_reference
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message

@@ -24,18 +24,17 @@ from gridpact.community.actions.payments import (
     list_left_out,
 )
 from gridpact.community.actions.types import compute_digest
-from gridpact.community.views.bank_files import FILE_RESTORED, check_files, count_unexecuted
+from gridpact.community.payments.balances import FOLDER, batches_of
+from gridpact.community.payments.batches import find_batches
+from gridpact.community.payments.debit_history import UNKNOWN_REASON
+from gridpact.community.payments.held_files import list_bank_files, locate_file
+from gridpact.community.payments.unexecuted import count_unexecuted
+from gridpact.community.periods.run_log import read_runs
+from gridpact.community.restore import require_confirmed_restore
+from gridpact.community.views.bank_files import FILE_RESTORED, check_files
 from gridpact.community.views.checks import check_batches
 from gridpact.community.views.finances import Finances
-from gridpact.community.views.money import (
-    FOLDER,
-    UNKNOWN_REASON,
-    batches_of,
-    find_batches,
-    list_bank_files,
-    locate_file,
-)
-from gridpact.community.views.monthly_run import is_backup, read_runs, require_confirmed_restore
+from gridpact.community.views.monthly_run import is_backup
 from gridpact.community.views.office_copy import require_copied
 from gridpact.core.text.translation import Message
 

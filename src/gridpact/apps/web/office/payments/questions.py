@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.views.money import CHOICES
+from gridpact.community.banking.readers.options import CHOICES
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

@@ -28,10 +28,10 @@ from gridpact.community.actions.reminders import (
 )
 from gridpact.community.actions.types import Progress
 from gridpact.community.mail_server import address_of
+from gridpact.community.periods.mail import list_paper_members
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.checks import list_gap_payers
-from gridpact.community.views.documents import list_paper_members
 from gridpact.community.views.finances import Finances
 from gridpact.community.views.office_copy import require_copied
 from gridpact.community.views.reminders import (
@@ -43,7 +43,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from gridpact.community.views.money import Reminder
+    from gridpact.community.database.reminders import Reminder
 
 REMINDERS = f"{PATH}/reminders"
 _PDF = "application/pdf"

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 from gridpact.apps.web.office.billing.periods import locate_run
 from gridpact.apps.web.office.payments.amount_links import PATH, locate_amount
 from gridpact.apps.web.office.tasks import Task
+from gridpact.community.payments.debit_history import UNKNOWN_REASON
+from gridpact.community.periods.run_log import Run, read_runs
 from gridpact.community.views.bank_files import check_files, list_missed_payments
 from gridpact.community.views.finances import Finances, read_finances
-from gridpact.community.views.money import UNKNOWN_REASON
-from gridpact.community.views.monthly_run import Run, read_runs
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

@@ -16,7 +16,8 @@ from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.readings import ForgetFormat, ProcessInbox, RejectInboxFile
-from gridpact.community.views.readings import INBOX, HeldFile, list_format_files, list_held
+from gridpact.community.readings.formats import list_format_files
+from gridpact.community.readings.inbox import INBOX, HeldFile, list_held
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import load_profile

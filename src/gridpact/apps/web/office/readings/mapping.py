@@ -16,7 +16,7 @@ from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.views.readings import load_formats
+from gridpact.community.readings.formats import load_formats
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.profile import FormatProfile

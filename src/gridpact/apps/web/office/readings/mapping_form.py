@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from gridpact.apps.web.office.readings.options import FORMAT_OPTIONS, list_options
-from gridpact.community.views.readings import PointFinder
+from gridpact.community.readings.meter_files import PointFinder
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import matches, recognise

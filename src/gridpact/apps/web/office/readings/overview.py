@@ -20,8 +20,10 @@ from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.readings.gaps import spans_of
+from gridpact.community.readings.inbox import INBOX, list_held
+from gridpact.community.readings.settlement import awaits_files
 from gridpact.community.views.completeness import Meter, find_first_day
-from gridpact.community.views.readings import INBOX, awaits_files, list_held, spans_of
 from gridpact.core.text.translation import DayRange
 
 if TYPE_CHECKING:

@@ -6,11 +6,13 @@ from datetime import date, datetime, timedelta
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.office.tasks import Task
+from gridpact.community.mailbox.state import check_mailbox
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.readings.inbox import list_held
+from gridpact.community.readings.settlement import awaits_files
+from gridpact.community.readings.silent_plants import check_plants
 from gridpact.community.views.completeness import assess_days, find_first_day
 from gridpact.community.views.eda import check_points
-from gridpact.community.views.mailbox import check_mailbox
-from gridpact.community.views.readings import awaits_files, check_plants, list_held
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

@@ -33,15 +33,11 @@ from gridpact.community.actions.imports.importer import Import
 from gridpact.community.actions.imports.statements import Resemblance, classify_file
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.types import Plan, Progress
-from gridpact.community.views.readings import (
-    DayTotals,
-    compare_meters,
-    is_message_file,
-    spans_of,
-    sum_ledger,
-)
+from gridpact.community.readings.amounts import DayTotals, compare_meters, sum_ledger
+from gridpact.community.readings.gaps import spans_of
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message
+from gridpact.energy.metering.messages.files import is_message_file
 from gridpact.energy.metering.types import AmbiguousFormatError
 
 if TYPE_CHECKING:

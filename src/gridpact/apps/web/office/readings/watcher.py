@@ -15,9 +15,10 @@ from gridpact.community.actions.mailbox import FetchMail
 from gridpact.community.actions.readings import ProcessInbox
 from gridpact.community.actions.types import Session
 from gridpact.community.demo_guard import is_demo
+from gridpact.community.mailbox.state import read_state
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.views.mailbox import read_state
-from gridpact.community.views.readings import is_complete, list_format_files, list_held, scan_inbox
+from gridpact.community.readings.formats import list_format_files
+from gridpact.community.readings.inbox import is_complete, list_held, scan_inbox
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.office.reports.energy import NAMED_MONTHS_MAX, name_months
+from gridpact.community.database.journal import Account
 from gridpact.community.views.books.cash_flow import BankMonth, shift_month, summarize_month
-from gridpact.community.views.money import Account
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

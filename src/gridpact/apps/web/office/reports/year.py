@@ -13,6 +13,10 @@ from gridpact.apps.web.office.reports.energy import plot_energy
 from gridpact.apps.web.office.reports.money import list_months, plot_money
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
+from gridpact.community.database.journal import Account
+from gridpact.community.database.year_lock import read_locked_year
+from gridpact.community.payments.balances import account_items
+from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.export import list_active_accounts
 from gridpact.community.views.books.reports import describe_result, name_kind
@@ -21,11 +25,8 @@ from gridpact.community.views.books.sales import compute_sales_statements
 from gridpact.community.views.books.sales_letter import name_period
 from gridpact.community.views.books.statements import compute_producer_statements
 from gridpact.community.views.books.tables import Table, format_cell
-from gridpact.community.views.corrections import read_locked_year
-from gridpact.community.views.documents import issued_documents
 from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
 from gridpact.community.views.finances import Finances
-from gridpact.community.views.money import Account, account_items
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

@@ -15,14 +15,13 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.allowances import ChangeAllowances
 from gridpact.community.actions.settings_file import CONFLICT
 from gridpact.community.actions.terms import needs_approval
-from gridpact.community.office import Office
-from gridpact.community.views.allowances import (
+from gridpact.community.governance.allowance_terms import (
     describe_allowance_terms,
     format_allowance_terms,
     get_latest_terms,
-    read_position,
-    summarize_scheme,
 )
+from gridpact.community.office import Office
+from gridpact.community.views.allowances import read_position, summarize_scheme
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

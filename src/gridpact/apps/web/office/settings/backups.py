@@ -34,9 +34,9 @@ from gridpact.community.actions.office_copy import ReleaseFiles, hash_files
 from gridpact.community.actions.settings import ReviewRestore
 from gridpact.community.demo_guard import require_real
 from gridpact.community.office import SETTINGS
+from gridpact.community.restore import ENDED_ACCESS, LOST_DECISIONS, read_restore
 from gridpact.community.settings import read_settings
 from gridpact.community.views import office_copy
-from gridpact.community.views.restore import ENDED_ACCESS, LOST_DECISIONS, read_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message

@@ -38,7 +38,7 @@ from gridpact.community.actions.settings_file import Changes
 from gridpact.community.invoicing.tax_profile import TaxProfile
 from gridpact.community.office import Office
 from gridpact.community.settings import SHARING
-from gridpact.community.views.market import TIME_PRICES_MAX
+from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX
 from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import FIRST_DATE
 

@@ -27,10 +27,11 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.settings_file import CONFLICT
 from gridpact.community.actions.terms import ChangeTerms, needs_approval
 from gridpact.community.actions.types import ActionOutcome, Plan
+from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
-from gridpact.community.views.market import find_first_unopened_day, format_terms
-from gridpact.community.views.proposals import ProposalSummary
+from gridpact.community.trading.terms import format_terms
+from gridpact.community.trading.terms_update import find_first_unopened_day
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message, Translator

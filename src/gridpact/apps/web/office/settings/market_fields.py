@@ -17,7 +17,7 @@ from gridpact.apps.web.office.settings.price_fields import (
     build_price_control,
 )
 from gridpact.community.invoicing.tax_profile import TaxProfile
-from gridpact.community.views.market import KEYS
+from gridpact.community.trading.terms import KEYS
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

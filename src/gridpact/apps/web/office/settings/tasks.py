@@ -14,11 +14,11 @@ from gridpact.community.actions.backups.schedule import (
     read_schedule,
 )
 from gridpact.community.demo_guard import is_demo
+from gridpact.community.governance.fee_checks import find_fee_proposal, list_unagreed_fees
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.restore import read_restore
 from gridpact.community.settings import Settings, get_status_on
 from gridpact.community.views.anchoring import check_anchors
-from gridpact.community.views.proposals import find_fee_proposal, list_unagreed_fees
-from gridpact.community.views.restore import read_restore
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message, join_messages
 
