@@ -149,7 +149,7 @@ def test_nights_on_which_the_clocks_change(
     assert [(window.end_s - window.start_s) // 3600 for window in night[1:2]] == [night_hours]
     early = windows(day, 2, DailyWindow(EVERY_DAY, 2 * 60, 3 * 60))
     hours = [(window.end_s - window.start_s) // 3600 for window in early]
-    assert hours == [1] if early_hours is None else [1, early_hours]
+    assert hours == ([1] if early_hours is None else [1, early_hours])
 
 
 def test_the_run_may_begin_on_the_day_after_the_change() -> None:
