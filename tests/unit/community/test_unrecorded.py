@@ -550,7 +550,7 @@ def test_a_line_without_a_stored_row_does_not_bill_a_new_one(folder):
     do(folder, rent := AddManualRow("m1", 350, "Rent"))
     do(folder, ClosePeriod("2026-06"))
     with write_database(folder) as db:
-        db.execute("DROP TABLE manual_rows")  # as after a recovery with version 0.3.0
+        db.execute("DELETE FROM manual_rows")  # as after a recovery with version 0.3.0
     do(folder, rent)
     assert list_waiting(folder) == [("m1", 350, "Rent")]
 
@@ -713,7 +713,8 @@ def test_a_forged_booking_stays_listed_while_real_payments_are_booked(folder, is
     do(folder, ClosePeriod("2026-06"))
     if is_of_last_release:
         with write_database(folder) as db:
-            db.execute("DROP TABLE booked_payments")
+            db.execute("DELETE FROM booked_payments")
+            db.execute("UPDATE office SET tracks_payments = 0")
     before = read_balances(folder)[0]
     steal(folder, (Kind.DEPOSIT, Deposit("m1", 0), MoneyPayload(MILLION, "gift")))
     paid_nano = book_payment(folder)

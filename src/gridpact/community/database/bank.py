@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.database.journal import CORRECTION, REVERSAL, Account, post
 from gridpact.community.database.sales import credit_sellers, select_seller
-from gridpact.community.database.versions import has_table
 from gridpact.community.database.write_offs import (
     is_taxed,
     register_write_off,
@@ -49,48 +48,7 @@ class State(StrEnum):
 PENDING = frozenset({State.UNMATCHED, State.UNDONE, State.POSSIBLE_DUPLICATE})
 """States that wait for a person's decision."""
 SETTLED = frozenset({State.BOOKED, State.IGNORED, State.WRITE_OFF})
-_STATES = ", ".join(f"'{state}'" for state in State)
 _ROW_COLUMNS = [field.name for field in fields(BankRow) if field.name != "is_transfer"]
-SCHEMA = f"""
-CREATE TABLE bank_entries (
-    id INTEGER PRIMARY KEY,
-    state TEXT NOT NULL CHECK (state IN ({_STATES})),
-    settled_batch TEXT UNIQUE REFERENCES sepa_batches,  -- the batch that this entry is the total of
-    similar_id INTEGER REFERENCES bank_entries DEFERRABLE INITIALLY DEFERRED,
-    day TEXT NOT NULL,
-    cents INTEGER NOT NULL,         -- positive: the community received it
-    text TEXT NOT NULL,
-    bank_id TEXT NOT NULL,
-    reason TEXT NOT NULL,
-    place TEXT NOT NULL,
-    iban TEXT NOT NULL,
-    name TEXT NOT NULL,
-    remittance TEXT NOT NULL,
-    end_to_end_id TEXT NOT NULL,
-    mandate_id TEXT NOT NULL,
-    batch_id TEXT NOT NULL,         -- as the bank gives it
-    charge_cents INTEGER NOT NULL,
-    CHECK (settled_batch IS NULL OR state = 'booked')
-) STRICT;
-
-CREATE TABLE bookings (
-    entry_id INTEGER NOT NULL REFERENCES bank_entries,
-    reference TEXT NOT NULL REFERENCES payment_references,
-    cents INTEGER NOT NULL,
-    UNIQUE (entry_id, reference)
-) STRICT;
-
-CREATE TABLE refunds (              -- overpayments that a person has released for payout
-    reference TEXT PRIMARY KEY REFERENCES payment_references,
-    cents INTEGER NOT NULL CHECK (cents > 0)
-) STRICT;
-"""
-_TRANSFERS = """
-CREATE TABLE IF NOT EXISTS bank_transfers (
-    entry_id INTEGER PRIMARY KEY REFERENCES bank_entries
-) STRICT
-"""
-"""Schema of the entries that the bank has marked as credit transfers; created on first use."""
 _COLUMNS = ["id", "state", "settled_batch", "similar_id", *_ROW_COLUMNS]
 _NAMES, _MARKS = ", ".join(_COLUMNS), ", ".join("?" * len(_COLUMNS))
 _UPDATES = ", ".join(f"{name} = excluded.{name}" for name in _COLUMNS[1:])
@@ -133,7 +91,7 @@ def select_entries(db: Connection) -> dict[int, Entry]:
     parts = defaultdict(list)
     for entry_id, reference, cents in db.execute("SELECT * FROM bookings ORDER BY rowid"):
         parts[entry_id].append((reference, cents))
-    marks = db.execute("SELECT * FROM bank_transfers") if has_table(db, "bank_transfers") else ()
+    marks = db.execute("SELECT * FROM bank_transfers")
     entries, transfers = {}, {mark[0] for mark in marks}
     for record in db.execute("SELECT * FROM bank_entries ORDER BY id"):
         values: list[Any] = [
@@ -170,7 +128,6 @@ def save_entry(
     header = new.id, new.state, new.payment.batch or None, new.similar_id
     db.execute(_UPSERT, (*header, str(day), *values))
     if is_transfer:
-        db.execute(_TRANSFERS)
         db.execute("INSERT OR IGNORE INTO bank_transfers VALUES (?)", (new.id,))
     postings = _list_postings(new)
     if old and (_list_postings(old), old.payment.parts) == (postings, new.payment.parts):

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.banking.items import Batch, BatchItem, Creditor
 from gridpact.community.database.mandates import MandateVersion, ensure_mandate
-from gridpact.community.database.versions import has_table
 from gridpact.community.invoicing.types import Mandate
 
 if TYPE_CHECKING:
@@ -18,42 +17,6 @@ if TYPE_CHECKING:
 BatchState = Literal["pending", "written", "withdrawn"]
 """A batch is pending until its file is known to exist. A withdrawn batch, which the bank should
 not execute, is kept so that its ids are not used again, and are recognised if the bank does."""
-SCHEMA = """
-CREATE TABLE sepa_batches (
-    id TEXT PRIMARY KEY,
-    day TEXT NOT NULL,              -- requested date of execution
-    file TEXT NOT NULL,
-    state TEXT NOT NULL CHECK (state IN ('pending', 'written', 'withdrawn'))
-) STRICT;
-
-CREATE TABLE sepa_items (
-    batch_id TEXT NOT NULL REFERENCES sepa_batches ON DELETE CASCADE,
-    reference TEXT NOT NULL REFERENCES payment_references,
-    cents INTEGER NOT NULL CHECK (cents != 0),  -- positive: collected from the member
-    route TEXT NOT NULL,            -- the mandate's reference, or the IBAN of a payout
-    mandate_id INTEGER REFERENCES mandates ON DELETE SET NULL,
-    end_to_end_id TEXT UNIQUE,      -- unknown for batches of format 1
-    UNIQUE (batch_id, reference),
-    CHECK (cents > 0 OR mandate_id IS NULL)
-) STRICT;
-CREATE INDEX sepa_items_by_mandate ON sepa_items (mandate_id);
-"""
-_CREDITORS = """
-CREATE TABLE IF NOT EXISTS sepa_creditors (
-    batch_id TEXT PRIMARY KEY REFERENCES sepa_batches ON DELETE CASCADE,
-    identifier TEXT NOT NULL,
-    name TEXT NOT NULL
-) STRICT
-"""
-"""Schema of the direct debits' creditors. It is created on first use, as version 0.2 lacks it."""
-_UNEXECUTED = """
-CREATE TABLE IF NOT EXISTS sepa_unexecuted (
-    batch_id TEXT NOT NULL REFERENCES sepa_batches ON DELETE CASCADE,
-    reference TEXT NOT NULL,
-    PRIMARY KEY (batch_id, reference)
-) STRICT
-"""
-"""Schema of the items that a person has marked as not executed. It is created on first use too."""
 
 
 def select_batches(db: Connection) -> list[Batch]:
@@ -71,12 +34,11 @@ def select_all_batches(db: Connection) -> list[Batch]:
         signed = date.fromisoformat(row["signed"]) if row["signed"] else None
         details = row["route"], row["account"], signed, row["end_to_end_id"] or ""
         items[row["batch_id"]].append(BatchItem(row["reference"], row["cents"], *details))
-    rows = db.execute("SELECT * FROM sepa_creditors") if has_table(db, "sepa_creditors") else ()
+    rows = db.execute("SELECT * FROM sepa_creditors")
     creditors = {key: Creditor(identifier, name) for key, identifier, name in rows}
     marks: dict[str, tuple[str, ...]] = defaultdict(tuple)
-    if has_table(db, "sepa_unexecuted"):
-        for key, reference in db.execute("SELECT * FROM sepa_unexecuted"):
-            marks[key] += (reference,)
+    for key, reference in db.execute("SELECT * FROM sepa_unexecuted"):
+        marks[key] += (reference,)
     batches = []
     for key, day, file, state in db.execute("SELECT * FROM sepa_batches ORDER BY rowid"):
         own, is_withdrawn = tuple(items[key]), state == "withdrawn"
@@ -106,7 +68,6 @@ def insert_batch(db: Connection, batch: Batch, state: BatchState = "written") ->
         (batch.id, str(batch.day), batch.file, state),
     )
     if creditor := batch.creditor:
-        db.execute(_CREDITORS)
         values = batch.id, creditor.identifier, creditor.name
         db.execute("INSERT INTO sepa_creditors VALUES (?, ?, ?)", values)
     for item in batch.items:
@@ -123,7 +84,6 @@ def insert_batch(db: Connection, batch: Batch, state: BatchState = "written") ->
 
 def insert_unexecuted(db: Connection, batch_id: str, reference: str) -> None:
     """Record that the bank did not execute one item of a batch."""
-    db.execute(_UNEXECUTED)
     db.execute("INSERT OR IGNORE INTO sepa_unexecuted VALUES (?, ?)", (batch_id, reference))
 
 

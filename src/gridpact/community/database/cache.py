@@ -27,20 +27,9 @@ class FolderOwner(Protocol):
 Owner = TypeVar("Owner", bound=FolderOwner)
 Result = TypeVar("Result")
 _NO_ACCOUNTS = frozenset(
-    (
-        "office",
-        "members",
-        "metering_points",
-        "mandates",
-        "sellers",
-        "supplier_prices",
-        "sqlite_master",
-    )
+    ("office", "members", "metering_points", "mandates", "sellers", "supplier_prices")
 )
-"""The tables that a change of members or a write to the ledger changes.
-
-SQLite counts `CREATE TABLE IF NOT EXISTS` as a write to `sqlite_master`, even if the table exists.
-"""
+"""The tables that a change of members or a write to the ledger changes."""
 
 
 def cache_query(select: Callable[[sqlite3.Connection], Result]) -> Callable[[Path], Result]:

@@ -1,7 +1,7 @@
 """Transactions on a community's `office.sqlite`.
 
-A folder of format 1 has JSON files instead. Readers get a database in memory that is filled from
-them, and the first writer migrates the folder.
+A folder of an earlier format is migrated in memory. Readers use that copy, so checking a backup
+never changes it. The first writer stores the copy.
 """
 
 from __future__ import annotations
@@ -9,20 +9,17 @@ from __future__ import annotations
 import os
 import sqlite3
 from contextlib import closing, contextmanager
+from itertools import count
+from threading import Lock
 from typing import TYPE_CHECKING
 
-from gridpact.community.database import (
-    bank,
-    batches,
-    invoices,
-    journal,
-    mandates,
-    members,
-    other_entries,
-    reminders,
-    sales,
+from gridpact.community.database.json_files import archive_json_files, import_json_files
+from gridpact.community.database.migrations import (
+    FIRST_FORMAT,
+    FORMAT,
+    apply_migrations,
+    select_format,
 )
-from gridpact.community.database.migration import archive_json_files, import_json_files
 from gridpact.community.database.versions import (
     DATABASE,
     REVISION,
@@ -39,18 +36,38 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-FORMAT = 2
-"""Format of the community folder, stored as SQLite's `user_version`."""
 _WRITES = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
-_SCHEMA = f"""
-PRAGMA user_version = {FORMAT};
-CREATE TABLE office (
-    revision INTEGER NOT NULL,      -- number of commits
-    ledger_height INTEGER NOT NULL, -- a block that the ledger had reached, and its hash
-    record_hash BLOB NOT NULL
-) STRICT;
-INSERT INTO office VALUES (0, 0, x'');
-"""  # noqa: S608 - no input in it
+_DAMAGED = Message("The file is damaged. Restore the folder from a backup.")
+
+
+class _MigratedCopy:
+    """The latest database that was migrated for readers, since a page reads it many times."""
+
+    def __init__(self) -> None:
+        self._lock, self._numbers = Lock(), count()
+        self._source: object = None
+        self._address = ""
+        self._db: sqlite3.Connection | None = None
+        """SQLite frees the copy when its last connection is closed."""
+
+    def connect(self, folder: Path, old: sqlite3.Connection) -> sqlite3.Connection:
+        """Connect to the migrated form of a database, on which `old` has a transaction."""
+        status = (folder / DATABASE).stat()
+        source = folder, _select_revision(old), status.st_ino, status.st_ctime_ns
+        with self._lock:
+            if source != self._source:
+                address = f"file:/office-{next(self._numbers)}?vfs=memdb"
+                self._db = _migrate(folder, old, address)
+                self._source, self._address = source, address
+            return _connect(self._address)
+
+    def discard(self) -> None:
+        """Free the copy, so that it keeps no data that is erased later."""
+        with self._lock:
+            self._source = self._db = None
+
+
+_migrated = _MigratedCopy()
 
 
 @contextmanager
@@ -61,11 +78,9 @@ def read_database(folder: Path) -> Iterator[sqlite3.Connection]:
         InputError: the database is missing, outdated or of a newer format.
         StoreError: the disk failed, or the database is damaged.
     """
-    with _explain_errors(folder):
-        db = _open(folder, "BEGIN") if _is_migrated(folder) else _build_in_memory(folder)
-        with closing(db):
-            db.execute("PRAGMA query_only = ON")
-            yield db
+    with _explain_errors(folder), closing(_open_for_reading(folder)) as db:
+        db.execute("PRAGMA query_only = ON")
+        yield db
 
 
 @contextmanager
@@ -79,15 +94,11 @@ def write_database(folder: Path) -> Iterator[sqlite3.Connection]:
         StoreError: the disk failed, or the database is damaged.
     """
     with _explain_errors(folder):
-        if not _is_migrated(folder):
-            # The rename of the finished file is the commit of the migration.
-            with closing(_build_in_memory(folder)) as db:
-                write_atomically(folder / DATABASE, db.serialize(), OWNER_ONLY)
-        with closing(_open(folder, "BEGIN IMMEDIATE")) as db:
+        with closing(_open_for_writing(folder)) as db:
             before, written = read_version(folder), watch_tables(db, *_WRITES)
             yield db
             db.execute("UPDATE office SET revision = revision + 1")
-            (revision,) = db.execute("SELECT revision FROM office").fetchone()
+            revision = _select_revision(db)
             db.execute("COMMIT")
         # After a crash at this point the file lags behind the database, which is harmless.
         write_atomically(folder / REVISION, b"%d\n" % revision, OWNER_ONLY)
@@ -102,7 +113,35 @@ def compact_database(folder: Path) -> None:
         db.execute("VACUUM")
 
 
-def _is_migrated(folder: Path) -> bool:
+def _open_for_reading(folder: Path) -> sqlite3.Connection:
+    if not _has_database(folder):
+        return _migrate(folder, None)
+    db = _open(folder, "BEGIN")
+    if select_format(db) == FORMAT:
+        return db
+    with closing(db):
+        return _migrated.connect(folder, db)
+
+
+def _open_for_writing(folder: Path) -> sqlite3.Connection:
+    if not _has_database(folder):
+        # The rename of the finished file is the commit of the migration.
+        with closing(_migrate(folder, None)) as copy:
+            write_atomically(folder / DATABASE, copy.serialize(), OWNER_ONLY)
+    db = _open(folder, "BEGIN IMMEDIATE")
+    if select_format(db) == FORMAT:
+        return db
+    with closing(db):
+        db.execute("COMMIT")
+        # SQLite replaces all pages in one transaction. After a rename, a reader of the former file
+        # could take the new file's journal for its own, and delete it.
+        with closing(_migrate(folder, db)) as copy:
+            copy.backup(db)
+    _migrated.discard()
+    return _open(folder, "BEGIN IMMEDIATE")
+
+
+def _has_database(folder: Path) -> bool:
     has_revision = (folder / REVISION).exists()  # read first, as a migration writes it last
     if (folder / DATABASE).exists():
         return True
@@ -113,18 +152,28 @@ def _is_migrated(folder: Path) -> bool:
 
 
 def _connect(address: str) -> sqlite3.Connection:
-    db = sqlite3.connect(address, uri=True, isolation_level=None, timeout=60)
+    db = sqlite3.connect(
+        address, uri=True, isolation_level=None, timeout=60, check_same_thread=False
+    )
     db.row_factory = sqlite3.Row
     db.execute("PRAGMA foreign_keys = ON")
+    db.execute("PRAGMA secure_delete = ON")
     return db
 
 
-def _build_in_memory(folder: Path) -> sqlite3.Connection:
-    db = _connect(":memory:")
+def _migrate(
+    folder: Path, old: sqlite3.Connection | None, address: str = ":memory:"
+) -> sqlite3.Connection:
+    """Return a checked copy in the current format; without `old`, of the folder's JSON files."""
+    db = _connect(address)
     try:
-        tables = (members, mandates, invoices, batches, bank, journal, other_entries, reminders)
-        db.executescript(_SCHEMA + "".join(module.SCHEMA for module in (*tables, sales)))
-        import_json_files(db, folder)
+        if old:
+            old.backup(db)
+        apply_migrations(db)
+        if not old:
+            import_json_files(db, folder)
+        if db.execute("PRAGMA foreign_key_check").fetchone():
+            raise InputError([Problem(str(folder / DATABASE), _DAMAGED)])
     except BaseException:
         db.close()
         raise
@@ -140,7 +189,6 @@ def _open(folder: Path, begin: str) -> sqlite3.Connection:
         # With a rollback journal instead of a WAL, one file is a complete copy and erased
         # personal data is left in no other file. EXTRA makes its commits durable.
         db.execute("PRAGMA synchronous = EXTRA")
-        db.execute("PRAGMA secure_delete = ON")
         db.execute(begin)
         _check_version(db, path, expected_revision)
     except BaseException:
@@ -156,12 +204,15 @@ def _read_revision(folder: Path) -> int:
     except FileNotFoundError:
         return 0
     except ValueError as error:
-        text = Message("The file is damaged. Restore the folder from a backup.")
-        raise InputError([Problem(str(path), text)]) from error
+        raise InputError([Problem(str(path), _DAMAGED)]) from error
+
+
+def _select_revision(db: sqlite3.Connection) -> int:
+    return int(db.execute("SELECT revision FROM office").fetchone()[0])
 
 
 def _check_version(db: sqlite3.Connection, path: Path, expected_revision: int) -> None:
-    (version,) = db.execute("PRAGMA user_version").fetchone()
+    version = select_format(db)
     if version > FORMAT:
         text = Message(
             "The database has format {found}, but this gridpact reads up to format {known}. "
@@ -169,9 +220,9 @@ def _check_version(db: sqlite3.Connection, path: Path, expected_revision: int) -
             found=version,
             known=FORMAT,
         )
-    elif version < FORMAT:  # an empty file has version 0
-        text = Message("The file is damaged. Restore the folder from a backup.")
-    elif (revision := db.execute("SELECT revision FROM office").fetchone()[0]) < expected_revision:
+    elif version < FIRST_FORMAT:  # an empty file has version 0
+        text = _DAMAGED
+    elif (revision := _select_revision(db)) < expected_revision:
         text = Message(
             "The database is an outdated copy: it has revision {found}, but the folder has reached "
             "{expected}. Put the latest copy back, or restore the whole folder from a backup.",

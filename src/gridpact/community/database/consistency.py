@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 from gridpact.community.database.cache import read_member_numbers
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.decisions import read_reversed
+from gridpact.community.database.json_files import check_issued_files
 from gridpact.community.database.ledger_bills import LedgerBills
-from gridpact.community.database.migration import check_issued_files
 from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.ledger_state import IndexedView, LedgerState
 from gridpact.core.codec import sha256

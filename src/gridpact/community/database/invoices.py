@@ -22,47 +22,6 @@ if TYPE_CHECKING:
     from datetime import date
     from sqlite3 import Connection
 
-SCHEMA = """
-CREATE TABLE bills (                -- one closed bill of the ledger, with up to two documents
-    id INTEGER PRIMARY KEY,
-    period TEXT NOT NULL,
-    member_id TEXT NOT NULL REFERENCES members,
-    name TEXT NOT NULL,             -- on the ledger: 2026-11, or 2026-11.cancelled-2026-0001
-    first_number INTEGER NOT NULL,
-    proof BLOB NOT NULL,
-    moved_lines BLOB NOT NULL,
-    deferred_lines BLOB NOT NULL,
-    source_proofs BLOB NOT NULL,
-    UNIQUE (member_id, name)
-) STRICT;
-
-CREATE TABLE payment_references (   -- a document shares its reference with its replacements
-    reference TEXT PRIMARY KEY,
-    member_id TEXT NOT NULL REFERENCES members,
-    UNIQUE (reference, member_id)
-) STRICT;
-
-CREATE TABLE invoices (
-    number TEXT PRIMARY KEY,
-    sequence INTEGER NOT NULL,      -- position among the issuer's documents
-    bill_id INTEGER NOT NULL REFERENCES bills,
-    member_id TEXT NOT NULL,
-    reference TEXT NOT NULL,
-    cancels TEXT UNIQUE REFERENCES invoices,
-    owed_cents INTEGER NOT NULL,    -- positive: the member owes it to the issuer
-    content BLOB NOT NULL,          -- the document as JSON
-    issuer TEXT NOT NULL,           -- the member in whose name it is; empty for the community
-    UNIQUE (issuer, sequence),
-    FOREIGN KEY (reference, member_id) REFERENCES payment_references (reference, member_id)
-) STRICT;
-CREATE INDEX invoices_by_bill ON invoices (bill_id);
-
-CREATE TABLE reserved_serials (     -- the last number issued after a restored backup was made
-    issuer TEXT PRIMARY KEY,
-    serial INTEGER NOT NULL         -- the number without its year
-) STRICT;
-"""
-
 
 class ClosedBill(msgspec.Struct, frozen=True):
     """The documents of one bill of a member, as `documents/PERIOD/issued.json` lists them."""

@@ -78,33 +78,6 @@ class JournalRow(NamedTuple):
         return self.cents * ((self.debit == account) - (self.credit == account))
 
 
-_ACCOUNTS = ", ".join(f"'{account}'" for account in Account)
-SCHEMA = f"""
-CREATE TABLE journal (
-    id INTEGER PRIMARY KEY,
-    day TEXT NOT NULL,
-    debit TEXT NOT NULL CHECK (debit IN ({_ACCOUNTS})),
-    credit TEXT NOT NULL CHECK (credit IN ({_ACCOUNTS})),
-    cents INTEGER NOT NULL CHECK (cents > 0),
-    reference TEXT REFERENCES payment_references,
-    invoice TEXT REFERENCES invoices,
-    entry_id INTEGER REFERENCES bank_entries,
-    text TEXT NOT NULL,
-    cash_entry_id INTEGER REFERENCES cash_entries,
-    CHECK (debit != credit),
-    CHECK (('members' IN (debit, credit)) = (reference IS NOT NULL))
-) STRICT;
-CREATE INDEX journal_by_reference ON journal (reference);
-CREATE INDEX journal_by_entry ON journal (entry_id);
-CREATE INDEX journal_by_cash_entry ON journal (cash_entry_id);
-
-CREATE TRIGGER journal_rows_are_not_updated BEFORE UPDATE ON journal
-BEGIN SELECT RAISE(ABORT, 'the journal is append-only'); END;
-CREATE TRIGGER journal_rows_are_not_deleted BEFORE DELETE ON journal
-BEGIN SELECT RAISE(ABORT, 'the journal is append-only'); END;
-"""
-
-
 def post(
     db: Connection,
     day: date,
@@ -155,9 +128,7 @@ def select_latest_postings(db: Connection) -> dict[tuple[str, bool], tuple[int, 
 
 def select_locked_year(db: Connection) -> int:
     """Return the last locked year, or 0."""
-    if not db.execute("SELECT 1 FROM sqlite_schema WHERE name = 'year_lock'").fetchone():
-        return 0
-    return int(db.execute("SELECT year FROM year_lock").fetchone()[0])
+    return int(db.execute("SELECT coalesce(max(year), 0) FROM year_lock").fetchone()[0])
 
 
 def describe_locked_year(day: date) -> InputError:

@@ -14,19 +14,6 @@ if TYPE_CHECKING:
 
     from gridpact.community.member_types import Person
 
-SCHEMA = """
-CREATE TABLE mandates (             -- a new reference or IBAN adds a row; so does a new signature
-    id INTEGER PRIMARY KEY,
-    member_id TEXT NOT NULL REFERENCES members,
-    reference TEXT NOT NULL,
-    signed TEXT NOT NULL,
-    iban TEXT NOT NULL,
-    is_current INTEGER NOT NULL DEFAULT 0,
-    UNIQUE (member_id, reference, signed, iban)
-) STRICT;
-CREATE UNIQUE INDEX one_current_mandate ON mandates (member_id) WHERE is_current;
-"""
-
 
 class MandateVersion(NamedTuple):
     """A mandate together with the account that it was given for."""

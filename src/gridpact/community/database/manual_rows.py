@@ -10,18 +10,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from sqlite3 import Connection
 
-_SCHEMA = """
-CREATE TABLE IF NOT EXISTS manual_rows (
-    id INTEGER PRIMARY KEY AUTOINCREMENT,  -- documents name it, so it is never used again
-    member_id TEXT NOT NULL REFERENCES members,
-    kind TEXT NOT NULL,
-    text TEXT NOT NULL,
-    cents INTEGER NOT NULL CHECK (cents != 0),
-    period TEXT NOT NULL,
-    has_vat INTEGER NOT NULL
-) STRICT
-"""
-
 
 class ManualRow(NamedTuple):
     """An amount for a member's next invoice or credit note."""
@@ -42,20 +30,15 @@ class ManualRow(NamedTuple):
         return self._replace(id=0)
 
 
-def _has_table(db: Connection) -> bool:
-    return bool(db.execute("SELECT 1 FROM sqlite_schema WHERE name = 'manual_rows'").fetchone())
-
-
 @cache_query
 def read_manual_rows(db: Connection) -> list[ManualRow]:
     """Return all rows, invoiced or not, in the order in which they were added."""
-    rows = db.execute("SELECT * FROM manual_rows ORDER BY id") if _has_table(db) else ()
+    rows = db.execute("SELECT * FROM manual_rows ORDER BY id")
     return [ManualRow(*row)._replace(has_vat=bool(row["has_vat"])) for row in rows]
 
 
 def insert_manual_row(db: Connection, row: ManualRow) -> int:
     """Store a row under a new id, and return that."""
-    db.execute(_SCHEMA)
     return (
         db.execute("INSERT INTO manual_rows VALUES (NULL, ?, ?, ?, ?, ?, ?)", row[1:]).lastrowid
         or 0
@@ -66,7 +49,6 @@ def restore_manual_rows(db: Connection, rows: Sequence[ManualRow]) -> None:
     """Add rows that recovered documents have billed, under the ids that those name."""
     displaced = []
     for row in rows:
-        db.execute(_SCHEMA)
         # Another row may have got this id since the restore.
         if stored := db.execute("SELECT * FROM manual_rows WHERE id = ?", (row.id,)).fetchone():
             displaced.append(ManualRow(*stored))
@@ -77,6 +59,5 @@ def restore_manual_rows(db: Connection, rows: Sequence[ManualRow]) -> None:
 
 def delete_manual_rows(db: Connection, member: str, row_id: int | None = None) -> None:
     """Delete one of a member's rows, or all of them."""
-    if _has_table(db):
-        query = "DELETE FROM manual_rows WHERE member_id = ? AND id = coalesce(?, id)"
-        db.execute(query, (member, row_id))
+    query = "DELETE FROM manual_rows WHERE member_id = ? AND id = coalesce(?, id)"
+    db.execute(query, (member, row_id))

@@ -10,7 +10,6 @@ from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.mandates import save_mandates, select_mandates
-from gridpact.community.database.versions import has_table
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.invoicing.types import Party
 from gridpact.community.member_types import Holding, Member, Person, key_of
@@ -19,63 +18,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from sqlite3 import Connection, Row
 
-SCHEMA = """
-CREATE TABLE members (
-    id TEXT PRIMARY KEY,            -- the pseudonym on the ledger, such as m1; never reused
-    position INTEGER NOT NULL,      -- order in the latest member table, for display only
-    public_key TEXT NOT NULL,       -- empty after erasure
-    sealed_key TEXT NOT NULL,
-    vat_status TEXT NOT NULL,
-    account_holder TEXT NOT NULL,   -- empty: the member's name
-    mandate_last_used TEXT,         -- the last direct debit before gridpact
-    number TEXT NOT NULL UNIQUE CHECK (number != ''),  -- the member number on invoices
-    name TEXT NOT NULL,
-    street TEXT NOT NULL,
-    extra TEXT NOT NULL,
-    post_code TEXT NOT NULL,
-    town TEXT NOT NULL,
-    country TEXT NOT NULL,
-    vat_id TEXT NOT NULL,
-    tax_number TEXT NOT NULL,
-    register_id TEXT NOT NULL,
-    iban TEXT NOT NULL,
-    bic TEXT NOT NULL,
-    creditor_id TEXT NOT NULL,
-    email TEXT NOT NULL
-) STRICT;
-
-CREATE TABLE metering_points (
-    member_id TEXT NOT NULL REFERENCES members,
-    point_key TEXT NOT NULL,        -- the identifier without punctuation and capitals
-    point TEXT NOT NULL,
-    state TEXT NOT NULL,
-    takes INTEGER NOT NULL,
-    gives INTEGER NOT NULL,
-    first_day TEXT NOT NULL,
-    last_day TEXT NOT NULL CHECK (first_day <= last_day),
-    percent INTEGER NOT NULL CHECK (percent BETWEEN 1 AND 100),
-    share_ppm INTEGER NOT NULL,
-    tariff TEXT NOT NULL,
-    price_micro_per_kwh INTEGER
-) STRICT;
-CREATE INDEX metering_points_by_key ON metering_points (point_key);
-
-CREATE TRIGGER metering_points_do_not_overlap BEFORE INSERT ON metering_points
-WHEN NEW.state IN ('active', 'left') AND EXISTS (
-    SELECT 1 FROM metering_points
-    WHERE point_key = NEW.point_key AND state IN ('active', 'left')
-        AND first_day <= NEW.last_day AND NEW.first_day <= last_day
-)
-BEGIN SELECT RAISE(ABORT, 'a metering point has two holders on one day'); END;
-"""
-_SELLERS = """
-CREATE TABLE IF NOT EXISTS sellers (
-    member_id TEXT PRIMARY KEY REFERENCES members,
-    plant_w INTEGER NOT NULL,
-    is_household INTEGER NOT NULL
-) STRICT
-"""
-"""Schema of the sellers' table, which is created on first use in an organiser's market."""
 _PARTY_FIELDS = [field.name for field in fields(Party) if field.name != "id"]
 _MEMBER_COLUMNS = [
     *("position", "public_key", "sealed_key", "vat_status", "account_holder", "mandate_last_used"),
@@ -97,7 +39,7 @@ def select_members(db: Connection) -> list[Person]:
     for row in db.execute("SELECT * FROM metering_points ORDER BY rowid"):
         holdings[row["member_id"]].append(_read_holding(row))
     mandates = select_mandates(db)
-    rows = db.execute("SELECT * FROM sellers") if has_table(db, "sellers") else ()
+    rows = db.execute("SELECT * FROM sellers")
     sellers = {row["member_id"]: (row["plant_w"], bool(row["is_household"])) for row in rows}
     people = []
     for row in db.execute("SELECT * FROM members ORDER BY position"):
@@ -163,10 +105,8 @@ def _save_sellers(db: Connection, people: Sequence[Person]) -> None:
         for person in people
         if person.member.plant_w or not person.member.is_household
     ]
-    if rows or has_table(db, "sellers"):
-        db.execute(_SELLERS)
-        db.execute("DELETE FROM sellers")
-        db.executemany("INSERT INTO sellers VALUES (?, ?, ?)", rows)
+    db.execute("DELETE FROM sellers")
+    db.executemany("INSERT INTO sellers VALUES (?, ?, ?)", rows)
 
 
 def erase_member(db: Connection, member_id: str) -> None:
@@ -179,8 +119,7 @@ def erase_member(db: Connection, member_id: str) -> None:
     )
     db.execute("DELETE FROM metering_points WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM mandates WHERE member_id = ?", (member_id,))
-    if has_table(db, "sellers"):
-        db.execute("DELETE FROM sellers WHERE member_id = ?", (member_id,))
+    db.execute("DELETE FROM sellers WHERE member_id = ?", (member_id,))
     db.execute(
         "UPDATE sepa_items SET route = ''"
         " WHERE reference IN (SELECT reference FROM payment_references WHERE member_id = ?)",

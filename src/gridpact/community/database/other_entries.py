@@ -10,23 +10,6 @@ from gridpact.community.database.journal import Account, CashEntryId, post
 if TYPE_CHECKING:
     from sqlite3 import Connection
 
-SCHEMA = """
-CREATE TABLE cash_entries (
-    id INTEGER PRIMARY KEY,
-    day TEXT NOT NULL,
-    cents INTEGER NOT NULL CHECK (cents != 0),  -- positive: the community received it
-    text TEXT NOT NULL,
-    is_reversed INTEGER NOT NULL DEFAULT 0
-) STRICT;
-
-CREATE TABLE categories (
-    entry_id INTEGER UNIQUE REFERENCES bank_entries,
-    cash_entry_id INTEGER UNIQUE REFERENCES cash_entries,
-    category TEXT NOT NULL,
-    vat_permille INTEGER NOT NULL CHECK (vat_permille BETWEEN 0 AND 1000),
-    CHECK ((entry_id IS NULL) != (cash_entry_id IS NULL))
-) STRICT;
-"""
 _CATEGORY_ACCOUNTS = (Account.OUTPUT_VAT, Account.INPUT_VAT, Account.NEUTRAL)
 """Accounts to which a category moves a part of other income or costs."""
 

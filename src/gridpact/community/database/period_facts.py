@@ -20,12 +20,6 @@ if TYPE_CHECKING:
 
 PRICES, FEES, VAT = "prices", "fees", "vat"
 """The names of facts. A member's VAT status is `vat:` followed by its id."""
-_SCHEMA = """
-CREATE TABLE IF NOT EXISTS period_facts (
-    period TEXT PRIMARY KEY,
-    content BLOB NOT NULL           -- PeriodFacts as JSON
-) STRICT
-"""
 
 
 class FeeSchedule(msgspec.Struct, frozen=True):
@@ -74,14 +68,11 @@ class PeriodFacts(msgspec.Struct, frozen=True):
 @cache_query
 def read_period_facts(db: Connection) -> dict[str, PeriodFacts]:
     """Return the stored facts by period. Version 0.2 closed periods without storing any."""
-    if not db.execute("SELECT 1 FROM sqlite_schema WHERE name = 'period_facts'").fetchone():
-        return {}
     rows = db.execute("SELECT period, content FROM period_facts")
     return {period: msgspec.json.decode(content, type=PeriodFacts) for period, content in rows}
 
 
 def save_period_facts(db: Connection, facts: Mapping[str, PeriodFacts]) -> None:
     """Store or replace the facts of some periods."""
-    db.execute(_SCHEMA)
     rows = ((name, msgspec.json.encode(item)) for name, item in facts.items())
     db.executemany("INSERT OR REPLACE INTO period_facts VALUES (?, ?)", rows)

@@ -11,13 +11,10 @@ from nacl.hash import BLAKE2B_KEYBYTES, blake2b
 from nacl.utils import random
 
 from gridpact.community.database.cache import cache_query
-from gridpact.community.database.versions import has_table
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from sqlite3 import Connection
-
-_SCHEMA = "CREATE TABLE IF NOT EXISTS pseudonyms (content BLOB NOT NULL) STRICT"
 
 
 @lru_cache(maxsize=2**14)  # an import needs each id for every day
@@ -59,14 +56,11 @@ class Pseudonyms(msgspec.Struct, frozen=True):
 @cache_query
 def read_pseudonyms(db: Connection) -> Pseudonyms:
     """Return a folder's mapping, which hides nothing unless one was stored."""
-    if not has_table(db, "pseudonyms"):
-        return Pseudonyms()
-    (content,) = db.execute("SELECT content FROM pseudonyms").fetchone()
-    return msgspec.json.decode(content, type=Pseudonyms)
+    row = db.execute("SELECT content FROM pseudonyms").fetchone()
+    return msgspec.json.decode(row["content"], type=Pseudonyms) if row else Pseudonyms()
 
 
 def save_pseudonyms(db: Connection, pseudonyms: Pseudonyms) -> None:
     """Store the mapping of a new ledger."""
-    db.execute(_SCHEMA)
     db.execute("DELETE FROM pseudonyms")
     db.execute("INSERT INTO pseudonyms VALUES (?)", (msgspec.json.encode(pseudonyms),))

@@ -10,23 +10,6 @@ from typing import TYPE_CHECKING, Literal
 if TYPE_CHECKING:
     from sqlite3 import Connection
 
-SCHEMA = """
-CREATE TABLE reminders (
-    id INTEGER PRIMARY KEY,
-    member_id TEXT NOT NULL REFERENCES members,
-    day TEXT NOT NULL,
-    due TEXT NOT NULL CHECK (day < due),
-    mail TEXT NOT NULL CHECK (mail IN ('unsent', 'unconfirmed', 'sent'))
-) STRICT;
-
-CREATE TABLE reminder_items (
-    reminder_id INTEGER NOT NULL REFERENCES reminders,
-    invoice TEXT NOT NULL REFERENCES invoices,
-    level INTEGER NOT NULL CHECK (level > 0),
-    cents INTEGER NOT NULL CHECK (cents > 0),
-    UNIQUE (invoice, level)
-) STRICT;
-"""
 MailState = Literal["unsent", "unconfirmed", "sent"]
 """`unconfirmed`: the letter was handed to the mail server, which did not confirm it."""
 

@@ -28,7 +28,7 @@ FILE = "requests.sqlite"
 Channel = Literal["command", "web", "python", "inbox"]
 State = Literal["started", "done", "failed"]
 _SCHEMA = """
-CREATE TABLE IF NOT EXISTS requests (
+CREATE TABLE requests (
     number INTEGER PRIMARY KEY,
     id TEXT NOT NULL,               -- a hash of the id that the caller chose
     fingerprint TEXT NOT NULL,      -- a hash of that id and the request's values
@@ -41,8 +41,7 @@ CREATE TABLE IF NOT EXISTS requests (
     state TEXT NOT NULL,
     summary BLOB,
     findings BLOB NOT NULL          -- the only column that may have members' personal values
-) STRICT;
-CREATE INDEX IF NOT EXISTS requests_by_id ON requests (id);
+) STRICT
 """
 
 
@@ -103,7 +102,7 @@ def delete_request(folder: Path, number: int) -> None:
 
 def erase_findings(folder: Path) -> None:
     """Remove all stored findings, since any of them may name a member who is being erased."""
-    if (folder / FILE).exists():
+    if _has_log(folder):
         with _connect(folder) as db:
             db.execute("UPDATE requests SET findings = ?", (b"[]",))
             db.commit()
@@ -112,7 +111,7 @@ def erase_findings(folder: Path) -> None:
 
 def select_requests(folder: Path, request_id: str | None = None) -> list[LoggedRequest]:
     """Return all requests, or those with one hashed id, the latest first."""
-    if not (folder / FILE).exists():
+    if not _has_log(folder):
         return []
     condition, values = ("", ()) if request_id is None else ("WHERE id = ?", (request_id,))
     with _connect(folder) as db:
@@ -132,6 +131,18 @@ def select_requests(folder: Path, request_id: str | None = None) -> list[LoggedR
     ]
 
 
+def _has_log(folder: Path) -> bool:
+    return (folder / FILE).exists() and (folder / FILE).stat().st_size > 0
+
+
+def _create_log(db: sqlite3.Connection, folder: Path) -> None:
+    with db:
+        db.execute("BEGIN IMMEDIATE")
+        if not _has_log(folder):  # Another program may have been first.
+            db.execute(_SCHEMA)
+            db.execute("CREATE INDEX requests_by_id ON requests (id)")
+
+
 @contextmanager
 def _connect(folder: Path) -> Iterator[sqlite3.Connection]:
     path = folder / FILE
@@ -140,6 +151,8 @@ def _connect(folder: Path) -> Iterator[sqlite3.Connection]:
             path.touch(OWNER_ONLY)
         with closing(sqlite3.connect(path, timeout=60)) as db:
             db.row_factory = sqlite3.Row
-            db.executescript(f"PRAGMA synchronous = EXTRA; PRAGMA secure_delete = ON; {_SCHEMA}")
+            db.executescript("PRAGMA synchronous = EXTRA; PRAGMA secure_delete = ON")
+            if not _has_log(folder):
+                _create_log(db, folder)
             with db:
                 yield db

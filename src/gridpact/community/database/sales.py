@@ -19,16 +19,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
     from sqlite3 import Connection
 
-SCHEMA = """
-CREATE INDEX invoices_by_reference ON invoices (reference);
-
-CREATE TABLE direct_payments (      -- payments between buyer and seller, as the seller reports them
-    id INTEGER PRIMARY KEY,
-    reference TEXT NOT NULL REFERENCES payment_references,
-    day TEXT NOT NULL,              -- of the report
-    cents INTEGER NOT NULL CHECK (cents != 0)  -- positive: the buyer paid the seller
-) STRICT;
-"""
 _RECEIVED = "cents * ((debit IN ('bank', 'cash')) - (credit IN ('bank', 'cash')))"
 """SQL expression for the cents that a journal row adds to bank or cash; 0 for a write-off."""
 

@@ -1,7 +1,4 @@
-"""Tables of the balances that bank statements state, and of the account of each bank entry.
-
-They are created by the first import, since a database of version 0.2 lacks them.
-"""
+"""Tables of the balances that bank statements state, and of the account of each bank entry."""
 
 from __future__ import annotations
 
@@ -11,43 +8,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking.continuity import Movement
 from gridpact.community.banking.items import Balances
-from gridpact.community.database.versions import has_table
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from sqlite3 import Connection
-
-_TABLES = (
-    """
-    CREATE TABLE IF NOT EXISTS statement_balances (
-        account TEXT NOT NULL,
-        first_day TEXT NOT NULL,
-        last_day TEXT NOT NULL,
-        opening_cents INTEGER NOT NULL,
-        closing_cents INTEGER NOT NULL,
-        entry_id INTEGER REFERENCES bank_entries,  -- the newest entry among the file's rows
-        PRIMARY KEY (account, first_day, last_day, opening_cents, closing_cents)
-    ) STRICT
-    """,
-    """
-    CREATE TABLE IF NOT EXISTS statement_openings (
-        account TEXT NOT NULL,
-        first_day TEXT NOT NULL,
-        last_day TEXT NOT NULL,
-        opening_cents INTEGER NOT NULL,
-        closing_cents INTEGER NOT NULL,
-        opened TEXT NOT NULL,  -- the date of the opening balance, which not every format has
-        PRIMARY KEY (account, first_day, last_day, opening_cents, closing_cents)
-    ) STRICT
-    """,
-    """
-    CREATE TABLE IF NOT EXISTS entry_sources (
-        entry_id INTEGER PRIMARY KEY REFERENCES bank_entries,
-        account TEXT NOT NULL,
-        is_stated INTEGER NOT NULL  -- whether a statement with balances has the entry
-    ) STRICT
-    """,
-)
 
 
 class Source(NamedTuple):
@@ -59,15 +23,11 @@ class Source(NamedTuple):
 
 def select_balances(db: Connection) -> list[Balances]:
     """Return the statements' balances, except those of an import that was undone."""
-    if not has_table(db, "statement_balances"):
-        return []
     rows = db.execute(
         "SELECT account, first_day, last_day, opening_cents, closing_cents FROM statement_balances"
         " LEFT JOIN bank_entries ON id = entry_id WHERE state IS NOT 'void'"
     )
-    opened = {}
-    if has_table(db, "statement_openings"):
-        opened = {row[:5]: row[5] for row in db.execute("SELECT * FROM statement_openings")}
+    opened = {row[:5]: row[5] for row in db.execute("SELECT * FROM statement_openings")}
     return [
         Balances(
             account,
@@ -83,8 +43,6 @@ def select_balances(db: Connection) -> list[Balances]:
 
 def select_sources(db: Connection) -> dict[int, Source]:
     """Return the sources by the entry's id; entries of an earlier version have none."""
-    if not has_table(db, "entry_sources"):
-        return {}
     rows = db.execute("SELECT entry_id, account, is_stated FROM entry_sources")
     return {entry_id: Source(account, bool(is_stated)) for entry_id, account, is_stated in rows}
 
@@ -92,7 +50,7 @@ def select_sources(db: Connection) -> dict[int, Source]:
 def select_movements(db: Connection) -> dict[str | None, list[Movement]]:
     """Return the journal's change of the bank account for each entry, by account.
 
-    The account is None for an entry of an earlier version. This needs a stored statement.
+    The account is None for an entry of an earlier version.
     """
     movements = defaultdict(list)
     for account, day, cents, is_stated in db.execute(
@@ -109,8 +67,6 @@ def save_statements(
     db: Connection, balances: Mapping[Balances, int | None], sources: Mapping[int, Source]
 ) -> None:
     """Store balances with the id of their file's newest entry, and sources by the entry's id."""
-    for table in _TABLES:
-        db.execute(table)
     # Of equal statements, the one with the earliest opening date is written last.
     for (account, first, last, *cents, opened), entry_id in sorted(balances.items(), reverse=True):
         key = account, str(first), str(last), *cents

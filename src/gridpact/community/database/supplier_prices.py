@@ -6,21 +6,12 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.cache import cache_query
-from gridpact.community.database.versions import has_table
 
 if TYPE_CHECKING:
     from pathlib import Path
     from sqlite3 import Connection
 
     from gridpact.community.tariffs.prices import Comparison
-
-_SCHEMA = """
-CREATE TABLE IF NOT EXISTS supplier_prices (
-    member_id TEXT PRIMARY KEY REFERENCES members,
-    retail_micro_per_kwh INTEGER,
-    feed_in_micro_per_kwh INTEGER
-) STRICT
-"""
 
 
 class SupplierPrices(NamedTuple):
@@ -42,7 +33,7 @@ class SupplierPrices(NamedTuple):
 
 @cache_query
 def _read_all(db: Connection) -> dict[str, SupplierPrices]:
-    rows = db.execute("SELECT * FROM supplier_prices") if has_table(db, "supplier_prices") else ()
+    rows = db.execute("SELECT * FROM supplier_prices")
     return {member: SupplierPrices(*prices) for member, *prices in rows}
 
 
@@ -53,7 +44,6 @@ def read_supplier_prices(folder: Path) -> defaultdict[str, SupplierPrices]:
 
 def save_supplier_prices(db: Connection, member: str, prices: SupplierPrices) -> None:
     """Replace a member's prices. Empty ones leave no row."""
-    db.execute(_SCHEMA)
     db.execute("DELETE FROM supplier_prices WHERE member_id = ?", (member,))
     if prices != SupplierPrices():
         db.execute("INSERT INTO supplier_prices VALUES (?, ?, ?)", (member, *prices))

@@ -43,11 +43,6 @@ def list_written_tables(old: Version, new: Version) -> set[str] | None:
     return tables if old == new else None
 
 
-def has_table(db: sqlite3.Connection, name: str) -> bool:
-    """Tell whether a table that is created on first use exists yet."""
-    return db.execute("SELECT 1 FROM sqlite_schema WHERE name = ?", (name,)).fetchone() is not None
-
-
 def watch_tables(db: sqlite3.Connection, *actions: int) -> set[str]:
     """Return a set that receives each table on which later statements perform one of `actions`."""
     tables: set[str] = set()

@@ -13,34 +13,12 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 
 from gridpact.community.database.journal import REVERSAL, Account, post
-from gridpact.community.database.versions import has_table
 from gridpact.community.invoicing.types import Document, Vat, VatTotal
 from gridpact.community.invoicing.write_offs import split_write_offs
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from sqlite3 import Connection
-
-_TABLES = (
-    """
-    CREATE TABLE IF NOT EXISTS taxed_write_offs (  -- Those of versions before 0.3 keep their VAT.
-        entry_id INTEGER PRIMARY KEY REFERENCES bank_entries,
-        member_id TEXT NOT NULL
-    ) STRICT
-    """,
-    """
-    CREATE TABLE IF NOT EXISTS write_off_vat (
-        day TEXT NOT NULL,
-        entry_id INTEGER NOT NULL REFERENCES taxed_write_offs,
-        invoice TEXT NOT NULL REFERENCES invoices,
-        rate_permille INTEGER NOT NULL,
-        net_cents INTEGER NOT NULL,
-        vat_cents INTEGER NOT NULL,
-        sign INTEGER NOT NULL                      -- -1 reverses an earlier row
-    ) STRICT
-    """,
-)
-"""Schemas of the tables, which are created on first use."""
 
 
 class WriteOffVat(NamedTuple):
@@ -54,8 +32,6 @@ class WriteOffVat(NamedTuple):
 
 def register_write_off(db: Connection, entry_id: int, reference: str) -> None:
     """Record that a write-off takes back the VAT that it contains."""
-    for statement in _TABLES:
-        db.execute(statement)
     db.execute(
         "INSERT OR IGNORE INTO taxed_write_offs"
         " SELECT ?, member_id FROM payment_references WHERE reference = ?",
@@ -66,7 +42,7 @@ def register_write_off(db: Connection, entry_id: int, reference: str) -> None:
 def is_taxed(db: Connection, entry_id: int) -> bool:
     """Return whether a write-off takes back VAT, unlike those of versions before 0.3."""
     query = "SELECT 1 FROM taxed_write_offs WHERE entry_id = ?"
-    return has_table(db, "taxed_write_offs") and bool(db.execute(query, (entry_id,)).fetchone())
+    return bool(db.execute(query, (entry_id,)).fetchone())
 
 
 def update_write_off_vat(
@@ -78,8 +54,6 @@ def update_write_off_vat(
         entry_id: the entry that has changed. If it is no write-off, the member's latest write-off
             is the voucher.
     """
-    if not has_table(db, "taxed_write_offs"):
-        return
     for reference in references:
         rows = db.execute(
             "SELECT member_id, entry_id, max(day) AS day FROM payment_references AS owner"
@@ -95,8 +69,6 @@ def update_write_off_vat(
 
 def select_write_off_vat(db: Connection) -> list[WriteOffVat]:
     """Return the postings, without those that their voucher has reversed on the same day."""
-    if not has_table(db, "write_off_vat"):
-        return []
     rows = db.execute(
         "SELECT day, 'E' || entry_id, invoice, rate_permille, net_cents, vat_cents, sum(sign)"
         " FROM write_off_vat GROUP BY 1, 2, 3, 4, 5, 6 ORDER BY min(rowid)"

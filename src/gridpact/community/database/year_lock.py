@@ -18,7 +18,6 @@ read_locked_year = cache_query(select_locked_year)
 
 def save_locked_year(db: Connection, year: int) -> None:
     """Lock the years up to one, and unlock all later ones."""
-    db.execute("CREATE TABLE IF NOT EXISTS year_lock (year INTEGER NOT NULL) STRICT")
     db.execute("DELETE FROM year_lock")
     db.execute("INSERT INTO year_lock VALUES (?)", (year,))
 

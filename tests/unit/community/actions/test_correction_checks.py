@@ -286,13 +286,6 @@ def test_the_next_year_opens_with_the_result_after_lost_input_vat(start):
     assert (opening["retained_result"], opening.get("input_vat", 0)) == (-first.result_cents, 0)
 
 
-def test_a_status_that_changes_within_a_period_is_reported(start):
-    books = start(f"{{2026-01-01 = {SMALL}, 2026-11-30 = {STANDARD}}}")
-    assert "input_vat_undivided" in books.codes
-    books.close(DECEMBER)
-    assert "input_vat_undivided" not in books.codes
-
-
 def test_a_taxed_correction_does_not_make_an_exempt_period_deductible(start):
     books = start(STANDARD)
     edit_settings(books.office, vat=f"{{2026-01-01 = {STANDARD}, 2026-12-01 = {SMALL}}}")
@@ -371,7 +364,7 @@ def test_input_vat_of_a_period_without_sales_changes_only_on_the_day_of_a_correc
     bill_only_a_credit_note(books := start(old), monkeypatch)
     if not has_facts:  # Version 0.2 stored none.
         with write_database(books.folder) as db:
-            db.execute("DROP TABLE period_facts")
+            db.execute("DELETE FROM period_facts")
     books.apply(LockYear(2027))
     edit_settings(books.office, vat=new)
     assert list_payable(books) == [first_cents, 0]

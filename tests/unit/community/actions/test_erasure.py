@@ -13,7 +13,7 @@ from tests.support.community_folder import ADA, BEN, FIRST, TABLE, day_file, joi
 from gridpact import Community
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.members import EraseMember
-from gridpact.community.database.migration import ARCHIVE, MEMBERS
+from gridpact.community.database.json_files import ARCHIVE, MEMBERS
 from gridpact.community.database.versions import DATABASE
 from gridpact.community.json_lists import write_list
 from gridpact.community.membership.directory import read_people

@@ -109,7 +109,7 @@ def books(billed, tmp_path):
 def forget_facts(books):
     """Make the folder one of version 0.2, which stored no facts."""
     with write_database(books.folder) as db:
-        db.execute("DROP TABLE period_facts")
+        db.execute("DELETE FROM period_facts")
 
 
 def raise_code(function, *arguments):

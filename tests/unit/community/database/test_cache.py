@@ -60,7 +60,7 @@ def test_accounts_survive_a_change_of_address_but_not_one_of_number(office):
     assert count_calls(office) == [1]
     set_email(office.folder, "m1", "ada@example.org")
     with write_database(office.folder) as db:
-        db.execute("CREATE TABLE IF NOT EXISTS sellers (member TEXT)")  # As saving a seller does.
+        db.execute("DELETE FROM sellers")  # As saving members does.
     assert count_calls(office) == [1]
     with write_database(office.folder) as db:
         db.execute("UPDATE members SET number = '77' WHERE id = 'm1'")

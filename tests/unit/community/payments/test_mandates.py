@@ -85,7 +85,7 @@ def test_a_debit_of_version_0_2_has_the_creditor_of_its_file_or_invoice(june, ha
     office = configure(june, creditor_id=f'"{NEW_ID}"')  # after June's invoices, before its file
     path = collect_june(office).paths["collection"]
     with write_database(office.folder) as db:
-        db.execute("DROP TABLE sepa_creditors")
+        db.execute("DELETE FROM sepa_creditors")
     if not has_file:
         path.unlink()
     assert collect_july(office).texts(ORIGINAL_ID) == originals
